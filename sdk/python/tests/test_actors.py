@@ -56,10 +56,9 @@ def test_a_hint_gives_the_type_and_both_conversions(hint, wire_type, value, enco
 @pytest.mark.parametrize("hint, value, text", [
     (int, 2**63, "64 bits"), (int, True, "expected an int"), (str, "\ud800", "surrogate"),
     (datetime, datetime(2000, 1, 1), "time zone"), (Any, {"a": math.nan}, "'a': expected a JSON"),
-    (list[str], "abc", "expected a list"), (Annotated[int, pydantic.Field(gt=0)], 0, "greater"),
+    (list[str], "abc", "expected a list"),
     (date, DAY, "expected a date"), (decimal.Decimal, decimal.Decimal("NaN"), "finite"),
     (Tree, Tree("a", [Tree(1)]), "children.0.name: expected a str"),
-    (Person, Person.model_construct(age=-1), "age: Input should be greater"),
 ])
 def test_a_value_that_does_not_fit_is_named(hint, value, text):
     with pytest.raises(ValueError, match=text):
@@ -210,7 +209,7 @@ def test_a_change_inside_a_json_value_is_stored_unless_it_is_rejected():
 @pytest.mark.parametrize("field, value", [
     ("pairs", {(1, 2)}), ("at", datetime.max.replace(tzinfo=timezone(timedelta(hours=-1)))),
     ("count", -1)])
-def test_a_state_that_could_not_be_loaded_is_not_stored(field, value):
+def test_an_invalid_state_is_not_stored(field, value):
     app = troupe.App("a")
 
     @app.actor
@@ -228,7 +227,7 @@ def test_a_state_that_could_not_be_loaded_is_not_stored(field, value):
             setattr(self, field, value)
 
     result, = run_turn(app, "Probe", {"pairs": [], "at": 0, "count": 0}, [{"name": "put"}])
-    assert "could not be loaded" in result["error"]
+    assert "the state is invalid" in result["error"]
 
 
 def test_a_query_cannot_act():
@@ -271,3 +270,42 @@ def test_a_model_checks_its_constraints_and_migrates_again_after_a_failed_item()
                        "code": "invalid_argument"}
     assert "cents: Input should be greater than or equal to 0" in overdrawn["error"]
     assert (first["state"], second["state"]) == ({"cents": 99}, {"cents": 98})
+
+
+class Login(pydantic.BaseModel):
+    password: Annotated[str, pydantic.Field(min_length=1), pydantic.AfterValidator("h({})".format)]
+
+
+@dataclasses.dataclass(slots=True)
+class Price:
+    cents: int
+    notes: list[str] = dataclasses.field(init=False, default_factory=list)
+
+    def __post_init__(self):
+        self.cents += 10
+
+
+class User:
+    logins: list[Login] = []
+    prices: list[Price] = []
+    level: Annotated[int, pydantic.AfterValidator(lambda level: level + 1)] = 0
+
+    def migrate(self, c, version):
+        self.logins[0].password = "reset"
+
+    @troupe.api
+    def add(self, c: troupe.Context, login: Login, price: Price) -> list[str]:
+        self.logins.append(login)
+        self.prices.append(price)
+        return self.prices[0].notes
+
+
+@pytest.mark.parametrize("stored, version, kept", [("h(a)", 2, "h(a)"), ("", 1, "reset")])
+def test_validators_change_a_message_but_no_stored_value(stored, version, kept):
+    app = troupe.App("a", version=2)
+    app.actor(User)
+    state = {"logins": [{"password": stored}], "prices": [{"cents": 110}], "level": 1}
+    add = {"name": "add", "params": {"login": {"password": "b"}, "price": {"cents": 200}}}
+    assert run_turn(app, "User", state, [add], state_version=version) == [{"value": [], "state": {
+        "logins": [{"password": kept}, {"password": "h(b)"}],
+        "prices": [{"cents": 110}, {"cents": 210}], "level": 1}}]

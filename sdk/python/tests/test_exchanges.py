@@ -11,6 +11,7 @@ from datetime import timedelta
 import pytest
 from aiohttp import web
 
+import conformance_app
 import troupe
 
 
@@ -243,3 +244,29 @@ def test_only_a_response_to_the_command_itself_ends_an_unknown_outcome(status, c
     with pytest.raises(troupe.Error) as failure:
         call(respond)
     assert failure.value.code == reported
+
+
+def test_waiting_for_a_result_outlasts_the_timeout_of_the_client():
+    status = {"phase": "completed", "version": 1, "result": 7, "error": "", "started_ms": 0,
+              "ended_ms": 0, "cancel_requested": False, "steps": 0, "queued_signals": 0,
+              "waiting_for": []}
+    responses = [error(504, "read_timed_out", True), web.json_response(status)]
+
+    async def respond(request):
+        return responses.pop(0)
+
+    async def scenario():
+        async with node(respond) as endpoints:
+            async with troupe.AsyncClient(endpoints=endpoints, timeout=timedelta(0)) as client:
+                return await client.workflow(conformance_app.total, "k").result()
+
+    assert run(scenario()) == 7
+
+
+def test_a_timeout_that_is_no_timedelta_is_named():
+    with troupe.Client(endpoints="127.0.0.1:1") as client:
+        for mistake in (lambda: troupe.AsyncClient(timeout=5),
+                        lambda: client.ref(Probe, "k").options(timeout=5),
+                        lambda: client.workflow(conformance_app.total, "k").result(5)):
+            with pytest.raises(TypeError, match="timeout must be a timedelta"):
+                mistake()

@@ -1,10 +1,12 @@
-"""The pool that runs plain handlers."""
+"""The pool that runs plain handlers, and test processes that threads start."""
 
+import os
+import signal
 import threading
 import time
 
 from troupe._threads import Threads
-from troupe.testing import wait_until
+from troupe.testing import Process, wait_until
 
 
 def test_jobs_that_compute_get_few_threads():
@@ -39,3 +41,13 @@ def test_a_job_that_computes_does_not_keep_others_from_starting():
     finally:
         done.set()
         threads.close()
+
+
+def test_a_process_outlives_the_thread_that_restarted_it(tmp_path):
+    process = Process(["sh", "-c", "echo ready; exec sleep 60"], os.environ, tmp_path / "log",
+                      lambda process: process.output)
+    thread = threading.Thread(target=process.restart)
+    thread.start()
+    thread.join()
+    wait_until(lambda: not os.path.exists(f"/proc/self/task/{thread.native_id}"))
+    assert process.stop() == -signal.SIGTERM

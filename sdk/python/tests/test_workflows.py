@@ -6,8 +6,9 @@ import gc
 import logging
 import sys
 from datetime import timedelta
-from typing import Any
+from typing import Annotated, Any
 
+import pydantic
 import pytest
 
 import conformance_app
@@ -376,3 +377,47 @@ def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
     shard.inbox[-1][1]["value"] = {}
     shard.drain()
     assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]
+
+
+def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays():
+    @dataclasses.dataclass
+    class Price:
+        cents: int
+
+        def __post_init__(self):
+            self.cents += 10
+
+    def quote() -> Price:
+        return Price(300)
+
+    async def flow(w: troupe.Workflow, price: Price) -> list[Price]:
+        return [price, await w.signal(Price), await w.run("quote", quote)]
+
+    shard = Shard(troupe.App("a"))
+    shard.app.workflow(name="W", signals=[Price])(flow)
+    for _ in range(2):
+        assert shard.call("W", "k", "start", price={"cents": 100})["value"] is None
+    shard.call("W", "k", "price", cents=200)
+    shard.drain()
+    assert shard.call("W", "k", "status")["value"]["result"] == [
+        {"cents": cents} for cents in (110, 210, 310)]
+
+
+def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step():
+    async def flow(w: troupe.Workflow, left: Annotated[int, pydantic.Field(gt=0)]) -> None:
+        await w.child(declared, "child", left - 1)
+
+    shard = Shard(troupe.App("a"))
+    declared = shard.app.workflow(name="W")(flow)
+    shard.call("W", "k", "start", left=1)
+    shard.drain()
+    status = shard.call("W", "k", "status")["value"]
+    assert (status["phase"], status["error"]) == ("failed", "left: Input should be greater than 0")
+
+
+def test_a_decoded_set_has_the_same_order_in_every_process():
+    async def flow(w: troupe.Workflow, names: set[str], fixed: frozenset[str]) -> list[str]:
+        return [*names, *fixed]
+
+    letters = list("abcdefghijklmnop")
+    assert Run(flow, names=letters[::-1], fixed=letters).after()["result"] == 2 * letters

@@ -53,6 +53,7 @@ class Handler:
         self.function = function
         self.is_async = inspect.iscoroutinefunction(function)
         self.params = Record().define(known, params)
+        self.validate = Record().define(known.validating, params).decode
         self.result = result
         self._order = [each.name for each in params]
         self._required = {each.name for each in params if each.default is REQUIRED
@@ -127,7 +128,8 @@ class ActorType:
             self._options["expiry_ms"] = milliseconds(expiry)
         if timeout is not None:
             self._options["timeout_ms"] = milliseconds(timeout)
-        self._construct = constructor_of(cls)
+        self._construct = constructor_of(cls, validates=False)
+        self._validate = constructor_of(cls, validates=True)
         self._is_model = issubclass(cls, pydantic.BaseModel)
         self._is_plain = not self._is_model and not dataclasses.is_dataclass(cls)
         self._methods = {name: method for base in reversed(cls.__mro__)
@@ -144,6 +146,13 @@ class ActorType:
 
     @cached_property
     def state(self) -> Record:
+        return self._state_in(self._known)
+
+    @cached_property
+    def _validated_state(self) -> Record:
+        return self._state_in(self._known.validating)
+
+    def _state_in(self, known: Types) -> Record:
         try:
             fields = [each._replace(default=ZERO) if each.default is REQUIRED else each
                       for each in fields_of(self.cls)]
@@ -152,7 +161,7 @@ class ActorType:
                 raise DefinitionError(f"the index {unknown[0]!r} is not one of its fields")
             if not self._is_model:  # A model checks this itself.
                 _check_hints(self.cls)
-            return Record().define(self._known, fields)
+            return Record().define(known, fields)
         except DefinitionError as error:
             raise misdeclared(self.cls, error) from None
 
@@ -203,13 +212,14 @@ class ActorType:
         return state
 
     def check(self, state: dict[str, Any]) -> None:
-        """A state that `load` rejects would fail every later handler."""
+        """Validates a copy. A state that cannot be decoded would fail every later handler."""
+        record = self._validated_state
         try:
-            values = self.state.decode(state)
+            values = record.decode(state)
             if not self._is_plain:
-                self._construct(values)
+                self._validate(values)
         except Exception as error:
-            raise Mismatch(f"the state could not be loaded: {error}") from error
+            raise Mismatch(f"the state is invalid: {error}") from error
 
     def decode_response(self, requested: Handler, value: Any) -> Any:
         return requested.result.decode(value)

@@ -16,7 +16,7 @@ from ._connection import Access, Connection
 from ._context import Context, checked_key, target_of
 from ._errors import DefinitionError, Error, misdeclared
 from ._runs import WorkflowType
-from ._values import Types, check_name, milliseconds
+from ._values import Types, check_name, milliseconds, seconds
 from ._worker import CONCURRENCY_MAX, Worker
 from ._workflow import Workflow
 
@@ -155,7 +155,7 @@ class App:
     def _worker(self, concurrency: int, grace: timedelta, access: Access) -> Worker:
         if not 1 <= concurrency <= CONCURRENCY_MAX:
             raise ValueError(f"concurrency must be from 1 to {CONCURRENCY_MAX}, not {concurrency}")
-        return Worker(self, Connection(access), concurrency, grace.total_seconds())
+        return Worker(self, Connection(access), concurrency, seconds(grace, "grace"))
 
     def _add(self, declared: ActorType, source: object) -> None:
         if self._types.setdefault(declared.name, declared) is not declared:

@@ -20,7 +20,7 @@ from ._connection import Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
 from ._runs import WorkflowType
-from ._values import encode_untyped, from_time_ms, same
+from ._values import encode_untyped, from_time_ms, same, seconds
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -81,7 +81,7 @@ class AsyncClient:
 
     def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
         self._connection = Connection(access)
-        self._timeout = timeout
+        self._timeout = seconds(timeout, "timeout")
 
     async def __aenter__(self) -> Self:
         return self
@@ -146,20 +146,20 @@ class AsyncClient:
             query["from"] = page["next"]
 
     async def _request(self, method: str, path: str, query: dict[str, Any], body: bytes | None,
-                       timeout: timedelta | None, headers: dict[str, str] | None = None,
+                       timeout: float, headers: dict[str, str] | None = None,
                        is_query: bool = True) -> Reply:
-        deadline = math.inf if timeout is None else time.monotonic() + timeout.total_seconds()
+        deadline = time.monotonic() + timeout
         uncertain: Error | None = None
         for attempt in itertools.count():
             endpoint = self._connection.endpoint
-            seconds = min(max(deadline - time.monotonic(), 0.001), 60,
+            allowed = min(max(deadline - time.monotonic(), 0.001), 60,
                           _FIRST_ATTEMPT_SECONDS << min(attempt, 5))
-            parameters = urlencode({**query, "timeout_ms": math.ceil(seconds * 1000)},
+            parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
                                    doseq=True, quote_via=quote)
             try:
                 return await self._connection.request(
                     endpoint, method, f"{path}?{parameters}", body,
-                    seconds + 0.5 + query.get("wait_ms", 0) / 1000, headers)
+                    allowed + 0.5 + query.get("wait_ms", 0) / 1000, headers)
             except Error as error:
                 if not is_transient(error):
                     if uncertain and error.code not in _DECISIVE:
@@ -184,7 +184,7 @@ class AsyncRef(Generic[A]):
     _client: AsyncClient = field(repr=False)
     _target: _Target = field(repr=False)
     key: str
-    _timeout: timedelta = field(repr=False)
+    _timeout: float = field(repr=False)
     _idempotency_key: str | None = field(default=None, repr=False)
     _traceparent: str | None = field(default=None, repr=False)
 
@@ -194,7 +194,8 @@ class AsyncRef(Generic[A]):
         safe to repeat after `outcome_unknown` or a restart."""
         if idempotency_key is not None:
             checked_key(idempotency_key, "idempotency_key")
-        return replace(self, _timeout=self._timeout if timeout is None else timeout,
+        return replace(self,
+                       _timeout=self._timeout if timeout is None else seconds(timeout, "timeout"),
                        _idempotency_key=idempotency_key or self._idempotency_key,
                        _traceparent=traceparent or self._traceparent)
 
@@ -237,13 +238,13 @@ class AsyncRef(Generic[A]):
         """Every event after `cursor`, or from now on. Waits through failovers and outages."""
         decode = self._target.declared.event.decode if self._target.declared else same
         while True:
-            page = await self._events(cursor, _WATCH_SECONDS, None)
+            page = await self._events(cursor, _WATCH_SECONDS, math.inf)
             for event in page["events"]:
                 yield Observed(decode(event["value"]), event["cursor"])
             cursor = page["cursor"]
 
-    async def _events(self, cursor: str | None, seconds: float, timeout: timedelta | None) -> Any:
-        query = {"key": self.key, "wait_ms": math.ceil(seconds * 1000),
+    async def _events(self, cursor: str | None, wait: float, timeout: float) -> Any:
+        query = {"key": self.key, "wait_ms": math.ceil(wait * 1000),
                  **({} if cursor is None else {"cursor": cursor})}
         return (await self._client._request("GET", f"{self._target.path}/-/events", query, None,
                                             timeout)).body
@@ -262,7 +263,7 @@ class AsyncRef(Generic[A]):
         return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
 
     async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,
-                    waits: bool = True) -> Observed[Any]:
+                    waits: bool = True, timeout_min: float = 0) -> Observed[Any]:
         headers = {} if waits else {"Prefer": "respond-async"}
         if not is_query:
             headers["Idempotency-Key"] = self._idempotency_key or secrets.token_hex(16)
@@ -271,7 +272,7 @@ class AsyncRef(Generic[A]):
         # As a parameter, because URL parsers remove the keys "." and ".." from a path.
         reply = await self._client._request(
             "POST", f"{self._target.path}/-/{quote(name, safe='')}", {"key": self.key},
-            to_json(message), self._timeout, headers, is_query)
+            to_json(message), max(self._timeout, timeout_min), headers, is_query)
         return Observed(reply.body, reply.headers.get("Troupe-Cursor", ""))
 
 
@@ -303,12 +304,12 @@ class AsyncRun(Generic[P, R]):
 
     async def result(self, timeout: timedelta | None = None) -> R:
         """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""
-        deadline = math.inf if timeout is None else time.monotonic() + timeout.total_seconds()
+        deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout, "timeout")
         cursor, self._start_cursor = self._start_cursor, ""
         if cursor:
-            await self._wait_for_event(cursor, min(deadline - time.monotonic(), _SHORT_RUN_SECONDS))
+            await self._wait_for_event(cursor, _SHORT_RUN_SECONDS, deadline - time.monotonic())
         while True:
-            read = await self._read()
+            read = await self._read(deadline - time.monotonic())
             status = read.value
             if status.phase == "completed":
                 return cast(R, status.result)
@@ -318,17 +319,18 @@ class AsyncRun(Generic[P, R]):
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
                                    + (f": {status.error}" if status.error else ""))
-            await self._wait_for_event(read.cursor, min(left, _WATCH_SECONDS))
+            await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
 
-    async def _wait_for_event(self, cursor: str, seconds: float) -> None:
+    async def _wait_for_event(self, cursor: str, wait: float, left: float) -> None:
         try:
-            await self._ref._events(cursor, max(seconds, 0.001), self._ref._timeout)
+            await self._ref._events(cursor, max(min(wait, left), 0.001),
+                                    max(self._ref._timeout, left))
         except Error as error:
             if error.code != "cursor_expired":
                 raise
 
-    async def _read(self) -> Observed[RunStatus[Any]]:
-        reply = await self._ref._post("status", {}, is_query=True)
+    async def _read(self, timeout_min: float = 0) -> Observed[RunStatus[Any]]:
+        reply = await self._ref._post("status", {}, is_query=True, timeout_min=timeout_min)
         body = reply.value
         result = (self._workflow._result.decode(body["result"]) if body["phase"] == "completed"
                   else None)

@@ -113,11 +113,12 @@ class _RunType(ActorType):
 
         def signal(kind: type, name: str) -> Handler:
             def queue(run: RunActor, c: Context, /, **_: Any) -> None:
+                codec = known.validating.codec(kind)
                 try:
-                    known.codec(kind).decode(c._item["params"])
+                    value = codec.decode(c._item["params"])
                 except ValueError as error:
                     raise CodedReject("invalid_argument", str(error)) from None
-                run.queue(c, name, c._item["params"])
+                run.queue(c, name, codec.encode(value))
             return Handler(name, "api", queue, known, fields_of(kind), VOID)
 
         return [
@@ -137,13 +138,14 @@ class RunActor:
     error: str = ""
     journal: str = ""
 
-    def start(self, c: Context, /, **_: Any) -> None:
-        given = c._item["params"]
+    def start(self, c: Context, /, **values: Any) -> None:
+        params = self.workflow._start.params
+        given = params.encode(values)
         if not self.phase:
             self._begin(c, given, {})
             return
-        journal, upgrade = _journal.read(self.journal), self.workflow._start.params.upgrade
-        if digest(upgrade(journal.get("first", journal["input"]))) != digest(upgrade(given)):
+        journal = _journal.read(self.journal)
+        if digest(params.upgrade(journal.get("first", journal["input"]))) != digest(given):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def queue(self, c: Context, name: str, value: Any) -> None:
@@ -216,8 +218,12 @@ class RunActor:
     def troupe_start_child(self, c: Context, tag: str, input: str) -> None:
         if self.phase:
             raise Reject(f"{self._name(c)} already exists; give the child another key")
-        given = self.workflow._start.params.with_defaults(from_json(input))
-        self._begin(c, given, {"parent": _parent(c, tag)})
+        start = self.workflow._start
+        try:
+            values = start.validate(start.params.with_defaults(from_json(input)))
+        except ValueError as error:
+            raise Reject(str(error)) from None
+        self._begin(c, start.params.encode(values), {"parent": _parent(c, tag)})
 
     @internal
     def troupe_cancel_child(self, c: Context, tag: str) -> None:

@@ -121,7 +121,7 @@ class Turn:
                 self._function, self._result = handler.function, handler.result
                 context._is_open = item["kind"] != "query"
                 try:
-                    params = handler.params.decode(item["params"])
+                    params = handler.validate(item["params"])
                 except (ValueError, OverflowError) as error:
                     raise CodedReject("invalid_argument", str(error)) from None
                 value = handler.function(actor, context, **params)

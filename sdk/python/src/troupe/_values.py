@@ -2,6 +2,9 @@
 
 A hint is compiled once, so that converting a value inspects no annotations. A converted value
 shares nothing mutable with the original.
+
+Encoding and decoding run none of the user's validators, which could change a stored value each
+time, or lock it away. Only the decoders of `Types.validating` do.
 """
 
 import base64
@@ -13,7 +16,7 @@ import math
 import re
 import types
 import typing
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
@@ -69,6 +72,12 @@ def milliseconds(duration: timedelta) -> int:
     if not isinstance(duration, timedelta):
         raise _expected("a timedelta", duration)
     return duration // _MILLISECOND
+
+
+def seconds(duration: timedelta, name: str) -> float:
+    if not isinstance(duration, timedelta):
+        raise TypeError(f"{name} must be a timedelta, not {duration!r:.60}")
+    return duration.total_seconds()
 
 
 def time_ms(time: datetime) -> int:
@@ -225,8 +234,21 @@ def _choice(by_name: dict[str, Any]) -> Codec:
     return Codec({"enum": list(by_name)}, encode, by_name.__getitem__)
 
 
+class SortedSet(set[Any]):
+    """The order of a plain set differs between processes, and so would a workflow's replays."""
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(sorted(super().__iter__(), key=repr))
+
+
+class SortedFrozenSet(frozenset[Any]):
+    def __iter__(self) -> Iterator[Any]:
+        return iter(sorted(super().__iter__(), key=repr))
+
+
 def _sequence(kind: type, element: Codec) -> Codec:
     is_set = kind in (set, frozenset)
+    made = SortedSet if kind is set else SortedFrozenSet if kind is frozenset else kind
 
     def encode(values: Any) -> list[Any]:
         if not isinstance(values, (list, tuple, set, frozenset)):
@@ -234,7 +256,7 @@ def _sequence(kind: type, element: Codec) -> Codec:
         encoded = _each(element.encode, values)
         return sorted(encoded, key=repr) if is_set else encoded
 
-    return Codec({"list": element.type}, encode, lambda values: kind(_each(element.decode, values)))
+    return Codec({"list": element.type}, encode, lambda values: made(_each(element.decode, values)))
 
 
 def _optional(element: Codec) -> Codec:
@@ -280,6 +302,10 @@ def fields_of(cls: type) -> list[Field]:
     hints = hints_of(cls)
     if dataclasses.is_dataclass(cls):
         missing = dataclasses.MISSING
+        for each in dataclasses.fields(cls):
+            if not each.init and each.default is missing and each.default_factory is missing:
+                raise DefinitionError(f"{each.name}: a field with init=False is not stored; give "
+                                      "it a default, or make it a property")
         return [Field(each.name, hints[each.name],
                       REQUIRED if each.default is missing else each.default,
                       None if each.default_factory is missing else each.default_factory)
@@ -288,12 +314,38 @@ def fields_of(cls: type) -> list[Field]:
             if not name.startswith("_") and ClassVar not in (hint, get_origin(hint))]
 
 
-def constructor_of(cls: type) -> Callable[[dict[str, Any]], Any]:
+def _restore_model(cls: type[pydantic.BaseModel], values: dict[str, Any]) -> Any:
+    made = cls.model_construct(**values)
+    made.__dict__.update(values)  # `model_post_init` has run.
+    return made
+
+
+def _restore_dataclass(cls: Any, values: dict[str, Any]) -> Any:
+    """Without `__init__`, as `pickle` does."""
+    made = cls.__new__(cls)
+    for field in dataclasses.fields(cls):
+        if field.name in values:
+            value = values[field.name]
+        elif field.default_factory is not dataclasses.MISSING:
+            value = field.default_factory()
+        elif field.default is not dataclasses.MISSING:
+            value = field.default
+        else:
+            raise Mismatch("is missing", field.name)
+        object.__setattr__(made, field.name, value)  # It may be frozen.
+    return made
+
+
+def constructor_of(cls: type, validates: bool) -> Callable[[dict[str, Any]], Any]:
     if issubclass(cls, pydantic.BaseModel):
         model = cls
-        return _validating(lambda values: model.model_validate(values, by_name=True))
+        if validates:
+            return _validating(lambda values: model.model_validate(values, by_name=True))
+        return functools.partial(_restore_model, model)
     if dataclasses.is_dataclass(cls):
-        return lambda values: cls(**values)
+        if validates:
+            return lambda values: cls(**values)
+        return functools.partial(_restore_dataclass, cls)
 
     def construct(values: dict[str, Any]) -> Any:
         made = cls()
@@ -379,9 +431,15 @@ def _convert(fields: list[tuple[str, Callable[[Any], Any]]],
 class Types:
     """Compiles hints, and collects the structs that they refer to."""
 
-    def __init__(self) -> None:
+    def __init__(self, validates: bool = False) -> None:
         self.structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
+        self._validates = validates
+
+    @functools.cached_property
+    def validating(self) -> "Types":
+        """Its decoders also run constraints, validators and `__post_init__`."""
+        return Types(validates=True)
 
     def codec(self, hint: Any) -> Codec:
         origin, arguments = get_origin(hint), get_args(hint)
@@ -450,27 +508,19 @@ class Types:
                 return mark
         plain = self.codec(hint)
         constraints = [mark for mark in marks if mark is not Retired]
-        if not constraints:
+        if not (constraints and self._validates):
             return plain
         parts = (hint, *constraints)
         constrained: Any = Annotated[parts]
         check = _validating(pydantic.TypeAdapter(constrained).validate_python)
-        return Codec(plain.type, lambda value: plain.encode(check(value)),
-                     lambda value: check(plain.decode(value)))
+        return Codec(plain.type, plain.encode, lambda value: check(plain.decode(value)))
 
     def _struct(self, cls: type) -> Codec:
-        record, construct = Record(), constructor_of(cls)
+        record, construct = Record(), constructor_of(cls, self._validates)
         check = _instance(cls, f"a {cls.__name__}")
-
-        def encode(value: Any) -> dict[str, Any]:
-            check(value)
-            if isinstance(value, pydantic.BaseModel):
-                # An assignment may have broken a constraint, and the value could then not be read.
-                construct(value.__dict__)
-            return record.encode_attributes(value)
-
         # Known before its fields, which may refer to it.
-        codec = self._codecs[cls] = Codec({"struct": cls.__name__}, encode,
+        codec = self._codecs[cls] = Codec({"struct": cls.__name__},
+                                          lambda value: record.encode_attributes(check(value)),
                                           lambda value: construct(record.decode(value)))
         try:
             self.structs[cls] = record.define(self, fields_of(cls))

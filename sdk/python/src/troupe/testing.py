@@ -14,6 +14,7 @@ import tempfile
 import time
 import urllib.request
 from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from pathlib import Path
 from typing import TypeVar
@@ -21,17 +22,20 @@ from typing import TypeVar
 from typing_extensions import Self
 
 from ._blocking import Client
+from ._values import seconds
 
 __all__ = ["Cluster", "Process", "wait_until"]
 
 T = TypeVar("T")
 _TIMEOUT = timedelta(seconds=60)
 _GRPC_OFFSET = 1000  # A node also listens this far above its HTTP port.
+# A process is killed when the thread that started it ends. This one lasts as long as the program.
+_starter = ThreadPoolExecutor(1, "troupe-starter")
 
 
 def wait_until(condition: Callable[[], T | None], timeout: timedelta = _TIMEOUT) -> T:
     """Returns the first true value of `condition()`, or raises TimeoutError."""
-    deadline = time.monotonic() + timeout.total_seconds()
+    deadline = time.monotonic() + seconds(timeout, "timeout")
     while not (value := condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"the condition was still false after {timeout}")
@@ -86,8 +90,9 @@ class Process:
     def _start(self) -> None:
         with self._log.open("ab") as log:
             self._log_start = log.tell()
-            self._process = subprocess.Popen(self._command, env=self._env, stdout=log, stderr=log,
-                                             stdin=subprocess.DEVNULL)
+            self._process = _starter.submit(lambda: subprocess.Popen(
+                self._command, env=self._env, stdout=log, stderr=log,
+                stdin=subprocess.DEVNULL)).result()
 
     def _wait_ready(self) -> None:
         def is_ready() -> bool:
