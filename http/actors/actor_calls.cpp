@@ -144,7 +144,7 @@ durable::encoded_outcome message_in(const request& r, const called_handler& call
   return durable::value_from_json(*called.active, called.described->message, r.body);
 }
 
-/// Only for a worker app, whose schema can change at any time.
+/// For an app whose schema may differ from the program's, by which the request was admitted.
 struct late_checks {
   const guard* door = nullptr;
   bool may_be_behind = false;  ///< a newer schema may accept what this node's rejects
@@ -174,10 +174,10 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
                     late_checks late) {
   auto active = app->active_schema(app->shard_of(path.actor));
   const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
-  if (!described) return reject_call(call, app, path, late, described.error());
-  if (late.door != nullptr && !late.door->confirm(call, need_of_call((*described)->is_query))) {
-    return;
-  }
+  if (!described && late.may_be_behind) return reject_call(call, app, path, late, {});
+  const bool is_query = described && (*described)->is_query;
+  if (late.door != nullptr && !late.door->confirm(call, need_of_call(is_query))) return;
+  if (!described) return call->respond(answer_of(described.error()));
   const called_handler called{std::move(active), *described};
   if (call->request().body.size() <= inline_json_bytes_max) {
     return send_actor_call(call, app, path, called, late, message_in(call->request(), called));
@@ -194,8 +194,9 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
 
 void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                 const guard& door) {
-  const bool has_workers = app->definition().has_workers;
-  call_by_schema(call, app, path, has_workers ? late_checks{&door, true} : late_checks{});
+  const auto& defined = app->definition();
+  const bool may_differ = defined.has_workers || defined.oldest_version != defined.version;
+  call_by_schema(call, app, path, {may_differ ? &door : nullptr, defined.has_workers});
 }
 
 }  // namespace troupe::http

@@ -8,8 +8,8 @@ namespace troupe::http {
 
 class guard;
 
-/// POST /actors/v1/{app}/{type}/{key}/{name}. Makes one attempt: the client retries. For a worker
-/// app it confirms the permission, by the schema with which it sends the call.
+/// POST /actors/v1/{app}/{type}/{key}/{name}. Makes one attempt: the client retries. It confirms
+/// the permission if it may send the call by another schema than the program's.
 void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                 const guard& door);
 

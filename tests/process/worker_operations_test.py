@@ -371,6 +371,8 @@ class WorkerOperationsTest(unittest.TestCase):
         self.assertEqual(allowed("POST", counters + "/a/add", {"by": 1}), ["writer"])
         self.assertEqual(allowed("GET", counters + "/a/events?wait_ms=0"), ["reader"])
         self.assertEqual(allowed("GET", counters), ["reader"])
+        unknown = send(outsider, "POST", counters + "/a/nothing", None, users["other"])
+        self.assertEqual(unknown.status, 403)
         for target in counters + "?states=true", counters + "/a", "/admin/v1/apps", "/kv/v1/a":
             self.assertEqual(allowed("GET", target), [])
         self.assertEqual(allowed("DELETE", "/admin/v1/apps/shop"), [])
