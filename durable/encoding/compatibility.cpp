@@ -77,8 +77,10 @@ class schema_comparison {
          });
     // Stored values, such as the message of a timer, would get a zero that nobody has chosen.
     for (const auto& [name, field] : extended) {
-      if (!field.is_required || base.contains(name)) continue;
-      differs(prefix + name, "missing", "required, without a default,");
+      const auto old = base.find(name);
+      if (!field.is_required || (old != base.end() && old->second.is_required)) continue;
+      differs(prefix + name, old == base.end() ? "missing" : "optional",
+              "required, without a default,");
     }
   }
 

@@ -346,6 +346,9 @@ TEST_CASE("a new version may add a parameter only with a default") {
   CHECK_THAT(rejected.error, Catch::Contains("Log.copy.level") && Catch::Contains("required"));
   params["level"].erase("required");
   CHECK(s.apply(declare_command{registered(next)->encoded_schema}).success);
+  params["level"]["required"] = true;
+  next["version"] = 3;
+  CHECK(!s.apply(declare_command{registered(next)->encoded_schema}).success);
 }
 
 TEST_CASE("a start message reaches a worker, without a sender") {
