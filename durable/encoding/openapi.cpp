@@ -222,8 +222,9 @@ class openapi_types {
       auto& property = properties[name] = describe(field.type, direction);
       if (field.is_required) required.push_back(name);
       // Generators differ on other defaults.
-      if (field.is_required || field.type.kind > type_kind::text || field.type.unit == json_unit)
+      if (field.is_required || field.type.kind > type_kind::text || field.type.unit == json_unit) {
         continue;
+      }
       const auto text = value_to_json(active_, field.type, field.default_value.view(),
                                       json_output_bytes_max, wide_);
       if (!text || *text == "null") continue;

@@ -84,8 +84,9 @@ void worker_host::start(caf::actor_system& system) {
   auto respond = [weak = weak_from_this()](const raft::bytes& request, completion done) {
     const auto self = weak.lock();
     if (!self) return done(host_is_stopping());
-    if (request.size() == 0)
+    if (request.size() == 0) {
       return done(response{raft::bytes(encode_take(self->report())), {}, {}});
+    }
     auto sent = decode_take<take_request>(request.view());
     if (!sent) return done(raft::unexpected(sent.error()));
     self->take(*std::move(sent), [done = std::move(done)](const auto& reply) {

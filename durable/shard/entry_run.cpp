@@ -34,7 +34,6 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
                      bool is_skipped)
     : active_(active),
       w_(w),
-      entry_(entry),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
       scope_{app, active, w.batch, w.record, w.limits, entry_id_, w.unrecorded},

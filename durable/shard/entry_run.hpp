@@ -54,7 +54,6 @@ class entry_run {
 
   const schema& active_;
   shard_write& w_;
-  const command& entry_;
   const leader_stamp stamp_;
   const std::string entry_id_;
   const run_scope scope_;

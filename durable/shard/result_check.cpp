@@ -24,7 +24,7 @@ error check_message(const schema& active, std::string_view type, const worker_ac
   return check_named("params", active, (*handler)->message, action.payload);
 }
 
-error first_of(error first, const error& second) {
+error first_of(const error& first, const error& second) {
   return first.code == error_code::ok ? second : first;
 }
 

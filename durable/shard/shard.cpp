@@ -283,8 +283,9 @@ bool shard::checked_schema::is_of(const shard_record& record) const {
 }
 
 error shard::conflict_with(const schema& declared, const shard_place& place) const {
-  if (place == place_)
+  if (place == place_) {
     return app_->has_workers ? error{} : check_compatible(declared, app_->schema);
+  }
   const auto describe = [](const shard_place& one) {
     return "shard " + std::to_string(one.index) + " of " + std::to_string(one.count);
   };

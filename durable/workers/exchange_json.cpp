@@ -275,8 +275,9 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
     add.pair("error", "code", name_of(item.failure.code), "message", item.failure.message);
   }
   if (item.kind >= item_kind::call) add.text("caller", item.caller);
-  if (!item.sender.type.empty())
+  if (!item.sender.type.empty()) {
     add.pair("sender", "type", item.sender.type, "key", item.sender.key);
+  }
   if (is_response || item.kind == item_kind::timer) {
     add.text(is_response ? "tag" : "timer", item.label);
   }

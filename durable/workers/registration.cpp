@@ -150,7 +150,7 @@ class schema_reader {
   void read_defaults(const std::string& name, std::size_t depth = 0) {
     if (finished_.contains(name)) return;
     for (const auto& [field, value] : *sources_.at(name)) {
-      const auto path = name + '.' + field;
+      const auto path = (name + '.').append(field);
       const json_object in(value, path);
       const auto* const given = in.find("default");
       if (given == nullptr) continue;
@@ -190,7 +190,7 @@ class schema_reader {
       if (kind != "api" && kind != "internal" && kind != "query") {
         one.fail("kind", "must be api, internal or query");
       }
-      actor.handlers[handler] = {add_struct(name + '.' + handler, one.object("params")),
+      actor.handlers[handler] = {add_struct((name + '.').append(handler), one.object("params")),
                                  type_or_void(one, "result"), kind != "internal", kind == "query"};
     }
   }
@@ -256,8 +256,9 @@ raft::expected<registration, error> parse_registration(const std::string& app,
   out.encoded_schema = encode_schema(described);
   out.schema_hash = hash_of_schema(out.encoded_schema);
   std::string rest;
-  for (const auto& one : out.timeouts)
+  for (const auto& one : out.timeouts) {
     rest += one.type + '=' + std::to_string(one.timeout_ms) + ' ';
+  }
   out.hash = codec::checksum64(out.encoded_schema, rest);
   return out;
 }

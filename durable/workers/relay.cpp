@@ -70,8 +70,9 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
 
 void relay::abandon(std::uint64_t id, const std::string& worker) {
   const auto at = sessions_.find(worker);
-  if (at != sessions_.end() && at->second.waiting && at->second.waiting->id == id)
+  if (at != sessions_.end() && at->second.waiting && at->second.waiting->id == id) {
     leave(at->second);
+  }
 }
 
 void relay::abandon_all() {

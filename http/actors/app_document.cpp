@@ -17,8 +17,9 @@ or_refusal<std::string> base_path_of(const request& r) {
   std::string removed(r.header("X-Forwarded-Prefix").value_or(""));
   std::erase(removed, ' ');
   std::ranges::replace(removed, ',', '/');
-  const bool is_path = std::ranges::all_of(removed, [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view("/-._~%").find(c) != std::string_view::npos;
+  const bool is_path = std::ranges::all_of(removed, [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view("/-._~%").find(c) != std::string_view::npos;
   });
   if (!is_path) return malformed_part("X-Forwarded-Prefix: is not a path, such as /api");
   auto path = std::string("/").append(removed).append("/").append(r.base).append("/");

@@ -35,8 +35,9 @@ void enroll_worker(const exchange_ptr& call, const host_ptr& host,
         answer_of({troupe::error_code::no_leader, "the app is not running here yet", {}}));
   }
   host->enroll(app, [call, app](const error& why) {
-    if (why.code == troupe::error_code::ok)
+    if (why.code == troupe::error_code::ok) {
       return call->respond(json_answer({{"registration", app->name()}}));
+    }
     const bool is_old = why.code == troupe::error_code::term_mismatch;
     call->respond(is_old ? answer_of(409, "superseded", why.message) : answer_of(why));
   });

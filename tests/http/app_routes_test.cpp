@@ -131,7 +131,8 @@ std::shared_ptr<direct_exchange> call_sing(std::size_t verses, bool has_worker =
   auto call = std::make_shared<direct_exchange>();
   call->sent = {"POST", "/actors/v1/tower/bell/north/sing", {}, {}, {}, {}};
   call->has_worker = has_worker;
-  http::call_actor(call, app, http::parse_actor_path(call->sent).value());
+  const http::guard unused(nullptr, http::guard::wording{});
+  http::call_actor(call, app, http::parse_actor_path(call->sent).value(), unused);
   return call;
 }
 

@@ -18,7 +18,7 @@ using testing::eventually;
 
 std::future<registration_result> begin_registering(node& on, groups::worker_app_request wanted) {
   const auto done = std::make_shared<std::promise<registration_result>>();
-  groups::register_worker_app(on, std::move(wanted), [done](auto r) { done->set_value(r); });
+  groups::register_worker_app(on, std::move(wanted), [done](const auto& r) { done->set_value(r); });
   return done->get_future();
 }
 

@@ -95,16 +95,15 @@ TEST_CASE("a C++ client gets a worker's result, and never a pending reply") {
   const auto connected = *client::connect(options);
   const ref<tally> actor(*connected, "tallies", "a");
 
-  auto called = actor.call(add{2}, {.timeout = patience, .idempotency_key = "once"});
+  auto called = actor.call(add{2}, {"once", patience});
   const auto taken = worker.take();
   CHECK(durable::decode_value<add>(taken.items.at(0).payload).value().by == 2);
-  auto early =
-      actor.call(add{2}, {.timeout = std::chrono::milliseconds(100), .idempotency_key = "once"});
+  auto early = actor.call(add{2}, {"once", std::chrono::milliseconds(100)});
   CHECK(early.get().error().code == error_code::outcome_unknown);
   CHECK(called.wait_for(std::chrono::seconds(0)) == std::future_status::timeout);
   worker.finish(taken, 7);
   CHECK(called.get().value() == 7);
-  CHECK(actor.call(add{2}, {.timeout = patience, .idempotency_key = "once"}).get().value() == 7);
+  CHECK(actor.call(add{2}, {"once", patience}).get().value() == 7);
 
   auto without_key = actor.call(add{3}, {.timeout = patience});
   worker.finish(worker.take(), 8);
@@ -125,7 +124,7 @@ TEST_CASE("calls that wait for a worker leave room for its turns and results") {
   std::vector<std::future<result>> calls;
   REQUIRE(eventually([&] {
     const durable::call_command call{{"tally", "a"}, "add", durable::encode_value(add{1})};
-    calls.push_back(only.group("tallies").propose(encode(call), {patience}));
+    calls.push_back(only.group("tallies").propose(encode(call), {patience, {}}));
     return group->waiting() == requests_max;
   }));
   worker.finish(worker.take(), 1);

@@ -105,7 +105,8 @@ TEST_CASE("a malformed exchange is rejected with its cause") {
       {std::string(100, '['), "nested"},
       {many, "values"}};
   for (const auto& [body, named] : bodies) {
-    const auto parsed = parse_exchange(body, [&](const std::string& /*name*/) { return app; });
+    const auto parsed = parse_exchange(
+        body, [&](const std::string& /*name*/) -> const auto& { return app; });
     REQUIRE(!parsed);
     CHECK_THAT(parsed.error().message, Catch::Contains(named));
   }

@@ -339,6 +339,7 @@ class simulated_workers {
   /// One shard, as in a rescue, or all, as in a restore.
   void roll_back_soon(std::uint32_t count) {
     std::vector<persistence::memory_keys> saved;
+    saved.reserve(count);
     for (std::uint32_t i = 0; i < count; ++i) saved.push_back(shards_[i]->main.state.keys());
     after(below(1000), [this, saved] {
       ++history_;

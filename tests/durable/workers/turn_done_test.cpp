@@ -10,6 +10,7 @@ namespace {
 
 using texts = std::vector<std::string>;
 
+constexpr std::uint64_t day_ms = 86'400'000;
 const std::string adds_x = R"([{"value":"ok","state":{"lines":["x"]}}])";
 const std::string adds_y = R"([{"value":"ok","state":{"lines":["y"]}}])";
 
@@ -41,7 +42,7 @@ TEST_CASE("a call is pending until its turn commits, and a repeat then gets the 
   }
   const auto key = s.call(call).pending_key;
   CHECK(s.summary.turns.woken == std::vector<actor_address>{{"Log", "a"}});
-  s.advance(3 * 86'400'000);  // neither a lane nor a key expires while it is pending
+  s.advance(3 * day_ms);  // neither a lane nor a key expires while it is pending
   CHECK(s.call(call).pending_key == key);
 
   const auto turn = s.turn_of("a");
@@ -51,7 +52,7 @@ TEST_CASE("a call is pending until its turn commits, and a repeat then gets the 
   CHECK(s.summary.turns.calls.at(0).key == key);
   CHECK(s.call(call).value == encode_value(std::string("ok")));
   CHECK(s.turn_of("a").is_null());
-  s.advance(2 * 86'400'000);
+  s.advance(2 * day_ms);
   CHECK(s.status().lanes + s.status().idempotency_keys.bytes == 0);
 }
 
