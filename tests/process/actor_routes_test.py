@@ -272,7 +272,7 @@ class ActorRoutesTest(unittest.TestCase):
         metrics = self.metrics()
         self.assertNotIn("o-1", metrics)
         reference = ROOT / "docs" / "reference"
-        section = (reference / "metrics.md").read_text().split("## Apps")[1].split("##")[0]
+        section = (reference / "metrics.md").read_text().split("## Apps")[1].split("\n## ")[0]
         names = "".join(re.findall(r"^\| (.*?) \|", section, re.M))
         self.assertCountEqual(re.findall(r"^# TYPE troupe_app(\w+)", metrics, re.M),
                               re.findall(r"`(?:troupe_app)?(_\w+)`", names))

@@ -1,6 +1,8 @@
 """troupectl backup with --keep and --every, and with TLS and accounts: docs/how-to/back-up.md."""
 
+import base64
 import fcntl
+import json
 import os
 import pathlib
 import shutil
@@ -140,6 +142,10 @@ class ScheduleTest(unittest.TestCase):
             self.assertIn(cause, done.stderr.decode())
 
 
+def revision_in(token):
+    return json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["rev"]
+
+
 class SecuredTest(unittest.TestCase):
     def start(self, password):
         """Returns a new cluster, and a function that runs troupectl on it."""
@@ -159,15 +165,16 @@ class SecuredTest(unittest.TestCase):
     def test_accounts_and_data_are_restored_to_a_cluster_with_other_secrets(self):
         cluster, old = self.start("oldsecret123")
         directory = pathlib.Path(cluster.directory) / "backups"
-        # Otherwise the account would equal a new one, whose tokens would be valid for it.
-        old("--token", old("login", "nacos"), "user", "password", "nacos")
+        _, new = self.start("newsecret123")
+        # A token is valid unless the account's last change has a higher log index than it names.
+        for _ in range(revision_in(new("login", "nacos")) + 1 - revision_in(old("login", "nacos"))):
+            old("--token", old("login", "nacos"), "user", "password", "nacos")
         old("--token", old("login", "nacos"), "kv", "put", "key", "value")
         backup = ("backup", directory, "--keep", "1")
         old(*backup, code=1)
         old(*backup, "--user", "nacos", typed="wrong", code=1)
         old("--token", "expired", *backup, "--user", "nacos")
         file, = directory.iterdir()
-        _, new = self.start("newsecret123")
         new("restore", "--replace", file, code=1)
         restore = ("restore", "--user", "nacos", file)
         self.assertIn("restored; not verified", new(*restore, "--replace", code=4))
