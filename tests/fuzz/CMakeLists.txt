@@ -24,11 +24,9 @@ set(fuzz_target_sources
   ${root}/durable/shard/schedule.cpp
   ${root}/durable/shard_report.cpp
   ${root}/durable/turns.cpp
-  ${root}/durable/app_definition.cpp
   ${root}/durable/trace_link.cpp
   ${root}/durable/shard/result_check.cpp
   ${root}/durable/shard/rows.cpp
-  ${root}/durable/shard/schedule.cpp
   ${root}/durable/workers/exchange_json.cpp
   ${root}/durable/workers/json_object.cpp
   ${root}/durable/workers/registration.cpp
