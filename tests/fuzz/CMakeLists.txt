@@ -19,7 +19,6 @@ set(fuzz_target_sources
   ${root}/cluster/health/report_format.cpp
   ${root}/durable/app_definition.cpp
   ${root}/durable/effects/effect_report.cpp
-  ${root}/durable/encoding/value_reader.cpp
   ${root}/durable/protocol.cpp
   ${root}/durable/shard/schedule.cpp
   ${root}/durable/shard_report.cpp
