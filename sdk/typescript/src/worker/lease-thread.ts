@@ -1,5 +1,5 @@
-// The script of a thread that stands in while a handler blocks the event loop. It renews the
-// worker's leases, and reports the line that blocks.
+// The script of a thread that renews the worker's leases while a handler blocks the event loop, and
+// reports the line that blocks.
 
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
