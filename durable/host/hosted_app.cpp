@@ -11,6 +11,7 @@
 #include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/host/app_replica.hpp"
+#include "durable/host/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
