@@ -264,7 +264,7 @@ async def nested_step(w: troupe.Workflow) -> None:
 
 @pytest.mark.parametrize("flow, text", [
     (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
-    (gathers, "only its own steps"), (exits, "SystemExit"), (forgets_await, "got Step step 1"),
+    (gathers, "only its own steps"), (exits, "SystemExit"), (forgets_await, "return await"),
     (too_many_steps, "1000 steps"), (too_large, "size limit"), (unfit_result, "does not fit"),
     (nested_step, "cannot use the workflow's steps")])
 def test_a_mistake_makes_the_run_stuck(flow, text):

@@ -167,8 +167,9 @@ class Pass:
             try:
                 self._decide(Outcome.COMPLETED, self.workflow._result.encode(returned.value))
             except Mismatch as error:
-                raise Mismatch(f"{error}; check the workflow's return type hint",
-                               "result") from None
+                advice = ("write `return await …`" if isinstance(returned.value, Step)
+                          else "check the workflow's return type hint")
+                raise Mismatch(f"{error}; {advice}", "result") from None
         finally:
             self._has_returned = not getattr(function, "cr_frame", None)
 
