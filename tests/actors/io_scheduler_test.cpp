@@ -77,8 +77,8 @@ TEST_CASE("a handler that throws ends alone: its thread goes on with the next") 
 }
 
 TEST_CASE("an actor runs on the thread that serves the sockets") {
-  io_system s(1);
   std::promise<std::thread::id> ran;
+  io_system s(1);
   const auto one = s.system->spawn(
       [](counting_actor::pointer self, std::promise<std::thread::id>* on) {
         return counting_actor::behavior_type{[=](int) {
@@ -93,9 +93,9 @@ TEST_CASE("an actor runs on the thread that serves the sockets") {
 
 TEST_CASE("an actor that is slow leaves messages for its next turn, so that others have theirs") {
   using namespace std::chrono_literals;
-  io_system s(1);
   std::atomic<int> handled = 0;
   std::promise<int> before;
+  io_system s(1);
   const auto slow = s.system->spawn(
       [](counting_actor::pointer self, std::atomic<int>* count) {
         return counting_actor::behavior_type{[=](int left) {
@@ -136,8 +136,8 @@ TEST_CASE("an actor that holds a thread of the sockets is named in the log") {
   spdlog::set_default_logger(std::make_shared<spdlog::logger>(
       "own", std::make_shared<spdlog::sinks::ostream_sink_mt>(written)));
   {
-    io_system s(1);
     std::promise<void> handled;
+    io_system s(1);
     const auto slow = s.system->spawn(
         [](counting_actor::stateful_pointer<dawdler_state> self, std::promise<void>* done) {
           return counting_actor::behavior_type{[=](int ms) {
@@ -269,8 +269,8 @@ TEST_CASE("actors of another system are not run where they are woken") {
 }
 
 TEST_CASE("sockets have their turn while an actor always has a message") {
-  io_system s(1);
   std::atomic<bool> served = false;
+  io_system s(1);
   const auto restless = s.system->spawn(
       [](counting_actor::pointer self, const std::atomic<bool>* enough) {
         return counting_actor::behavior_type{[=](int) {
