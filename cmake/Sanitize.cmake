@@ -6,9 +6,12 @@ if(TROUPE_SANITIZE)
   endif()
   # Checks indexes. The address sanitizer misses one that lands in another allocation.
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
-  # Compiles no slower than -O0 -g (15.0 s against 17.6 s for a unit with CAF) and runs faster.
-  # Sanitizer reports need only line numbers.
-  set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1")
+  # The level at which each compiler is fastest. Sanitizer reports need only line numbers.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1")
+  else()
+    set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
+  endif()
   # xxHash's always_inline functions are too large for -Og.
   add_compile_definitions($<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS>)
 endif()

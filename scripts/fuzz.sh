@@ -56,7 +56,7 @@ fuzz_every() {
 
 test_fuzz() {
   local names name seconds worker workers=()
-  install_packages packages-fuzz.txt
+  install_packages packages-sanitizers.txt
   try_build fuzz || return
   mapfile -t names < <(fuzz_names)
   seconds=$((FUZZ_SECONDS * FUZZ_AT_A_TIME / ${#names[@]}))

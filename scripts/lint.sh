@@ -2,6 +2,8 @@
 # lint.sh: lints the files that are not exempt, and installs the tools that they need. Sourced by
 # test, after test.sh.
 
+LINT_COUNTS=$TROUPE_ROOT/build/lint-counts
+
 prepare_tool() {
   case $1 in
     eslint | typescript) install_packages_for npm packages-npm.txt ;;
@@ -15,18 +17,29 @@ prepare_tool() {
   esac
 }
 
-test_lint() {
-  local counts=$TROUPE_ROOT/build/lint-counts tool
+prepare_lint() {
+  local tool
   mkdir -p build
-  rm -f "$counts"
+  rm -f "$LINT_COUNTS"
   for tool in $(python3 scripts/lint/lint.py --tools); do
     prepare_tool "$tool"
   done
-  GLIBC_TUNABLES=$HUGE_PAGES python3 scripts/lint/lint.py --counts "$counts"
-  if [ -s "$counts" ]; then
-    count $(cat "$counts")
+}
+
+run_lint() { GLIBC_TUNABLES=$HUGE_PAGES python3 scripts/lint/lint.py --counts "$LINT_COUNTS"; }
+
+# Counts the results of run_lint, and tests the lint scripts themselves.
+finish_lint() {
+  if [ -s "$LINT_COUNTS" ]; then
+    count $(cat "$LINT_COUNTS")
   else
     count 0 1
   fi
   if python3 tests/lint/lint_test.py; then count 1 0; else count 0 1; fi
+}
+
+test_lint() {
+  prepare_lint
+  run_lint
+  finish_lint
 }

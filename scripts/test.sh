@@ -88,7 +88,11 @@ with_sanitizer() {
   run_ctest "$preset" -R "$pattern"
 }
 
-test_asan() { with_sanitizer asan ${*:-$ASAN_TESTS routes}; }
+test_asan() {
+  install_packages packages-sanitizers.txt
+  with_sanitizer asan ${*:-$ASAN_TESTS routes}
+}
+
 test_tsan() { with_sanitizer tsan ${*:-$TSAN_TESTS}; }
 
 # Whole clusters in virtual time; with --defect, of a core that has a planted defect.
@@ -137,28 +141,32 @@ timed() {
   say "$1 took $((SECONDS - begin)) s"
 }
 
-# Builds for the last tests with the processor time that nobody else wants. What fails here fails
-# again when those tests build, and is reported there.
-build_ahead() {
+# Most tests wait for nodes and clients. This uses the processor time that they leave. A build that
+# fails here fails again when its tests need it, and is reported there.
+work_in_background() {
   chrt --idle -p 0 "$BASHPID"
-  configure_and_build asan $(printf '%s_tests ' ${ASAN_TESTS//\//_}) limits_app &&
-    configure_and_build fuzz
+  configure_and_build asan $(printf '%s_tests ' ${ASAN_TESTS//\//_}) raft_script limits_app
+  configure_and_build fuzz
+  run_lint >build/lint-output.log 2>&1
 }
 
 test_all() {
-  local ahead
-  timed lint
+  local background
+  # Before any build: an installation may upgrade system headers, which empties the compiler cache.
+  install_packages packages-sanitizers.txt
+  prepare_lint
+  work_in_background >build/background.log 2>&1 &
+  background=$!
   timed site
   timed unit
-  install_packages packages-fuzz.txt
-  # Nodes and clients mostly wait.
-  build_ahead >build/ahead.log 2>&1 &
-  ahead=$!
   timed process
   timed sdk
   timed clients
   timed install
-  wait "$ahead"
+  say "waiting for the sanitizer builds and the linters, after $SECONDS s"
+  wait "$background"
+  cat build/lint-output.log
+  finish_lint
   timed asan
   timed fuzz
 }

@@ -1,5 +1,8 @@
 # Deprecated functions must still work.
 add_compile_options(-Wno-deprecated-declarations)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22)
+  add_compile_options(-Wno-c2y-extensions)  # Catch2 uses __COUNTER__
+endif()
 
 set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
 
@@ -166,7 +169,8 @@ if(TROUPE_APPS)
       add_test(NAME "routes: ${name}"
                COMMAND ${CMAKE_COMMAND} -E env TROUPE_BUILD=${PROJECT_BINARY_DIR}
                        python3 ${CMAKE_CURRENT_SOURCE_DIR}/process/run.py ${name})
-      set_tests_properties("routes: ${name}" PROPERTIES RESOURCE_LOCK ports TIMEOUT 600)
+      # They take longest, so they start first.
+      set_tests_properties("routes: ${name}" PROPERTIES RESOURCE_LOCK ports TIMEOUT 600 COST 100)
     endforeach()
   endif()
   add_executable(sharded_bank process/sharded_bank.cpp)
