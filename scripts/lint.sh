@@ -20,7 +20,7 @@ prepare_tool() {
 prepare_lint() {
   local tool
   mkdir -p build
-  rm -f "$LINT_COUNTS"
+  rm -f "$LINT_COUNTS" build/lint-output.log
   for tool in $(python3 scripts/lint/lint.py --tools); do
     prepare_tool "$tool"
   done

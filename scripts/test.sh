@@ -32,7 +32,9 @@ run_ctest() {
   local all failed
   all=$(junit_number "$results" tests)
   failed=$(($(junit_number "$results" failures) + $(junit_number "$results" disabled)))
+  failed=$((failed + $(junit_number "$results" skipped)))  # as when its program is missing
   count $((all - failed)) "$failed"
+  [ "$all" -gt 0 ] || count 0 1
 }
 
 # try_build PRESET [TARGET…]: a build that fails is a test that failed.
@@ -129,8 +131,9 @@ test_install() {
       "failed "*) count 0 1 ;;
     esac
   done < <(
-    bash tests/install/install_test.sh build/release 2>&1
-    bash tests/install/package_test.sh build/release 2>&1
+    for script in install_test.sh package_test.sh; do
+      bash "tests/install/$script" build/release 2>&1 || echo "failed  $script"
+    done
   )
 }
 
@@ -152,11 +155,15 @@ work_in_background() {
 
 test_all() {
   local background
-  # Before any build: an installation may upgrade system headers, which empties the compiler cache.
+  GIBIBYTES_PER_JOB=$((2 * GIBIBYTES_PER_JOB))  # two builds run at a time
+  # Before any build: a compiler may upgrade the system headers, which invalidates cached objects.
   install_packages packages-sanitizers.txt
   prepare_lint
-  work_in_background >build/background.log 2>&1 &
+  set -m  # in its own process group, so that it can be stopped with its children
+  work_in_background </dev/null >build/background.log 2>&1 &
   background=$!
+  set +m
+  trap "kill -- -$background" EXIT
   timed site
   timed unit
   timed process
@@ -165,6 +172,7 @@ test_all() {
   timed install
   say "waiting for the sanitizer builds and the linters, after $SECONDS s"
   wait "$background"
+  trap - EXIT
   cat build/lint-output.log
   finish_lint
   timed asan
