@@ -30,13 +30,13 @@ def own(name: str, series: str, shown: bool = True) -> tuple[Versus]:
 
 
 def worker(language: str) -> list[Row]:
+    is_first = language == "TypeScript"
     return [
         Row(f"{language} calls", "workers", f"{language}, 256 clients", (
-            Versus("Restate", "Restate, 256 clients", shown=False),
             Versus("Restate, one partition", "Restate with one partition, 256 clients",
-                   shown=language == "TypeScript"))),
+                   shown=is_first),)),
         Row(f"one {language} call", "workers", f"{language}, 1 client",
-            (Versus("Restate", "Restate, 1 client", shown=False),), P50)]
+            (Versus("Restate", "Restate, 1 client", shown=is_first),), P50)]
 
 
 def sharded(title: str, load: str, unit: str = RATE) -> Row:
@@ -77,7 +77,7 @@ TABLES = {
     "workers": [
         *worker("TypeScript"), *worker("Python"),
         Row("Python workflow runs", "worker_workflows", r"Python, \d+ clients",
-            (Versus("Temporal", r"Temporal, \d+ clients", shown=False),))],
+            (Versus("Temporal", r"Temporal, \d+ clients"),))],
     "shards": [
         *(Row(f"native calls, {count} shards", "shards", f"calls, {count} shards",
               own("one shard", "calls, 1 shard", shown=False)) for count in (16, 256)),
