@@ -79,6 +79,17 @@ verify_unit() {
   systemd-analyze verify --man=no "$WORK/troupe.service"
 }
 
+# An unknown setting is only a warning, so any line about this unit counts as a failure.
+verify_worker_unit() {
+  local report
+  sed -n '/^\[Unit\]$/,/^.\{3\}$/p' docs/how-to/run-workers.md |
+    sed '$d; s|^ExecStart=[^ ]*|ExecStart=/bin/true|' >"$WORK/worker.service"
+  report=$(systemd-analyze verify --man=no "$WORK/worker.service" 2>&1) &&
+    [[ $report != *worker.service* ]] && return
+  echo "$report"
+  return 1
+}
+
 is_ready() {
   "$ROOT/usr/bin/troupectl" --endpoints "127.0.0.1:$1" --timeout 1 status | grep -q " ready"
 }
@@ -132,6 +143,7 @@ check "changed settings survive an upgrade" keeps_settings
 check "the package depends on the programs' libraries" names_libraries
 check "the maintainer scripts are executable and parse" has_sound_scripts
 command -v systemd-analyze >/dev/null && check "systemd takes the unit" verify_unit
+command -v systemd-analyze >/dev/null && check "systemd takes the worker unit" verify_worker_unit
 check "a node runs with the settings from the package, and stops on SIGTERM" run_node
 check "the command of the StatefulSet forms a cluster" \
   env TROUPED="$ROOT/usr/bin/trouped" TROUPECTL="$ROOT/usr/bin/troupectl" \
