@@ -6,7 +6,8 @@ if(TROUPE_SANITIZE)
   endif()
   # Checks indexes. The address sanitizer misses one that lands in another allocation.
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
-  # The level at which each compiler is fastest. Sanitizer reports need only line numbers.
+  # Chosen for compile time: GCC is no slower with -Og than with -O0, and its result runs faster.
+  # Sanitizer reports need only line numbers.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1")
   else()
