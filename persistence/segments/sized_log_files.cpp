@@ -27,7 +27,7 @@ constexpr std::uint64_t step_bytes = 4U << 20U;
 /// A sync of blocks that were only reserved also writes metadata. So a window is filled with zeros
 /// first, unless the one before took fewer appends: then writing each block twice costs more.
 constexpr std::uint64_t window_bytes = 512U << 10U;
-constexpr std::uint64_t window_appends_min = 10;
+constexpr std::uint64_t window_appends_min = 32;
 /// Linux caches the bytes of one write as a unit, and every later sync visits all of that unit.
 constexpr std::size_t zeros_bytes = 16U << 10U;
 static_assert(step_bytes % window_bytes == 0 && window_bytes % zeros_bytes == 0);

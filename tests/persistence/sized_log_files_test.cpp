@@ -77,9 +77,9 @@ TEST_CASE("log: the zeros that precede small writes never replace an entry") {
   log_fixture log(nullptr, 8U << 20U);
   log.load(three);
   // Crosses several windows, with small writes and with one that is larger than a window.
-  constexpr std::uint64_t count = 120;
+  constexpr std::uint64_t count = 240;
   for (std::uint64_t i = 1; i <= count; ++i) {
-    const auto bytes = i == 60 ? 700'001 : 20'000 + i;
+    const auto bytes = i == 120 ? 700'001 : 10'000 + i;
     REQUIRE(
         log.append(log_fixture::write_of(i, {1}, raft::hard_state{raft::term{1}, {}}, bytes)).ok());
   }
