@@ -93,6 +93,11 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   options.avoid_unnecessary_blocking_io = true;
   options.write_buffer_size = wanted.write_buffer_bytes;
   options.max_write_buffer_number = 4;
+  // A Bloom filter, so that looking up a new key does not search the memtables.
+  options.memtable_whole_key_filtering = true;
+  options.memtable_prefix_bloom_size_ratio = 0.02;
+  // memtable_insert_with_hint_prefix_extractor would make sorted batches faster, but RocksDB 7.8
+  // loses data if it is combined with range deletions (facebook/rocksdb#12558).
   // Each round of write-back spans most of the key range, so compacting level 0 rewrites the whole
   // next level. Twice the default number of files halves that work.
   options.level0_file_num_compaction_trigger = 8;

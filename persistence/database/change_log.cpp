@@ -5,6 +5,7 @@
 #include <array>
 #include <compare>
 #include <cstring>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -26,6 +27,22 @@ void make_room(std::vector<Element>& in, std::size_t more) {
 
 std::uint32_t hash_of_key(std::string_view key) {
   return static_cast<std::uint32_t>(codec::checksum64(key)) | 1U << 31U;
+}
+
+std::uint8_t section_of(std::string_view key) {
+  constexpr auto offset = change_log::section_offset;
+  return key.size() > offset ? static_cast<std::uint8_t>(key[offset]) : 0;
+}
+
+/// At least those of all keys in [start, end).
+std::bitset<256> sections_in(std::string_view start, std::string_view end) {
+  constexpr auto offset = change_log::section_offset;
+  std::bitset<256> sections;
+  if (start.substr(0, offset) != end.substr(0, offset)) return sections.set();
+  sections.set(section_of(start));
+  for (auto s = section_of(start); s < section_of(end); ++s) sections.set(s);
+  if (end.size() > offset + 1) sections.set(section_of(end));
+  return sections;
 }
 
 std::size_t common_key_bytes(const std::vector<change>& changes) {
@@ -123,12 +140,18 @@ bool change_log::order::operator()(const probe& a, position b) const {
   return compared != 0 ? compared < 0 : a.behind <= b;
 }
 
+bool change_log::buffer::has(const change& c) const {
+  return std::less_equal<>()(bytes.get(), c.bytes) && std::less<>()(c.bytes, bytes.get() + size);
+}
+
 char* change_log::room_for(std::size_t bytes) {
   if (bytes > free_bytes_) {
-    free_bytes_ = std::max(bytes, next_buffer_);
+    const auto size = std::max(bytes, next_buffer_);
+    buffers_.push_back({std::shared_ptr<char[]>(new char[size]), size});
     next_buffer_ = std::min(next_buffer_ * 4, buffer_max);
-    free_ = buffers_.emplace_back(new char[free_bytes_]).get();
-    buffer_bytes_ += free_bytes_;
+    free_ = buffers_.back().bytes.get();
+    free_bytes_ = size;
+    buffer_bytes_ += size;
   }
   free_bytes_ -= bytes;
   return std::exchange(free_, free_ + bytes);
@@ -142,7 +165,7 @@ void change_log::add(std::string_view prefix, std::string_view key, std::string_
   std::copy(value.begin(), value.end(), end);
   changes_.push_back({at, static_cast<std::uint32_t>(key_bytes),
                       static_cast<std::uint32_t>(value.size()), is_erased,
-                      hash_of_key({at, key_bytes})});
+                      section_of({at, key_bytes}), hash_of_key({at, key_bytes})});
 }
 
 void change_log::put(std::string_view prefix, std::string_view key, std::string_view value) {
@@ -182,6 +205,8 @@ void change_log::append(change_log& later) {
   buffer_bytes_ += std::exchange(later.buffer_bytes_, 0);
   // What is free lies in a buffer that is no longer the last one.
   free_bytes_ = 0;
+  later.index_.clear();
+  later.indexed_ = 0;
   later.latest_.clear();
   later.previous_.clear();
   later.truncate(0);
@@ -213,8 +238,15 @@ std::vector<std::string> change_log::discarded(std::size_t seen) const {
   return keys;
 }
 
-void change_log::build_index() const {
-  for (; indexed_ < changes_.size(); ++indexed_) index_.insert(static_cast<position>(indexed_));
+void change_log::build_index(std::string_view start, std::string_view end) const {
+  const auto add_if_in = [this](const auto& sections, std::size_t at) {
+    if (sections[changes_[at].section]) index_.insert(static_cast<position>(at));
+  };
+  if (const auto added = sections_in(start, end) & ~indexed_sections_; added.any()) {
+    for (std::size_t at = 0; at < indexed_; ++at) add_if_in(added, at);
+    indexed_sections_ |= added;
+  }
+  for (; indexed_ < changes_.size(); ++indexed_) add_if_in(indexed_sections_, indexed_);
 }
 
 std::optional<change> change_log::find(std::string_view key, std::size_t seen) const {
@@ -231,18 +263,22 @@ std::optional<change> change_log::find(std::string_view key, std::size_t seen) c
 std::vector<change> change_log::range(std::string_view start, std::string_view end,
                                       std::size_t seen, std::size_t count_max) const {
   const std::lock_guard guard(mutex_);
-  build_index();
+  build_index(start, end);
   std::vector<change> found;
-  for (auto at = index_.lower_bound(probe{start, 0}); at != index_.end(); ++at) {
-    const auto& c = changes_[*at];
-    const bool is_new = found.empty() || found.back().key() != c.key();
-    if (c.key() >= end || (is_new && found.size() == count_max)) break;
-    if (*at >= seen) continue;
-    if (is_new) {
-      found.push_back(c);
-    } else {
-      found.back() = c;
+  // Most keys have one or two changes, but a hot one has thousands.
+  const auto advance = [this](auto at, const probe& to) {
+    constexpr int steps_max = 8;
+    for (int steps = 0; steps < steps_max; ++steps, ++at) {
+      if (at == index_.end() || !index_.key_comp()(*at, to)) return at;
     }
+    return index_.lower_bound(to);
+  };
+  auto at = index_.lower_bound(probe{start, 0});
+  while (at != index_.end() && found.size() < count_max && changes_[*at].key() < end) {
+    const auto key = changes_[*at].key();
+    const auto unseen = advance(at, {key, seen});
+    if (unseen != at) found.push_back(changes_[*std::prev(unseen)]);
+    at = advance(unseen, {key, SIZE_MAX});
   }
   return found;
 }
@@ -250,7 +286,7 @@ std::vector<change> change_log::range(std::string_view start, std::string_view e
 std::vector<change> change_log::reverse_range(std::string_view start, std::string_view end,
                                               std::size_t seen, std::size_t count_max) const {
   const std::lock_guard guard(mutex_);
-  build_index();
+  build_index(start, end);
   std::vector<change> found;
   auto at = index_.lower_bound(probe{end, 0});
   while (at != index_.begin() && found.size() < count_max) {
@@ -271,6 +307,28 @@ std::vector<change> change_log::newest() const {
     if (known.exchange(changes_[at], at) == no_position) last.push_back(changes_[at]);
   }
   return sorted_by_key(last);
+}
+
+std::shared_ptr<change_log> change_log::without_overwritten() const {
+  key_table latest(changes_);
+  for (position at = 0; at < changes_.size(); ++at) latest.exchange(changes_[at], at);
+  auto kept = std::make_shared<change_log>();
+  auto in = buffers_.begin();
+  for (position at = 0; at < changes_.size(); ++at) {
+    const auto& c = changes_[at];
+    if (std::ranges::binary_search(discards_, at)) {
+      kept->discards_.push_back(static_cast<position>(kept->changes_.size()));
+    } else if (latest.find(c.key()) != at) {
+      continue;
+    }
+    kept->changes_.push_back(c);
+    if (c.key_bytes + c.value_bytes == 0) continue;
+    while (!in->has(c)) ++in;
+    if (!kept->buffers_.empty() && kept->buffers_.back().has(c)) continue;
+    kept->buffers_.push_back(*in);
+    kept->buffer_bytes_ += in->size;
+  }
+  return kept;
 }
 
 }  // namespace troupe::persistence

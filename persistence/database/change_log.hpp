@@ -3,6 +3,7 @@
 // Knows nothing of what lies below the changes, and of groups.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "persistence/database/state_keys.hpp"
+
 namespace troupe::persistence {
 
 /// Points into the log that it came from.
@@ -21,6 +24,7 @@ struct change {
   std::uint32_t key_bytes = 0;
   std::uint32_t value_bytes = 0;
   bool is_erased = false;
+  std::uint8_t section = 0;    ///< see change_log::section_offset
   std::uint32_t key_hash = 0;  ///< computed once, for every table that the change enters
 
   [[nodiscard]] std::string_view key() const { return {bytes, key_bytes}; }
@@ -31,6 +35,10 @@ struct change {
 /// returned. Keys and values are shorter than 4 GiB.
 class change_log {
  public:
+  /// Keys with the same byte at this offset form a section, and only the sections that a range has
+  /// touched are kept in order. Processors usually begin a key with its kind, and scan few kinds.
+  static constexpr std::size_t section_offset = state_prefix_bytes;
+
   change_log() = default;
   change_log(const change_log&) = delete;
   change_log& operator=(const change_log&) = delete;
@@ -67,6 +75,9 @@ class change_log {
   /// The newest change of each key, in order of the keys. Builds no index. Only when nobody writes
   /// any more: it takes long, and so takes no lock that readers would wait for.
   [[nodiscard]] std::vector<change> newest() const;
+  /// A log with the same effect and only the newest change of each key, which shares the buffers
+  /// of those changes. No other thread may write.
+  [[nodiscard]] std::shared_ptr<change_log> without_overwritten() const;
 
  private:
   using position = std::uint32_t;
@@ -97,6 +108,13 @@ class change_log {
     std::size_t used_ = 0;
   };
 
+  struct buffer {
+    std::shared_ptr<char[]> bytes;
+    std::size_t size = 0;
+
+    [[nodiscard]] bool has(const change& c) const;
+  };
+
   struct probe {
     std::string_view key;
     std::size_t behind;  ///< stands before the change at this position of the same key
@@ -111,18 +129,20 @@ class change_log {
 
   char* room_for(std::size_t bytes);
   void add(std::string_view prefix, std::string_view key, std::string_view value, bool is_erased);
-  void build_index() const;
+  /// Afterwards index_ has at least all changes in [start, end).
+  void build_index(std::string_view start, std::string_view end) const;
 
   mutable std::mutex mutex_;
   std::vector<change> changes_;
   std::vector<position> discards_;  ///< ascending
-  std::vector<std::unique_ptr<char[]>> buffers_;
+  std::vector<buffer> buffers_;   ///< in the order of their changes
   std::size_t buffer_bytes_ = 0;  ///< of all buffers
   std::size_t next_buffer_ = 1024;
   char* free_ = nullptr;  ///< in the last buffer
   std::size_t free_bytes_ = 0;
   mutable std::set<position, order> index_{order{&changes_}};  ///< by key, then oldest first
-  mutable std::size_t indexed_ = 0;                            ///< so many changes are in it
+  mutable std::size_t indexed_ = 0;                            ///< it has seen so many changes
+  mutable std::bitset<256> indexed_sections_;                  ///< and has those of these sections
   // For find(), which does not need the keys in order.
   mutable key_table latest_{changes_};
   mutable std::vector<position> previous_;  ///< for each change in latest_: its key's one before

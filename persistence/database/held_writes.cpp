@@ -14,6 +14,21 @@ std::uint64_t held_writes::add(change_log& committed) {
   return added_->bytes() - before;
 }
 
+/// Views that are open keep the old log.
+std::uint64_t held_writes::drop_overwritten() {
+  // Smaller changes are so many that looking at each would hold up the group.
+  constexpr std::uint64_t average_bytes_min = 4096;
+  constexpr std::uint64_t growth_bytes_min = 1U << 20U;
+  std::shared_ptr<change_log> old;
+  const std::lock_guard guard(mutex_);
+  const auto bytes = added_->bytes();
+  const bool has_grown = bytes >= kept_bytes_ + std::max(growth_bytes_min, kept_bytes_ / 4);
+  if (!has_grown || bytes < average_bytes_min * added_->size()) return 0;
+  old = std::exchange(added_, added_->without_overwritten());
+  kept_bytes_ = added_->bytes();
+  return bytes - kept_bytes_;
+}
+
 std::vector<changes_seen> held_writes::seen_now() const {
   std::vector<changes_seen> seen;
   seen.reserve(2 + written_.size());
@@ -33,6 +48,7 @@ std::shared_ptr<const change_log> held_writes::begin_writing() {
   const std::lock_guard guard(mutex_);
   if (!being_written_ && added_->size() > 0) {
     being_written_ = std::exchange(added_, std::make_shared<change_log>());
+    kept_bytes_ = 0;
   }
   return being_written_;
 }
@@ -53,6 +69,7 @@ std::uint64_t held_writes::clear() {
   auto dropped = std::make_shared<change_log>();
   const std::lock_guard guard(mutex_);
   dropped.swap(added_);
+  kept_bytes_ = 0;
   gaps->clear();
   return dropped->bytes();
 }

@@ -27,6 +27,9 @@ class held_writes {
  public:
   /// Takes the changes over. Answers how many bytes more are held.
   std::uint64_t add(change_log& committed);
+  /// Frees large values that later changes have overwritten, so that they do not force an early
+  /// round. Call it for every commit: it takes amortized constant time. Returns the bytes freed.
+  std::uint64_t drop_overwritten();
 
   /// What is held at this moment, then the written logs that are still in memory; newest first.
   [[nodiscard]] std::vector<changes_seen> seen() const {
@@ -60,6 +63,7 @@ class held_writes {
 
   mutable std::mutex mutex_;
   std::shared_ptr<change_log> added_ = std::make_shared<change_log>();
+  std::uint64_t kept_bytes_ = 0;  ///< of added_, after it last dropped overwritten changes
   std::shared_ptr<const change_log> being_written_;
   std::array<std::weak_ptr<const change_log>, 3> written_;  ///< by the last rounds, newest first
 };

@@ -5,6 +5,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/sst_file_writer.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -61,6 +62,14 @@ void cache_blocks_at(rocksdb::DB& db, std::string_view key) {
 bool is_crowded(rocksdb::DB& db) {
   return is_positive(db, rocksdb::DB::Properties::kIsWriteStopped) ||
          is_positive(db, rocksdb::DB::Properties::kActualDelayedWriteRate);
+}
+
+std::uint64_t table_bytes_min_for(rocksdb::DB& db, std::uint64_t in_small_database) {
+  constexpr std::uint64_t step_bytes = 16U << 20U;
+  constexpr std::uint64_t steps_max = 8;
+  std::uint64_t stored = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &stored);
+  return in_small_database * std::clamp<std::uint64_t>(stored / step_bytes, 1, steps_max);
 }
 
 status write_table(rocksdb::DB& db, std::span<const change> sorted) {

@@ -3,6 +3,7 @@
 // nothing of whose changes they are.
 #pragma once
 
+#include <cstdint>
 #include <span>
 
 #include "persistence/database/change_log.hpp"
@@ -16,6 +17,10 @@ namespace troupe::persistence {
 
 /// Whether RocksDB slows writers down. Tables are not held up by that: they only make it worse.
 bool is_crowded(rocksdb::DB& db);
+/// The size from which a table costs less than a batch. It grows with the database, because eight
+/// tables of any size cause a compaction that rewrites the next level, whereas a memtable collects
+/// several batches.
+std::uint64_t table_bytes_min_for(rocksdb::DB& db, std::uint64_t in_small_database);
 
 /// `sorted`: ascending by key, each key once, at least one. Either all of them are in the database
 /// or none, and what was written before is durable, too. Blocks. One thread at a time.

@@ -66,6 +66,7 @@ status write_back::admits() {
 }
 
 void write_back::add(const std::shared_ptr<held_writes>& group, change_log& committed) {
+  held_bytes_ -= group->drop_overwritten();
   held_bytes_ += group->add(committed);
   note(group, held_bytes_ > options_.held_bytes_max / 2);
 }
@@ -209,7 +210,8 @@ status write_back::write_part(std::vector<std::vector<change>> of_groups,
   for (const auto& group : of_groups) sorted.insert(sorted.end(), group.begin(), group.end());
   const auto bytes = bytes_of(sorted);
   if (auto room = check_room(bytes); !room.ok()) return room;
-  const bool is_table = bytes >= options_.table_bytes_min && discarded.empty() && !is_crowded(*db_);
+  const bool is_table = bytes >= table_bytes_min_for(*db_, options_.table_bytes_min) &&
+                        discarded.empty() && !is_crowded(*db_);
   return is_table ? write_table(*db_, sorted) : write_batch(sorted, discarded);
 }
 

@@ -38,7 +38,7 @@ namespace troupe::persistence {
 
 struct write_back_options {
   std::uint64_t held_bytes_max = 64U << 20U;
-  std::chrono::milliseconds pause_max{500};
+  std::chrono::milliseconds pause_max{2000};
   std::uint64_t table_bytes_min = 1U << 20U;
 };
 

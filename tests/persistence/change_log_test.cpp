@@ -1,8 +1,10 @@
 // change_log: what is found, and as of when.
 #include "persistence/database/change_log.hpp"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <map>
+#include <memory>
 #include <optional>
 #include <random>
 #include <string>
@@ -73,6 +75,7 @@ TEST_CASE("change log: a log that was appended is empty and may be used again") 
   batch.put("", "a", "2");
   batch.put("", "b", "3");
   if (GENERATE(true, false)) CHECK(batch.find("b", 2));
+  if (GENERATE(true, false)) CHECK(range_of(batch, "a", "z", 2).size() == 2);
   log.append(batch);
   CHECK(batch.size() == 0);
   CHECK_FALSE(batch.find("b", 9));
@@ -83,6 +86,7 @@ TEST_CASE("change log: a log that was appended is empty and may be used again") 
   CHECK(log.find("b", 4)->value() == "3");
   CHECK(log.find("c", 4)->value() == "5");
   CHECK(batch.find("b", 1)->value() == "4");
+  CHECK(range_of(batch, "a", "z", 9) == model{{"b", "4"}});
 }
 
 TEST_CASE("change log: a range ends before its end and after as many keys as were asked for") {
@@ -93,6 +97,67 @@ TEST_CASE("change log: a range ends before its end and after as many keys as wer
   const auto two = log.range("a", "z", 5, 2);
   REQUIRE(two.size() == 2);
   CHECK(two[1].key() == "b");
+}
+
+TEST_CASE("change log: a range has all its keys, whichever sections were read before") {
+  const std::string space(change_log::section_offset, 'p');
+  std::vector<std::string> keys{"", "a", space, space + "a", space + "b", "q"};
+  for (const char first : {'\0', '\1', 'a', 'b', '\x7f', '\x80', '\xff'}) {
+    keys.push_back(space + first + '\0');
+    keys.push_back(space + first + 'z');
+    keys.push_back(std::string(change_log::section_offset, 'q') + first);
+  }
+  std::mt19937_64 random(GENERATE(range(1U, 200U)));
+  const auto any_key = [&] { return keys[random() % keys.size()]; };
+  change_log log;
+  std::vector<model> after{{}};
+  for (int step = 0; step < 40; ++step) {
+    const auto key = any_key();
+    log.put("", key, std::to_string(step));
+    after.push_back(after.back());
+    after.back()[key] = std::to_string(step);
+    if (random() % 8 == 0) {
+      after.resize(1 + random() % after.size());
+      log.truncate(after.size() - 1);
+    }
+    if (step < 10) continue;
+    const auto [start, end] = std::minmax({any_key(), any_key()});
+    const auto seen = random() % after.size();
+    const model expected(after[seen].lower_bound(start), after[seen].lower_bound(end));
+    REQUIRE(as_model(random() % 2 == 0 ? log.range(start, end, seen, 1000)
+                                       : log.reverse_range(start, end, seen, 1000)) == expected);
+  }
+}
+
+TEST_CASE("change log: a log without overwritten changes has the same effect in less memory") {
+  const auto large = [](char c) { return std::string(100'000, c); };
+  auto log = std::make_shared<change_log>();
+  log->put("", "", "");
+  for (const char version : {'1', '2', '3'}) {
+    change_log batch;
+    batch.put("", "large", large(version));
+    batch.put("", "undone", large('u'));
+    batch.truncate(1);
+    batch.put("", "small", {&version, 1});
+    batch.put("", "erased", large('e'));
+    if (version == '2') batch.discard("", "prefix");
+    log->append(batch);
+  }
+  log->erase("", "erased");
+  const auto kept = log->without_overwritten();
+  CHECK(log->find("large", 2)->value() == large('1'));
+  log.reset();
+  kept->put("", "later", "4");
+  CHECK(kept->size() == 6);
+  CHECK(kept->bytes() > 100'000);
+  CHECK(kept->bytes() < 150'000);
+  CHECK(kept->discarded(kept->size()) == std::vector<std::string>{"prefix"});
+  CHECK(as_model(kept->newest()) == model{{"", ""},
+                                          {"erased", std::nullopt},
+                                          {"large", large('3')},
+                                          {"later", "4"},
+                                          {"prefix", std::nullopt},
+                                          {"small", "3"}});
 }
 
 TEST_CASE("change log: the newest changes are in byte order, however late their keys differ") {

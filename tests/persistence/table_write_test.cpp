@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <filesystem>
 #include <map>
@@ -93,6 +94,18 @@ TEST_CASE("table write: a second name that a crash left of a table is not writte
   d.open();
   CHECK(d.all() == content{{"a", "1"}, {"b", "2"}});
   CHECK_FALSE(std::filesystem::exists(home / "written-back.new"));
+}
+
+TEST_CASE("table write: the smallest worthwhile table grows with the database, up to 8 times") {
+  database d;
+  d.options.compression = rocksdb::kNoCompression;
+  auto& db = d.open();
+  const std::string value(16U << 20U, 'v');
+  CHECK(table_bytes_min_for(db, 100) == 100);
+  for (std::uint64_t tables = 1; tables <= 9; ++tables) {
+    REQUIRE(write(db, {{std::to_string(tables), value}}).ok());
+    CHECK(table_bytes_min_for(db, 100) == 100 * std::min<std::uint64_t>(tables, 8));
+  }
 }
 
 TEST_CASE("table write: a database whose compactions do not keep up says that it is crowded") {
