@@ -101,6 +101,10 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   // Each round of write-back spans most of the key range, so compacting level 0 rewrites the whole
   // next level. Twice the default number of files halves that work.
   options.level0_file_num_compaction_trigger = 8;
+  // Those files are small, and random keys overlap all of every level. With a smaller first level
+  // and smaller steps than the defaults, a key is rewritten a third less often.
+  options.max_bytes_for_level_base = 64U << 20U;
+  options.max_bytes_for_level_multiplier = 4;
   options.table_properties_collector_factories.push_back(compact_range_deletions());
   // So many tables are more than anybody has, and what stays open is found sooner.
   constexpr std::size_t many_tables = 2'000;

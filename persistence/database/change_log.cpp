@@ -209,6 +209,7 @@ void change_log::append(change_log& later) {
   later.indexed_ = 0;
   later.latest_.clear();
   later.previous_.clear();
+  later.was_searched_ = false;
   later.truncate(0);
   later.buffers_.clear();
   later.free_bytes_ = 0;
@@ -226,7 +227,7 @@ std::uint64_t change_log::bytes() const {
 
 bool change_log::was_searched() const {
   const std::lock_guard guard(mutex_);
-  return !previous_.empty();
+  return was_searched_;
 }
 
 std::vector<std::string> change_log::discarded(std::size_t seen) const {
@@ -251,6 +252,7 @@ void change_log::build_index(std::string_view start, std::string_view end) const
 
 std::optional<change> change_log::find(std::string_view key, std::size_t seen) const {
   const std::lock_guard guard(mutex_);
+  was_searched_ = true;
   make_room(previous_, changes_.size() - previous_.size());
   for (auto next = static_cast<position>(previous_.size()); next < changes_.size(); ++next) {
     previous_.push_back(latest_.exchange(changes_[next], next));
@@ -293,9 +295,10 @@ std::vector<change> change_log::reverse_range(std::string_view start, std::strin
     --at;
     const auto& c = changes_[*at];
     if (c.key() < start) break;
-    if (*at >= seen) continue;
-    found.push_back(c);
-    at = index_.lower_bound(probe{c.key(), 0});  // past the key's older changes
+    const bool is_seen = *at < seen;
+    if (is_seen) found.push_back(c);
+    // Past the key's older changes, or past those that are not seen.
+    at = index_.lower_bound(probe{c.key(), is_seen ? 0 : seen});
   }
   return found;
 }
@@ -313,6 +316,7 @@ std::shared_ptr<change_log> change_log::without_overwritten() const {
   key_table latest(changes_);
   for (position at = 0; at < changes_.size(); ++at) latest.exchange(changes_[at], at);
   auto kept = std::make_shared<change_log>();
+  kept->was_searched_ = was_searched();
   auto in = buffers_.begin();
   for (position at = 0; at < changes_.size(); ++at) {
     const auto& c = changes_[at];

@@ -135,8 +135,8 @@ class change_log {
   mutable std::mutex mutex_;
   std::vector<change> changes_;
   std::vector<position> discards_;  ///< ascending
-  std::vector<buffer> buffers_;   ///< in the order of their changes
-  std::size_t buffer_bytes_ = 0;  ///< of all buffers
+  std::vector<buffer> buffers_;     ///< in the order of their changes
+  std::size_t buffer_bytes_ = 0;    ///< of all buffers
   std::size_t next_buffer_ = 1024;
   char* free_ = nullptr;  ///< in the last buffer
   std::size_t free_bytes_ = 0;
@@ -146,6 +146,7 @@ class change_log {
   // For find(), which does not need the keys in order.
   mutable key_table latest_{changes_};
   mutable std::vector<position> previous_;  ///< for each change in latest_: its key's one before
+  mutable bool was_searched_ = false;
 };
 
 }  // namespace troupe::persistence

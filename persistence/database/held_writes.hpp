@@ -29,7 +29,7 @@ class held_writes {
   std::uint64_t add(change_log& committed);
   /// Frees large values that later changes have overwritten, so that they do not force an early
   /// round. Call it for every commit: it takes amortized constant time. Returns the bytes freed.
-  std::uint64_t drop_overwritten();
+  [[nodiscard]] std::uint64_t drop_overwritten();
 
   /// What is held at this moment, then the written logs that are still in memory; newest first.
   [[nodiscard]] std::vector<changes_seen> seen() const {

@@ -66,7 +66,7 @@ bool is_crowded(rocksdb::DB& db) {
 
 std::uint64_t table_bytes_min_for(rocksdb::DB& db, std::uint64_t in_small_database) {
   constexpr std::uint64_t step_bytes = 16U << 20U;
-  constexpr std::uint64_t steps_max = 8;
+  constexpr std::uint64_t steps_max = 4;  // half a memtable, with the default options
   std::uint64_t stored = 0;
   db.GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &stored);
   return in_small_database * std::clamp<std::uint64_t>(stored / step_bytes, 1, steps_max);

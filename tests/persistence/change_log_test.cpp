@@ -144,7 +144,10 @@ TEST_CASE("change log: a log without overwritten changes has the same effect in 
     log->append(batch);
   }
   log->erase("", "erased");
+  CHECK_FALSE(log->without_overwritten()->was_searched());
+  CHECK(log->find("erased", log->size())->is_erased);
   const auto kept = log->without_overwritten();
+  CHECK(kept->was_searched());
   CHECK(log->find("large", 2)->value() == large('1'));
   log.reset();
   kept->put("", "later", "4");

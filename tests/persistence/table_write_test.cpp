@@ -96,15 +96,15 @@ TEST_CASE("table write: a second name that a crash left of a table is not writte
   CHECK_FALSE(std::filesystem::exists(home / "written-back.new"));
 }
 
-TEST_CASE("table write: the smallest worthwhile table grows with the database, up to 8 times") {
+TEST_CASE("table write: the smallest worthwhile table grows with the database, up to 4 times") {
   database d;
   d.options.compression = rocksdb::kNoCompression;
   auto& db = d.open();
   const std::string value(16U << 20U, 'v');
   CHECK(table_bytes_min_for(db, 100) == 100);
-  for (std::uint64_t tables = 1; tables <= 9; ++tables) {
+  for (std::uint64_t tables = 1; tables <= 5; ++tables) {
     REQUIRE(write(db, {{std::to_string(tables), value}}).ok());
-    CHECK(table_bytes_min_for(db, 100) == 100 * std::min<std::uint64_t>(tables, 8));
+    CHECK(table_bytes_min_for(db, 100) == 100 * std::min<std::uint64_t>(tables, 4));
   }
 }
 

@@ -150,7 +150,8 @@ TEST_CASE("write back: long scans see every key once, over all that lies above e
 }
 
 TEST_CASE("write back: any order of commits, rounds, views and restarts agrees with a map") {
-  const auto seed = GENERATE(1U, 2U, 3U, 4U);
+  const auto seed = GENERATE(1U, 2U, 3U, 4U, 5U);
+  const std::string large(seed == 5 ? 300'000 : 0, 'v');  // so that overwritten changes are freed
   const auto table_bytes_min = GENERATE(batches, some_tables, tables);
   INFO("seed " << seed << ", tables from " << table_bytes_min << " bytes on");
   std::mt19937_64 chance(seed);
@@ -197,6 +198,7 @@ TEST_CASE("write back: any order of commits, rounds, views and restarts agrees w
             now[key] = std::to_string(step);
           }
         }
+        if (!large.empty()) batch->own().put("large", large);
         REQUIRE(scanned(*batch) == now);
         s.commit(*batch);
       }
@@ -205,8 +207,22 @@ TEST_CASE("write back: any order of commits, rounds, views and restarts agrees w
   CHECK(scanned(*s.state->view()) == now);
 }
 
+TEST_CASE("write back: overwriting a large value does not fill the limit of held bytes") {
+  held_state s;
+  const std::string large(100'000, 'v');
+  for (int version = 0; version < 1000; ++version) {
+    s.put("key", std::to_string(version) + large);
+    REQUIRE(s.store->held_bytes() < 4U << 20U);
+  }
+  REQUIRE(s.store->flush().ok());
+  CHECK(s.store->held_bytes() == 0);
+  s.reopen();
+  CHECK(s.state->view()->get("key") == "999" + large);
+}
+
 TEST_CASE("write back: readers on other threads see whole batches while rounds go on") {
   held_state s(std::chrono::milliseconds(0), GENERATE(batches, tables));
+  const std::string large(GENERATE(0U, 100'000U), 'v');  // so that overwritten changes are freed
   s.put("x", "0");
   s.put("y", "0");
   std::atomic<bool> is_over = false;
@@ -225,6 +241,7 @@ TEST_CASE("write back: readers on other threads see whole batches while rounds g
     auto batch = s.state->begin();
     batch->put("x", std::to_string(i));
     batch->put("y", std::to_string(i));
+    batch->own().put("large", large);
     if (i % 3 == 0) CHECK(batch->get("x") == std::to_string(i));
     s.commit(*batch);
     if (i % 200 == 0) CHECK(s.store->flush().ok());
