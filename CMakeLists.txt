@@ -29,6 +29,9 @@ else()
 endif()
 # By default GCC collects garbage from 128 MiB on, which wastes time in units that need 1 GiB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
+# A fused multiply-add rounds once instead of twice, and only some processors have one. Replicas
+# would then compute different values. raft/CMakeLists.txt passes this on to users' targets.
+add_compile_options(-ffp-contract=off)
 
 include(Sanitize)
 include(Ccache)
