@@ -122,11 +122,6 @@ bool host::answer_one() {
   return true;
 }
 
-void host::apply_to(log_index index) {
-  machine_->applied(index);
-  durable.applied = std::max(durable.applied, index);
-}
-
 bool host::take_one() {
   if (!machine_->has_output()) {
     return false;
@@ -138,9 +133,8 @@ bool host::take_one() {
   std::move(out.messages.begin(), out.messages.end(), std::back_inserter(outbox));
   for (const auto& e : out.committed) {
     committed.push_back(e);
-    if (applies) {
-      apply_to(e->index);
-    }
+    machine_->applied(e->index);
+    durable.applied = std::max(durable.applied, e->index);
   }
   reads.insert(reads.end(), out.reads.begin(), out.reads.end());
   reads_failed.insert(reads_failed.end(), out.reads_failed.begin(), out.reads_failed.end());

@@ -57,8 +57,6 @@ class host {
   void start();
   /// Answers the oldest fetch that waits; only with answers_fetches off.
   bool answer_one();
-  /// The processor has applied everything handed out up to `index`; only with applies off.
-  void apply_to(log_index index);
   /// The log up to `index` moves into a snapshot.
   void compact(log_index index);
 
@@ -73,7 +71,6 @@ class host {
   std::vector<node_id> snapshots_wanted;
   bool answers_fetches = true;
   bool sends_snapshots = true;
-  bool applies = true;  ///< off: a processor that is stuck
 
  private:
   void answer(const fetch& f);

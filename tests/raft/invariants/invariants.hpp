@@ -1,6 +1,6 @@
 // invariants: what must hold of one group whatever happens (Raft figure 3), and what no member may
 // say before it is durable. Told of each thing as it happens, so that a step costs only what it
-// changed. Knows neither networks nor time; who plays the group, a script or chance, calls it.
+// changed. Knows neither networks nor time; the script runner calls it.
 //
 //   observe       after every input of a member: terms, leaders, commit index
 //   persisted     after a write was performed
@@ -52,7 +52,6 @@ class invariants {
   [[nodiscard]] log_index chosen() const {
     return chosen_.empty() ? log_index{} : log_index{chosen_.rbegin()->first};
   }
-  [[nodiscard]] std::size_t chosen_count() const { return chosen_.size(); }
   [[nodiscard]] std::size_t leader_count() const { return leaders_.size(); }
   [[nodiscard]] std::uint64_t checks() const { return checks_; }
 
