@@ -4,6 +4,18 @@
 install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev)
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev
         PATTERN build EXCLUDE)
+# The licences of the libraries whose headers put code into both packages. These files
+# exist only on Debian and its derivatives.
+foreach(library libboost-dev libcaf-dev libcli11-dev libfmt-dev libmsgpack-cxx-dev libspdlog-dev
+                nlohmann-json3-dev)
+  set(licence /usr/share/doc/${library}/copyright)
+  install(FILES ${licence} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev/licenses
+          RENAME ${library} OPTIONAL)
+  if(TARGET trouped)
+    install(FILES ${licence} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe/licenses
+            RENAME ${library} OPTIONAL COMPONENT programs)
+  endif()
+endforeach()
 if(TARGET trouped)
   install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe
           COMPONENT programs)

@@ -1,6 +1,9 @@
 #include "actors/tls/context.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdlib>
 #include <ctime>
 #include <new>
 #include <optional>
@@ -9,6 +12,24 @@
 #include "actors/tls/pem.hpp"
 
 namespace troupe::actors {
+namespace {
+
+/// The server's wheel and npm package bring Debian's OpenSSL, whose default paths do not exist on
+/// other distributions.
+bool trust_system_authorities(SSL_CTX& openssl) {
+  const bool is_configured = std::getenv(X509_get_default_cert_file_env()) != nullptr ||
+                             std::getenv(X509_get_default_cert_dir_env()) != nullptr;
+  if (!is_configured && access(X509_get_default_cert_dir(), F_OK) != 0) {
+    for (const char* bundle : {"/etc/ssl/certs/ca-certificates.crt",                 // Arch
+                               "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Red Hat
+                               "/etc/ssl/ca-bundle.pem"}) {                          // SUSE
+      if (access(bundle, R_OK) == 0) return SSL_CTX_load_verify_file(&openssl, bundle) == 1;
+    }
+  }
+  return SSL_CTX_set_default_verify_paths(&openssl) == 1;
+}
+
+}  // namespace
 
 struct tls_file {
   std::string setting;
@@ -113,7 +134,7 @@ class tls_context::loaded {
  private:
   std::optional<tls_file_failure> trust(const tls_file& authority) {
     if (authority.path.empty()) {
-      if (SSL_CTX_set_default_verify_paths(openssl.get()) == 1) return std::nullopt;
+      if (trust_system_authorities(*openssl)) return std::nullopt;
       return authority.fails(pem::last_reason());
     }
     const auto authorities = pem::certificates_in(authority.text);

@@ -2,13 +2,16 @@
 # package_test: builds the Debian packages and checks their contents. Nothing is installed: they are
 # unpacked into a directory, and the programs run from there.
 #
-#   tests/install/package_test.sh [BUILD DIRECTORY]     default: build/release, which must be built
+#   tests/install/package_test.sh [BUILD DIRECTORY [PACKAGES]]
+#
+# The default is build/release, which must be built. PACKAGES is a folder of finished packages.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
+. tests/install/checks.sh
 BUILD=$(realpath "${1:-build/release}")
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-package.XXXXXX")
 ROOT=$WORK/root
-FAILED=0
+PACKAGES=$(realpath "${2:-$WORK/packages}")
 NODE=
 finish() {
   [ -z "$NODE" ] || kill "$NODE" 2>/dev/null
@@ -16,29 +19,15 @@ finish() {
 }
 trap finish EXIT
 
-# check NAME COMMAND…: prints one result line, and the command's output if it failed.
-check() {
-  local name=$1
-  shift
-  if "$@" >"$WORK/output" 2>&1; then
-    echo "ok      $name"
-  else
-    FAILED=$((FAILED + 1))
-    cat "$WORK/output"
-    echo "failed  $name"
-    return 1
-  fi
-}
-
 pack() {
-  (cd "$WORK" && cpack --config "$BUILD/CPackConfig.cmake" -B "$WORK/packages") &&
-    ls "$WORK"/packages/troupe_*.deb "$WORK"/packages/troupe-dev_*.deb
+  (cd "$WORK" && cpack --config "$BUILD/CPackConfig.cmake" -B "$PACKAGES") &&
+    ls "$PACKAGES"/troupe_*.deb "$PACKAGES"/troupe-dev_*.deb
 }
 
 unpack() {
   local package
-  for package in "$WORK"/packages/*.deb; do dpkg-deb -x "$package" "$ROOT" || return 1; done
-  dpkg-deb -e "$WORK"/packages/troupe_*.deb "$WORK/control"
+  for package in "$PACKAGES"/*.deb; do dpkg-deb -x "$package" "$ROOT" || return 1; done
+  dpkg-deb -e "$PACKAGES"/troupe_*.deb "$WORK/control"
 }
 
 has_files() {
@@ -122,8 +111,8 @@ run_builds_installed_libraries() {
 }
 
 check "./run build builds every installed library" run_builds_installed_libraries
-check "cpack builds both packages" pack || exit 1
-check "they can be unpacked" unpack || exit 1
+[ $# -ge 2 ] || check "cpack builds both packages" pack || exit 1
+check "the Debian packages can be unpacked" unpack || exit 1
 check "troupe has the programs, services, settings, log rotation and documentation" \
   has_files usr/bin/trouped usr/bin/troupectl lib/systemd/system/troupe.service \
   lib/systemd/system/troupe-{backup.service,backup.timer,restart.service} etc/troupe/backup.env \
@@ -138,6 +127,8 @@ check "troupe-dev has headers, libraries, package files, the manual and examples
   usr/share/doc/troupe-dev/{docs/reference/cpp.md,examples/tags/tags.hpp} \
   "$LIBRARIES/libtroupe_raft.a" "$LIBRARIES/cmake/troupe/troupeConfig.cmake" \
   "$LIBRARIES/pkgconfig/troupe.pc"
+check "both have the licences of the libraries that are compiled in" \
+  has_files usr/share/doc/troupe{,-dev}/licenses/{libcli11-dev,nlohmann-json3-dev}
 check "the pages that settings and services refer to are in the packages" cited_pages_exist
 check "changed settings survive an upgrade" keeps_settings
 check "the package depends on the programs' libraries" names_libraries

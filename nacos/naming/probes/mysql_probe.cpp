@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <filesystem>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -27,6 +28,15 @@ constexpr std::size_t reason_bytes_max = 200;
 constexpr const char* ways_to_log_in =
     "mysql_native_password,caching_sha2_password,client_ed25519,sha256_password";
 
+/// The server's wheel and npm package bring the library's authentication plugins, which it would
+/// look for at Debian's path. Empty for other installations.
+std::string bundled_mysql_plugins() {
+  std::error_code missing;
+  const auto program = std::filesystem::read_symlink("/proc/self/exe", missing);
+  if (missing) return {};
+  return std::filesystem::canonical(program.parent_path() / "../lib/troupe-mariadb", missing);
+}
+
 /// One connection over the library's calls that do not wait, because those that do have a limit for
 /// each packet only: a server that sends byte by byte would hold a thread for hours.
 class mysql_session {
@@ -46,6 +56,8 @@ class mysql_session {
     mysql_options(&mysql_, MARIADB_OPT_RESTRICTED_AUTH, ways_to_log_in);
     mysql_options(&mysql_, MYSQL_OPT_RECONNECT, &off);
     mysql_options(&mysql_, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet_max);
+    static const auto plugins = bundled_mysql_plugins();
+    if (!plugins.empty()) mysql_options(&mysql_, MYSQL_PLUGIN_DIR, plugins.c_str());
   }
   mysql_session(const mysql_session&) = delete;
   mysql_session& operator=(const mysql_session&) = delete;

@@ -4,6 +4,7 @@ With pytest, use the fixture `troupe_cluster`. Otherwise write `with Cluster() a
 """
 
 import contextlib
+import importlib.util
 import json
 import os
 import shutil
@@ -106,16 +107,27 @@ class Process:
         wait_until(is_ready)
 
 
+def _find_server(named: str | os.PathLike[str] | None) -> str:
+    if program := shutil.which(named or "trouped"):
+        return str(program)
+    if named:
+        raise FileNotFoundError(f"the server {named} was not found or is not executable; "
+                                "set TROUPED, or the argument trouped, to its path")
+    package = importlib.util.find_spec("troupe_server")
+    if package and package.origin:
+        return str(Path(package.origin).parent / "bin" / "trouped")
+    raise FileNotFoundError("trouped was not found; install the wheel troupe_server-*.whl, which "
+                            "./run package builds, or set TROUPED to the server's path")
+
+
 class Cluster:
     """Nodes with temporary data, and a `client` for them. The server is `trouped`, or the program
-    that the variable TROUPED names, or the one on the PATH. `flags` go to every node."""
+    that the variable TROUPED names, or the one on the PATH, or the one in the package
+    troupe-server. `flags` go to every node."""
 
     def __init__(self, nodes: int = 3, *, trouped: str | os.PathLike[str] | None = None,
                  flags: Sequence[str] = ()) -> None:
-        program = shutil.which(trouped or os.environ.get("TROUPED") or "trouped")
-        if not program:
-            raise FileNotFoundError("trouped was not found; set TROUPED to its path, such as "
-                                    "build/release/apps/trouped in the checkout")
+        program = _find_server(trouped or os.environ.get("TROUPED"))
         self.nodes: list[Process] = []
         self.workers: list[Process] = []
         self._ports: list[int] = []

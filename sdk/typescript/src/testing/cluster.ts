@@ -9,11 +9,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { Client, type ClientOptions } from "../client/client.js";
 import { TestProcess } from "./process.js";
+import { findServer } from "./server.js";
 
 export interface TestClusterOptions {
   /** Default: 3. */
   nodes?: number;
-  /** The server program. Default: the variable TROUPED, or `trouped` on the PATH. */
+  /**
+   * The server program. Default: the variable TROUPED, or `trouped` on the PATH, or the one in the
+   * package troupe-server.
+   */
   trouped?: string;
   /** Further flags for every node. */
   flags?: readonly string[];
@@ -90,10 +94,10 @@ export class TestCluster {
   /** Resolves when every node is ready. */
   static async start(options: TestClusterOptions = {}): Promise<TestCluster> {
     const { nodes = 3, flags = [], timeoutMs = 30_000 } = options;
-    const { trouped = process.env.TROUPED || "trouped" } = options;
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > 9) {
       throw new RangeError(`nodes must be from 1 to 9, not ${nodes}`);
     }
+    const { trouped = process.env.TROUPED || findServer() } = options;
     const taken = new Set<number>();
     const ids = Array.from({ length: nodes }, (_, index) => index + 1);
     const members = await Promise.all(ids.map(async (id) =>

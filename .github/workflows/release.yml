@@ -1,0 +1,50 @@
+# Builds and tests the packages for x86-64 and ARM64. A version tag also gets a draft release.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  package:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    # The oldest supported system, because the server needs the glibc that it was built with.
+    container: debian:12
+    timeout-minutes: 90
+    env:
+      TROUPE_COMMIT: ${{ github.sha }}
+    steps:
+      - uses: actions/checkout@v5
+      - run: ./run package
+      - run: tests/install/server_packages_test.sh build/release build/packages
+      - uses: actions/upload-artifact@v5
+        with:
+          name: packages-${{ runner.arch }}
+          path: build/packages/
+          if-no-files-found: error
+
+  release:
+    if: github.ref_type == 'tag'
+    needs: package
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v6
+      - name: Create a draft release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          # Both builds contain the SDKs, which do not depend on the processor.
+          mkdir files
+          for build in packages-*; do cp "$build"/* files; done
+          (cd files && sha256sum troupe* > SHA256SUMS)
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes files/*

@@ -1,0 +1,130 @@
+"""Repacks the Debian package's programs as a wheel and an npm package, with their libraries.
+
+server_packages.py DEB OUTPUT needs the tools of requirements.txt on the PATH, and the Debian
+packages that DEB depends on. Both results contain the same files:
+
+    bin/                   trouped and troupectl, which load their libraries from ../lib
+    lib/                   the shared libraries that the manylinux standard does not guarantee
+    lib/troupe-mariadb/    libmariadb's plugins; nacos/naming/probes/mysql_probe.cpp loads them
+    licenses/              in the wheel, under its .dist-info
+"""
+
+import json
+import pathlib
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+PROGRAMS = ("trouped", "troupectl")
+NPM_PROCESSORS = {"x86_64": "x64", "aarch64": "arm64"}
+SUMMARY = "The Troupe server trouped and its command-line client troupectl"
+COMMON_LICENCE = re.compile(r"/usr/share/common-licenses/[\w.+-]*\w")
+NOTICE = """Troupe is licensed under Apache 2.0; see LICENSE. This package also contains code of the
+Debian packages below. Each has its licence in the file of its name, and common-licenses/ has the
+texts that these files refer to. Their source code is at https://snapshot.debian.org/.
+
+The libraries in lib/ are linked dynamically, and you may replace them. Only their names and
+library search paths were changed.
+
+"""
+
+
+def run(*command: str | pathlib.Path) -> str:
+    return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE).stdout.strip()
+
+
+def only(folder: pathlib.Path, pattern: str) -> pathlib.Path:
+    (found,) = folder.glob(pattern)
+    return found
+
+
+def write_wheel(root: pathlib.Path, version: str, tree: pathlib.Path) -> None:
+    """An unpacked wheel that still needs this system's libraries."""
+    package = tree / "troupe_server"
+    plugins = package / "lib/troupe-mariadb"
+    plugins.mkdir(parents=True)
+    shutil.copytree(root / "usr/bin", package / "bin")
+    shutil.copy(HERE / "troupe_server.py", package / "__init__.py")
+    for path in run("dpkg-query", "--listfiles", "libmariadb3").splitlines():
+        if re.search(r"/plugin/\w+\.so$", path):
+            shutil.copy(path, plugins)
+    info = tree / f"troupe_server-{version}.dist-info"
+    info.mkdir()
+    (info / "METADATA").write_text(
+        f"Metadata-Version: 2.1\nName: troupe-server\nVersion: {version}\nSummary: {SUMMARY}\n"
+        "License: Apache-2.0, and the licences of the libraries in licenses/NOTICE\n")
+    (info / "WHEEL").write_text("Wheel-Version: 1.0\nGenerator: troupe\nRoot-Is-Purelib: false\n"
+                                f"Tag: py3-none-linux_{platform.machine()}\n")
+    # Not files in .data/scripts: auditwheel's launchers for those fail after pip install --user.
+    (info / "entry_points.txt").write_text(
+        "[console_scripts]\n" + "".join(f"{name} = troupe_server:{name}\n" for name in PROGRAMS))
+
+
+def add_libraries(tree: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
+    """Returns another unpacked wheel, tagged with the oldest systems that can run it."""
+    run("wheel", "pack", tree, "--dest-dir", work)
+    run("auditwheel", "repair", "--lib-sdir", "/lib", "--zip-compression-level", "0",
+        "--wheel-dir", work / "repaired", only(work, "*.whl"))
+    run("wheel", "unpack", only(work / "repaired", "*.whl"), "--dest", work / "unpacked")
+    return only(work / "unpacked", "*")
+
+
+def debian_package_of(library: pathlib.Path) -> str:
+    name = re.sub(r"-[0-9a-f]{8}\.", ".", library.name, count=1)  # auditwheel adds a hash
+    multiarch = run("dpkg-architecture", "--query", "DEB_HOST_MULTIARCH")
+    return run("dpkg-query", "--search", f"*/lib/{multiarch}/{name}").split(":")[0]
+
+
+def write_licences(root: pathlib.Path, libraries: pathlib.Path, folder: pathlib.Path) -> None:
+    documents = root / "usr/share/doc/troupe"
+    packages = {path.name for path in (documents / "licenses").iterdir()}
+    packages |= {debian_package_of(path) for path in libraries.iterdir() if path.is_file()}
+    (folder / "common-licenses").mkdir(parents=True)
+    shutil.copy(documents / "LICENSE", folder)
+    for package in packages:
+        text = pathlib.Path("/usr/share/doc", package, "copyright").read_text(encoding="utf-8")
+        (folder / package).write_text(text, encoding="utf-8")
+        for common in map(pathlib.Path, COMMON_LICENCE.findall(text)):
+            if common.is_file():
+                shutil.copy(common, folder / "common-licenses")
+    sources = run("dpkg-query", "--show", "--showformat",
+                  "${Package}: source package ${source:Package} ${source:Version}\n", *packages)
+    (folder / "NOTICE").write_text(f"{NOTICE}{sources}\n")
+
+
+def pack_for_npm(wheel: pathlib.Path, version: str, folder: pathlib.Path) -> pathlib.Path:
+    info = only(wheel, "*.dist-info")
+    for source in (wheel / "troupe_server/bin", wheel / "troupe_server/lib", info / "licenses"):
+        shutil.copytree(source, folder / source.name)
+    glibc = min(map(int, re.findall(r"manylinux_2_(\d+)", (info / "WHEEL").read_text())))
+    processor = NPM_PROCESSORS[platform.machine()]
+    (folder / "package.json").write_text(json.dumps({
+        "name": "troupe-server", "version": version, "private": True,
+        "description": f"{SUMMARY}, for glibc 2.{glibc} or later",
+        "license": "SEE LICENSE IN licenses/NOTICE",
+        "os": ["linux"], "cpu": [processor], "libc": ["glibc"],
+        "bin": {name: f"bin/{name}" for name in PROGRAMS}}, indent=2) + "\n")
+    run("npm", "pack", folder, "--pack-destination", folder)
+    return only(folder, "*.tgz").rename(folder / f"troupe-server-{version}-linux-{processor}.tgz")
+
+
+def main() -> None:
+    deb, output = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
+    version = run("dpkg-deb", "--field", deb, "Version")
+    with tempfile.TemporaryDirectory() as temporary:
+        work = pathlib.Path(temporary)
+        root = work / "debian"
+        run("dpkg-deb", "--extract", deb, root)
+        write_wheel(root, version, work / "wheel")
+        wheel = add_libraries(work / "wheel", work)
+        write_licences(root, wheel / "troupe_server/lib", only(wheel, "*.dist-info") / "licenses")
+        run("wheel", "pack", wheel, "--dest-dir", output)
+        shutil.move(pack_for_npm(wheel, version, work / "npm"), output)
+
+
+if __name__ == "__main__":
+    main()
