@@ -49,7 +49,8 @@ pack_typescript_sdk() (
     tar -C "$WORK/typescript" -x &&
     cd "$WORK/typescript" &&
     npm ci --include=dev --ignore-scripts --no-audit --no-fund &&
-    npm run prepare && # npm pack skips it if the user has set ignore-scripts
+    npm run prepare &&
+    npm pkg delete scripts.prepare && # or npm asks users to approve a script that never runs
     npm pack --pack-destination "$WORK/packages"
 )
 
