@@ -230,6 +230,16 @@ void run_handlers(boost::asio::io_context& io) {
   }
 }
 
+void finish_handlers(boost::asio::io_context& io) {
+  // The limit is for a program whose own handlers on `io` never end.
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  io.restart();
+  for (bool is_done = false; !is_done && std::chrono::steady_clock::now() < end;) {
+    contained("a socket or timer handler", [&] { is_done = io.poll_one() == 0; });
+  }
+  io.stop();
+}
+
 std::size_t threads_or_default(std::size_t wanted) {
   return wanted > 0 ? wanted : std::max(std::size_t{1}, allowed_cores() / 2);
 }

@@ -29,6 +29,11 @@ void run_on(caf::actor_system_config& config, boost::asio::io_context& io, std::
 /// One that throws ends alone: it is logged, and the others go on.
 void run_handlers(boost::asio::io_context& io);
 
+/// Runs the handlers that were still ready when `io` was stopped, and those that they post, for at
+/// most a second. No other thread may run `io`. A connection and its owner keep each other alive
+/// until a posted handler closes it, so dropping these handlers would leak its socket.
+void finish_handlers(boost::asio::io_context& io);
+
 /// Actors that this thread spawns meanwhile run on the threads for processors
 /// (actors/applying/processor_threads.hpp) instead of those that serve sockets.
 class spawns_processors {

@@ -129,9 +129,7 @@ class client::internals {
     work_.reset();
     io_.stop();
     for (auto& t : io_threads_) t.join();
-    // A link that exits posts the closing of its connection, which keeps itself alive until then.
-    io_.restart();
-    io_.poll();
+    actors::finish_handlers(io_);
   }
 
   std::shared_ptr<remote_backend> backend;

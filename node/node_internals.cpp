@@ -368,6 +368,7 @@ void node::internals::stop() {
   io.stop();
   for (auto& t : io_threads_) t.join();
   io_threads_.clear();
+  if (simulator_ == nullptr) actors::finish_handlers(io);
   settle();
 }
 

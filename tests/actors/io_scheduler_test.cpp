@@ -282,3 +282,27 @@ TEST_CASE("sockets have their turn while an actor always has a message") {
   send(restless, 0);
   boost::asio::post(s.io, [&served] { served = true; });
 }
+
+TEST_CASE("finishing a stopped context runs its ready handlers and those that they post") {
+  boost::asio::io_context io;
+  const auto work = boost::asio::make_work_guard(io);
+  bool is_closed = false;
+  boost::asio::post(io, [] { throw std::runtime_error("a failing handler"); });
+  boost::asio::post(io, [&] { boost::asio::post(io, [&] { is_closed = true; }); });
+  io.stop();
+  finish_handlers(io);
+  CHECK(is_closed);
+  CHECK(io.stopped());
+}
+
+TEST_CASE("finishing a context returns although a handler always posts another") {
+  boost::asio::io_context io;
+  std::uint64_t runs = 0;
+  std::function<void()> endless = [&] {
+    ++runs;
+    boost::asio::post(io, endless);
+  };
+  boost::asio::post(io, endless);
+  finish_handlers(io);
+  CHECK(runs > 1);
+}
