@@ -98,6 +98,10 @@ void expect(caller_state& state, expect_applied& expected) {
 }
 
 void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
+  // From here on the node must not repeat a lost query, which may be what ended the processor.
+  static const auto lost = std::make_shared<const error>(
+      error{error_code::no_leader, "the processor exited before it replied to the query", {}});
+  for (auto& query : queries) query.done->if_dropped(lost);
   for (auto next = queries.begin(); next != queries.end();) {
     const auto left = static_cast<std::size_t>(queries.end() - next);
     const auto end = next + static_cast<long>(std::min(left, job_queries_max));

@@ -152,8 +152,9 @@ struct local_backend::shard_request final : routed_request {
     if (const auto to = p->shared->router->get()) actors::send(*to, groups::route{std::move(p)});
   }
 
-  bool serve_here(const group_entry& /*entry*/, std::chrono::milliseconds left) override {
+  bool serve_here(const group_entry& entry, std::chrono::milliseconds left) override {
     using kind = codec::request_kind;
+    if (std::exchange(pauses_first, false) || !entry.actor()) return false;
     completion then = [promised = std::move(done)](result r) { promised->answer(std::move(r)); };
     const auto data = request.data.view();
     if (request.group == control_question) {
@@ -180,6 +181,7 @@ struct local_backend::shard_request final : routed_request {
   const std::shared_ptr<routing> shared;
   std::uint32_t count = 0;  ///< of the requests when this one came, and their bytes
   std::uint64_t bytes = 0;
+  bool pauses_first = false;  ///< the entry may still name the actor that dropped this request
 };
 
 void local_backend::route_to_shards(const node_parts& node) {
@@ -255,27 +257,28 @@ std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::s
   return p;
 }
 
-void local_backend::route(const std::string& group, raft::bytes command,
-                          const propose_options& options, clock::time_point deadline,
-                          completion done) {
+std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::string& group,
+                                                                    raft::bytes command,
+                                                                    const propose_options& options,
+                                                                    clock::time_point now) {
   using kind = codec::request_kind;
   auto sent =
       request_of(options.in_session ? kind::propose_session : kind::propose, std::move(command));
   sent.expected_term = options.expected_term;
-  auto p = routed(group, std::move(sent), service::all, deadline);
+  auto p = routed(group, std::move(sent), service::all, deadline_after(now, options.timeout));
   if (options.trace != nullptr) p->trace = options.trace->shared_from_this();
-  shard_request::submit(std::move(p), std::move(done));
+  return p;
 }
 
-void local_backend::route(const std::string& group, raft::bytes request,
-                          const query_options& options, clock::time_point deadline,
-                          completion done) {
+std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::string& group,
+                                                                    raft::bytes request,
+                                                                    const query_options& options,
+                                                                    clock::time_point now) {
   using kind = codec::request_kind;
   const auto wanted = options.consistency;
   auto sent = request_of(wanted == consistency::local ? kind::query_local : kind::query,
                          std::move(request));
-  auto p = routed(group, std::move(sent), service_for(wanted), deadline);
-  shard_request::submit(std::move(p), std::move(done));
+  return routed(group, std::move(sent), service_for(wanted), deadline_after(now, options.timeout));
 }
 
 bool local_backend::relay(const codec::request& r, completion& done) const {
@@ -288,16 +291,35 @@ bool local_backend::relay(const codec::request& r, completion& done) const {
   return true;
 }
 
-/// A shard's replica may lose its leader, restart or leave while it holds a request. The request
-/// then goes to the forwarder, if it was surely not applied.
-template <class Options>
-auto local_backend::or_routed(const group_entry_ptr& entry, service needs, const raft::bytes& data,
-                              const Options& options, clock::time_point now, completion done) {
-  return [this, entry, needs, data, options, now, done = std::move(done)](result r) mutable {
-    const bool was_declined = !r && r.error().code == error_code::no_leader;
-    if (!was_declined || !is_routed(entry, needs, 0)) return done(std::move(r));
-    route(entry->name(), data, options, deadline_after(now, options.timeout), std::move(done));
+/// A replica may restart while it holds a request, and that of a shard may also lose its leader or
+/// leave. If the request was not applied, the forwarder then gets it from `make`, and keeps trying
+/// until the deadline. Restarts are routine, as after each installed snapshot.
+template <class Make>
+auto local_backend::or_routed(const group_entry_ptr& entry, service needs, Make make,
+                              completion done) {
+  return [this, entry, needs, make = std::move(make), done = std::move(done)](result r) mutable {
+    if (r || r.error().code != error_code::no_leader) return done(std::move(r));
+    const bool was_dropped =
+        r.error().message == entry->not_taken()->message && routing_ && !is_stopping_;
+    if (!was_dropped && !is_routed(entry, needs, 0)) return done(std::move(r));
+    const std::shared_ptr<shard_request> again = make();
+    again->pauses_first = was_dropped;
+    shard_request::submit(again, std::move(done));
   };
+}
+
+template <class Make>
+void local_backend::administer(const std::string& group, const group_entry_ptr& entry,
+                               codec::request sent, clock::time_point deadline, bool may_forward,
+                               Make make, completion done) {
+  if (!admit(entry, group, {}, done)) return;
+  if (may_forward) {
+    auto again = [this, group, sent = std::move(sent), deadline] {
+      return routed(group, sent, service::local_reads, deadline);
+    };
+    done = or_routed(entry, service::local_reads, std::move(again), std::move(done));
+  }
+  hand_over(entry, make(admitted(entry, 0, std::move(done))));
 }
 
 // ---- single requests ---------------------------------------------------------------------------
@@ -324,8 +346,7 @@ void local_backend::propose(const std::string& group, raft::bytes command,
     if (options.trace != nullptr) {
       done = recorded_in(options.trace->shared_from_this(), group, std::move(done));
     }
-    return route(group, std::move(command), options, deadline_after(now, options.timeout),
-                 std::move(done));
+    return shard_request::submit(routed(group, std::move(command), options, now), std::move(done));
   }
   if (!may_forward && redirects(entry, group, done)) return;
   if (!admit(entry, group, command.view(), done)) return;
@@ -334,8 +355,11 @@ void local_backend::propose(const std::string& group, raft::bytes command,
         proposal(entry, std::move(command), options, may_forward, std::move(then), now));
     if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
   };
-  if (!may_forward || !entry->is_shard()) return submit(std::move(done));
-  submit(or_routed(entry, service::all, command, options, now, std::move(done)));
+  if (!may_forward) return submit(std::move(done));
+  auto again = [this, to = entry.get(), command, options, now] {
+    return routed(to->name(), command, options, now);
+  };
+  submit(or_routed(entry, service::all, std::move(again), std::move(done)));
 }
 
 void local_backend::query(const std::string& group, raft::bytes request,
@@ -345,46 +369,48 @@ void local_backend::query(const std::string& group, raft::bytes request,
   const auto now = now_();
   const auto needs = service_for(options.consistency);
   if (is_routed(entry, needs, request.size())) {
-    return route(group, std::move(request), options, deadline_after(now, options.timeout),
-                 std::move(done));
+    return shard_request::submit(routed(group, std::move(request), options, now), std::move(done));
   }
   if (!admit(entry, group, request.view(), done) || is_held(*entry, request, options, done)) return;
-  const auto submit = [&](auto then) {
-    hand_over(entry, question(entry, std::move(request), options, std::move(then), now));
+  auto again = [this, to = entry.get(), request, options, now] {
+    return routed(to->name(), request, options, now);
   };
-  if (!entry->is_shard()) return submit(std::move(done));
-  submit(or_routed(entry, needs, request, options, now, std::move(done)));
+  hand_over(entry, question(entry, std::move(request), options,
+                            or_routed(entry, needs, std::move(again), std::move(done)), now));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,
                              std::chrono::milliseconds timeout, bool may_forward, completion done) {
   const auto entry = groups_->find(group);
   const auto deadline = deadline_after(now_(), timeout);
+  auto sent = request_of(codec::request_kind::transfer, raft::bytes(peer));
   if (may_forward && is_routed(entry, service::local_reads, 0)) {
-    auto sent = request_of(codec::request_kind::transfer, raft::bytes(peer));
     return shard_request::submit(routed(group, std::move(sent), service::local_reads, deadline),
                                  std::move(done));
   }
   if (redirects(entry, group, done)) return;
   const auto to = resolve(*facts_, *groups_, group, peer);
   if (to.why.code != error_code::ok) return fail(done, to.why);
-  if (!admit(entry, group, {}, done)) return;
-  hand_over(entry, transfer_request{peer, to.node, deadline, may_forward,
-                                    admitted(entry, 0, std::move(done))});
+  const auto message = [&](promise_ptr promised) {
+    return transfer_request{peer, to.node, deadline, may_forward, std::move(promised)};
+  };
+  administer(group, entry, std::move(sent), deadline, may_forward, message, std::move(done));
 }
 
 void local_backend::change(const std::string& group, codec::membership_request wanted,
                            std::chrono::milliseconds timeout, bool may_forward, completion done) {
   const auto entry = groups_->find(group);
   const auto deadline = deadline_after(now_(), timeout);
+  auto sent = request_of(codec::request_kind::change, raft::bytes(codec::encode_change(wanted)));
   if (may_forward && is_routed(entry, service::local_reads, 0)) {
-    auto sent = request_of(codec::request_kind::change, raft::bytes(codec::encode_change(wanted)));
     return shard_request::submit(routed(group, std::move(sent), service::local_reads, deadline),
                                  std::move(done));
   }
-  if (redirects(entry, group, done) || !admit(entry, group, {}, done)) return;
-  hand_over(entry, change_request{std::move(wanted), deadline, may_forward,
-                                  admitted(entry, 0, std::move(done))});
+  if (redirects(entry, group, done)) return;
+  const auto message = [&](promise_ptr promised) {
+    return change_request{std::move(wanted), deadline, may_forward, std::move(promised)};
+  };
+  administer(group, entry, std::move(sent), deadline, may_forward, message, std::move(done));
 }
 
 void local_backend::control(const std::string& group, const codec::control& wanted,

@@ -1,9 +1,9 @@
 // local_backend: requests from inside a node: straight to the group's actor on this node, which
-// forwards what only the leader can do; to the forwarder if this node does not serve the group.
-// Safe from every thread. gathered_requests is the same for requests that came together, on one
-// thread.
+// forwards what only the leader can do; to the forwarder if this node does not serve the group, or
+// while its replica restarts. Safe from every thread. gathered_requests is the same for requests
+// that came together, on one thread; their senders repeat them after a restart.
 //
-//   bound   for shards that this node does not serve: node_facts.requests_max requests of
+//   bound   for requests that go to the forwarder: node_facts.requests_max requests of
 //           request_bytes_max in total, and half as many queries that may wait; more are overloaded
 #pragma once
 
@@ -66,13 +66,19 @@ class local_backend : public timed_backend {
   [[nodiscard]] std::shared_ptr<shard_request> routed(const std::string& group, codec::request sent,
                                                       group_entry::service needs,
                                                       clock::time_point deadline);
-  void route(const std::string& group, raft::bytes command, const propose_options& options,
-             clock::time_point deadline, completion done);
-  void route(const std::string& group, raft::bytes request, const query_options& options,
-             clock::time_point deadline, completion done);
-  template <class Options>
-  auto or_routed(const group_entry_ptr& entry, group_entry::service needs, const raft::bytes& data,
-                 const Options& options, clock::time_point now, completion done);
+  [[nodiscard]] std::shared_ptr<shard_request> routed(const std::string& group, raft::bytes command,
+                                                      const propose_options& options,
+                                                      clock::time_point now);
+  [[nodiscard]] std::shared_ptr<shard_request> routed(const std::string& group, raft::bytes request,
+                                                      const query_options& options,
+                                                      clock::time_point now);
+  template <class Make>
+  auto or_routed(const group_entry_ptr& entry, group_entry::service needs, Make make,
+                 completion done);
+  /// Hands a transfer or a change to the replica, as the message that `make` returns for a promise.
+  template <class Make>
+  void administer(const std::string& group, const group_entry_ptr& entry, codec::request sent,
+                  clock::time_point deadline, bool may_forward, Make make, completion done);
 
   /// The group, with room for this request; else `done` was told why not.
   bool admit(const group_entry_ptr& entry, const std::string& group, std::string_view request,
