@@ -273,7 +273,8 @@ def test_a_model_checks_its_constraints_and_migrates_again_after_a_failed_item()
 
 
 class Login(pydantic.BaseModel):
-    password: Annotated[str, pydantic.Field(min_length=1), pydantic.AfterValidator("h({})".format)]
+    password: Annotated[str, pydantic.Field(min_length=1),
+                        pydantic.AfterValidator(lambda text: f"h({text})")]
 
 
 @dataclasses.dataclass(slots=True)
