@@ -296,7 +296,7 @@ TEST_CASE("a flag with an empty value neither swallows the next flag nor waives 
   CHECK_FALSE(options->begin_incomplete);
   CHECK(options->join);
   const std::string warning = "--begin-incomplete= has an empty value, which counts as false";
-  CHECK_THAT(options->warnings, Catch::VectorContains(warning));
+  CHECK_THAT(options->warnings, Catch::Matchers::VectorContains(warning));
 }
 
 TEST_CASE("an empty variable is logged, and leaves the file's value in place") {
@@ -306,7 +306,7 @@ TEST_CASE("an empty variable is logged, and leaves the file's value in place") {
   REQUIRE(options);
   CHECK(options->level_max == codec::group_level{1});
   const std::string warning = "TROUPE_LEVEL_MAX is empty and has no effect";
-  CHECK_THAT(options->warnings, Catch::VectorContains(warning));
+  CHECK_THAT(options->warnings, Catch::Matchers::VectorContains(warning));
 }
 
 TEST_CASE("a variable loses its byte order mark, and invalid text in the file is logged") {
