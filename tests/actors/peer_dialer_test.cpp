@@ -117,6 +117,11 @@ struct dialer_rig {
 
   boost::asio::io_context io{1};
   far_side far{io};
+  /// For a test's own dialer. A far_side sends all its pongs on its newest connection, so two
+  /// dialers cannot share one. The destructor above still runs handlers, which may also use the
+  /// test's variables: declare those before the rig.
+  far_side second{io};
+  far_side third{io};
   std::shared_ptr<actors::direct_line> line = std::make_shared<actors::direct_line>();
   std::size_t ups = 0;
   std::size_t downs = 0;
@@ -276,40 +281,40 @@ TEST_CASE("an address that swallows everything does not hide the next one of the
 
 TEST_CASE(
     "a node that is not where it should be is found at the other place, and looked for there") {
+  std::size_t ups = 0;
+  std::size_t failures = 0;
   dialer_rig r(0ms);
-  const auto port = r.far.port();
+  const auto port = r.second.port();
   actors::dialer_options o;
   o.host = "127.0.0.1";
   o.port = "1";
   o.or_at = codec::host_port{"127.0.0.1", port};
   o.backoff = {1ms, 1ms};
-  std::size_t ups = 0;
-  std::size_t failures = 0;
   actors::dialer_events on;
   on.up = [&](auto, const auto&) { ++ups; };
   on.failed = [&](const auto&) { ++failures; };
   actors::peer_dialer dialer(r.io, std::move(o), std::move(on));
   REQUIRE(r.run_until([&] { return ups == 1; }));
   CHECK(failures == 1);
-  r.far.hang_up();
+  r.second.hang_up();
   REQUIRE(r.run_until([&] { return ups == 2; }));
   CHECK(failures == 2);
 }
 
 TEST_CASE("the dialer leaves the fallback address once the configured address is confirmed") {
+  bool is_confirmed = false;
+  std::size_t replies = 0;
+  std::size_t ups = 0;
   dialer_rig r(0ms);
-  far_side copy(r.io);
-  far_side original(r.io);
+  const auto& copy = r.second;
+  const auto& original = r.third;
   actors::dialer_options o;
   o.host = "127.0.0.1";
   o.port = original.port();
   o.or_at = codec::host_port{"127.0.0.1", copy.port()};
   o.backoff = {1ms, 1ms};
   o.ping_interval = 5ms;
-  bool is_confirmed = false;
   o.is_address_confirmed = [&] { return is_confirmed; };
-  std::size_t replies = 0;
-  std::size_t ups = 0;
   actors::dialer_events on;
   on.accept = [&](const auto&) { return ++replies % 2 == 0; };
   on.up = [&](auto, const auto&) { ++ups; };
