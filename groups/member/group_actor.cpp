@@ -34,6 +34,7 @@ void flush_now(self_pointer self) {
   const auto now = self->clock().now();
   state.member->advance(now);
   state.member->flush(now);
+  if (!state.member->serving()) return;  // it has begun to install a snapshot, and has no core
   if (state.member->is_outdated_by_founding()) self->quit(caf::exit_reason::user_shutdown);
 }
 
