@@ -297,10 +297,12 @@ bool local_backend::relay(const codec::request& r, completion& done) const {
 template <class Make>
 auto local_backend::or_routed(const group_entry_ptr& entry, service needs, Make make,
                               completion done) {
-  return [this, entry, needs, make = std::move(make), done = std::move(done)](result r) mutable {
-    if (r || r.error().code != error_code::no_leader) return done(std::move(r));
-    const bool was_dropped =
-        r.error().message == entry->not_taken()->message && routing_ && !is_stopping_;
+  return [this, shared = routing_, entry, needs, make = std::move(make),
+          done = std::move(done)](result r) mutable {
+    const bool was_declined = !r && r.error().code == error_code::no_leader;
+    // `this` is valid only until the backend has stopped.
+    if (!was_declined || !shared || shared->is_stopping) return done(std::move(r));
+    const bool was_dropped = r.error().message == entry->not_taken()->message;
     if (!was_dropped && !is_routed(entry, needs, 0)) return done(std::move(r));
     const std::shared_ptr<shard_request> again = make();
     again->pauses_first = was_dropped;
