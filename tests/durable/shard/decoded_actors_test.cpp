@@ -31,7 +31,7 @@ struct ledger {
   static void* operator new(std::size_t) = delete;
 
   std::string text;
-  int total = 0;
+  std::int64_t total = 0;  // leaves no padding, which Clang cannot tell from an unlisted member
   double rate = 0;
   std::vector<int> spare;
   std::vector<scratch> notes;
@@ -51,7 +51,7 @@ struct ledger {
     if (m.how == "nan") rate = -std::numeric_limits<double>::quiet_NaN();
     if (m.how == "bytes") data = raft::bytes(std::string("data"));
     if (m.how == "reserve") spare.reserve(100'000);
-    return total;
+    return static_cast<int>(total);
   }
 };
 
