@@ -86,6 +86,7 @@ node::internals::~internals() {
   stop();
   // Processors may use the actors and sockets of this node, and the lock of its directory has to
   // outlast the files that are open there.
+  if (others) others->stop_serving();
   specs.clear();
   states.reset();
   log.reset();

@@ -36,7 +36,7 @@ namespace troupe::groups {
 struct routed_request {
   enum class source : std::uint8_t {
     replica,    ///< which names the leader, and gets the request back after each pause
-    program,    ///< for a shard that this node does not serve
+    program,    ///< for a shard that this node does not serve, or a replica that restarts
     relayed,    ///< by this node for another: it goes to `last`, once
     redirected  ///< of a client or another node: it fails with the address of a holder
   };

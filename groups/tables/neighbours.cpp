@@ -51,6 +51,12 @@ void neighbours::serve(const std::string& part, handler answer) {
   }
 }
 
+void neighbours::stop_serving() {
+  decltype(parts_) handlers;  // destroyed after unlocking: what they own may call serve()
+  const std::lock_guard lock(guard_);
+  handlers.swap(parts_);
+}
+
 void neighbours::answer(const std::string& part, raft::bytes payload, completion done) const {
   std::shared_ptr<const handler> served;
   {

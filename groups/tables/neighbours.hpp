@@ -52,6 +52,8 @@ class neighbours {
 
   /// Registers `answer` as the handler of this part; null unregisters it.
   void serve(const std::string& part, handler answer);
+  /// Unregisters all handlers. They own parts of the node, and some of those own this object.
+  void stop_serving();
   /// Dispatches an incoming request.
   void answer(const std::string& part, raft::bytes payload, completion done) const;
 
