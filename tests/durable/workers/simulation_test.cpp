@@ -35,6 +35,13 @@ class simulated_workers {
     for (auto& one : workers_) start_worker(one);
   }
 
+  simulated_workers(const simulated_workers&) = delete;
+  simulated_workers& operator=(const simulated_workers&) = delete;
+  /// A pending take owns the node that sent it.
+  ~simulated_workers() {
+    for (const auto& [id, one] : nodes_) one->takes.clear();
+  }
+
   broken_rules run() {
     for (int i = 0; i < 80; ++i) after(below(fault_ms), [this, i] { call(i); });
     for (int i = 0; i < 16; ++i) after(below(fault_ms), [this] { inject_fault(); });

@@ -109,9 +109,10 @@ TEST_CASE("the address by which sign-ins are limited is the socket's, whatever a
   const auto link = std::make_shared<test::fake_link>("one");
   grpc::session::client declared;
   declared.ip = "127.0.0.9";
+  boost::asio::io_context io;
   const grpc::unary_call call(std::make_shared<grpc::request_kind>(), link,
                               std::make_shared<grpc::session>(link, "one", declared), {},
-                              json::object(), {}, {});
+                              json::object(), {&io, {}}, {});
   CHECK(call.request().remote == "127.0.0.1");
   CHECK(call.request().client_address() == "127.0.0.9");
 }

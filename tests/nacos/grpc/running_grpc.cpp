@@ -46,6 +46,11 @@ bool echoing_events::has_ended(std::size_t streams) {
          ended_ == streams;
 }
 
+void echoing_events::forget_links() {
+  const std::lock_guard lock(mutex_);
+  spoke_.clear();
+}
+
 namespace {
 
 grpc::server_options on_loopback(grpc::server_options options) {
@@ -67,6 +72,7 @@ running_grpc::~running_grpc() {
   server.stop();
   work_.reset();
   for (auto& t : threads_) t.join();
+  events->forget_links();
 }
 
 grpc_client::grpc_client(std::uint16_t port) : socket_(io_) {

@@ -31,6 +31,8 @@ class echoing_events final : public grpc::link_events {
   grpc::client_link_ptr link(std::size_t messages = 1);
   /// Waits for this many streams to end, and returns whether no more than that have.
   bool has_ended(std::size_t streams = 1);
+  /// The links own this object.
+  void forget_links();
 
  private:
   std::mutex mutex_;
