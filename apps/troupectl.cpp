@@ -156,6 +156,7 @@ int parse_and_run(int argc, char** argv) {
   if (!words) return complain(words.error(), exit_usage);
   try {
     app.parse(std::vector(words->rbegin(), words->rend()));  // CLI11 expects the reverse order
+    reject_invalid_variables(app);
   } catch (const CLI::ParseError& stopped) {
     const auto unknown = unknown_word(program, *words);
     const bool is_question = stopped.get_exit_code() == 0;

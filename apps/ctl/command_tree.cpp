@@ -1,6 +1,7 @@
 #include "apps/ctl/command_tree.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 
 #include "codec/saved_text.hpp"
@@ -147,6 +148,16 @@ void decode_variables(CLI::App& app) {
     option->transform([](const std::string& value) { return codec::decode_variable(value).text; });
   }
   for (auto* below : app.get_subcommands({})) decode_variables(*below);
+}
+
+void reject_invalid_variables(CLI::App& app) {
+  for (auto* option : app.get_options()) {
+    const char* const value = std::getenv(option->get_envname().c_str());
+    if (value == nullptr || *value == '\0' || option->count() > 0) continue;
+    option->add_result(value);
+    if (option->count() > 0) option->run_callback();
+  }
+  for (auto* selected : app.get_subcommands()) reject_invalid_variables(*selected);
 }
 
 void reject_empty_values(CLI::App& app, const std::vector<std::string>& exempt) {

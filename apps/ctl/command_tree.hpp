@@ -42,6 +42,10 @@ std::string unknown_word(const described_command& program, const std::vector<std
 /// Makes each option that has an environment variable decode its value (codec/saved_text.hpp).
 void decode_variables(CLI::App& app);
 
+/// After parsing: throws CLI::ParseError for a variable whose value is invalid. CLI11 2.4 ignores
+/// such a variable, so a mistyped TROUPE_ENDPOINTS would send the command to the default cluster.
+void reject_invalid_variables(CLI::App& app);
+
 /// Makes every option and argument reject an empty value, which is what an unset shell variable
 /// leaves: it must not drop a condition or widen a selection. `exempt` lists those that accept one,
 /// as "kv put value", "kv list --prefix", or "--token" for that option of any command.
