@@ -34,6 +34,10 @@ def is_held(operation):
         return operation.path.startswith("snapshots")
     if operation.thread in ("sockets", "log_writer"):
         return operation.name != "pread"
+    # RocksDB 9 opens its directory under its mutex before a compaction, to find the device's
+    # readahead limit. It has that directory open already, so this needs no disk access.
+    if (operation.thread, operation.path) == ("rocksdb:low", "state"):
+        return operation.name not in ("open", "close")
     # RocksDB reads the size of an open table under its mutex, which needs no disk access.
     return (operation.thread, operation.name) != ("rocksdb:high", "stat")
 
