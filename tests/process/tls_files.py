@@ -4,6 +4,7 @@ import pathlib
 import shutil
 import ssl
 import subprocess
+import tempfile
 
 from ctl import ctl_json
 
@@ -34,8 +35,16 @@ class Authority:
         request = self.directory / "request.pem"
         openssl("req", "-new", "-key", key, "-subj", "/CN=old", "-addext",
                 "subjectAltName=IP:127.0.0.1", "-out", request)
-        openssl("x509", "-req", "-in", request, "-copy_extensions", "copy", "-CA", self.file,
-                "-CAkey", self.directory / "authority.key", "-days", "-1", "-out", old)
+        # Only `openssl ca` takes past dates in both OpenSSL 3.0 and 3.5.
+        with tempfile.TemporaryDirectory() as folder:
+            settings, issued = pathlib.Path(folder, "ca.cnf"), pathlib.Path(folder, "issued")
+            issued.touch()
+            settings.write_text(f"[old]\ndatabase = {issued}\ncopy_extensions = copy\n"
+                                "rand_serial = yes\npolicy = names\n[names]\ncommonName = supplied\n")
+            openssl("ca", "-batch", "-notext", "-config", settings, "-name", "old",
+                    "-md", "default", "-outdir", folder, "-in", request,
+                    "-cert", self.file, "-keyfile", self.directory / "authority.key", "-out", old,
+                    "-startdate", "20200101000000Z", "-enddate", "20200102000000Z")
         return old, key
 
     def equip(self, node):
