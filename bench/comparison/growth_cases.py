@@ -164,7 +164,7 @@ def plan() -> tuple[list[list[Case]], dict[str, str]]:
             continue
         rank[path], (query, body) = next((i, rule) for i, (pattern, rule) in
                                          enumerate(PARAMETERS.items()) if re.search(pattern, name))
-        target = re.sub(r"\{.*?\}", lambda found: PLACEHOLDERS[found[0]], path)
+        target = re.compile(r"\{.*?\}").sub(lambda found: PLACEHOLDERS[found[0]], path)
         by_path.setdefault(path, []).append(Case(name, Request(method, f"{target}?{query}", body)))
     timed = [command for sequence in COMMANDS for command in sequence]
     for name in documented_commands():

@@ -40,7 +40,8 @@ class Authority:
             settings, issued = pathlib.Path(folder, "ca.cnf"), pathlib.Path(folder, "issued")
             issued.touch()
             settings.write_text(f"[old]\ndatabase = {issued}\ncopy_extensions = copy\n"
-                                "rand_serial = yes\npolicy = names\n[names]\ncommonName = supplied\n")
+                                "rand_serial = yes\npolicy = names\n"
+                                "[names]\ncommonName = supplied\n")
             openssl("ca", "-batch", "-notext", "-config", settings, "-name", "old",
                     "-md", "default", "-outdir", folder, "-in", request,
                     "-cert", self.file, "-keyfile", self.directory / "authority.key", "-out", old,
