@@ -15,10 +15,11 @@ function(troupe_unit name)
   endforeach()
 endfunction()
 
-# troupe_merge_units(NAME units...): optimized builds compile these units as one. Each unit repeats
-# seconds of work on library templates, which only the short rebuilds of other builds justify.
+# troupe_merge_units(NAME units...): optimized and sanitized builds compile these units as one. Each
+# unit repeats seconds of work on library templates, which only the short rebuilds of a debug build
+# justify.
 function(troupe_merge_units name)
-  if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+  if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" OR TROUPE_SANITIZE)
     foreach(unit IN LISTS ARGN)
       set(troupe_merged_${unit} ${name} PARENT_SCOPE)
     endforeach()
@@ -60,9 +61,9 @@ function(troupe_compile_together target)
     set(file "${CMAKE_CURRENT_BINARY_DIR}/together/${target}/${unit}.cpp")
     file(CONFIGURE OUTPUT "${file}" CONTENT "${text_${unit}}")
     target_sources(${target} PRIVATE "${file}")
-    if(is_cold_${unit})
+    if(is_cold_${unit} AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
       set_source_files_properties("${file}" PROPERTIES SKIP_PRECOMPILE_HEADERS ON
-                                  COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O1>)
+                                  COMPILE_OPTIONS -O1)
     endif()
   endforeach()
 endfunction()

@@ -5,6 +5,12 @@ set(troupe_standard_headers <algorithm> <atomic> <chrono> <condition_variable> <
 set(troupe_socket_headers <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/post.hpp>
     <boost/asio/steady_timer.hpp> <boost/asio/strand.hpp>)
 
+# It changes a macro, so a header and its users both need it. CAF and Catch2 use __COUNTER__.
+set(troupe_pedantic -Wpedantic)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22)
+  list(APPEND troupe_pedantic -Wno-c2y-extensions)
+endif()
+
 # troupe_precompile(NAME [HEADERS headers...] [DEPENDS targets...] [OPTIONS flags...])
 # For targets with the definitions of DEPENDS and the same optimization level. GCC 12 ignores a
 # precompiled header if the definitions differ, and may crash if the level differs.
@@ -15,7 +21,7 @@ function(troupe_precompile name)
   file(CONFIGURE OUTPUT "${source}" CONTENT "")
   add_library(${target} OBJECT EXCLUDE_FROM_ALL "${source}")
   target_link_libraries(${target} PRIVATE ${arg_DEPENDS})
-  target_compile_options(${target} PRIVATE -Wpedantic ${arg_OPTIONS})
+  target_compile_options(${target} PRIVATE ${troupe_pedantic} ${arg_OPTIONS})
   target_precompile_headers(${target} PRIVATE ${troupe_standard_headers} ${arg_HEADERS})
 endfunction()
 
@@ -23,6 +29,6 @@ endfunction()
 function(troupe_use_precompiled name)
   foreach(target IN LISTS ARGN)
     target_precompile_headers(${target} REUSE_FROM troupe_headers_${name})
-    target_compile_options(${target} PRIVATE -Wpedantic)  # changes a macro, so both sides need it
+    target_compile_options(${target} PRIVATE ${troupe_pedantic})
   endforeach()
 endfunction()

@@ -3,6 +3,11 @@ if(TROUPE_SANITIZE)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
   if(TROUPE_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=undefined)
+    set(unchecked "${PROJECT_SOURCE_DIR}/tests/sanitizers/undefined.txt")
+    if(CMAKE_GENERATOR STREQUAL "Ninja")  # so that checkouts share the compiler cache
+      cmake_path(RELATIVE_PATH unchecked BASE_DIRECTORY "${CMAKE_BINARY_DIR}")
+    endif()
+    add_compile_options($<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${unchecked}>)
   endif()
   # Checks indexes. The address sanitizer misses one that lands in another allocation.
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
