@@ -5,7 +5,6 @@ import os
 import pathlib
 import select
 import socket
-import tempfile
 import unittest
 from unittest import mock
 
@@ -14,7 +13,7 @@ from cluster import KV, Cluster
 from ctl import ctl
 from fake_node import FakeNode
 from port_forward import port_forward
-from programs import released_programs, released_server
+from programs import released_servers
 from tls_files import secure
 from waiting import wait_until
 
@@ -46,10 +45,7 @@ class DiscoveryTest(unittest.TestCase):
         return next(node for node in cluster.nodes if node is not leader)
 
     def test_a_backup_finds_the_leader_also_of_the_previous_release(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        previous = [released_server(release, folder) for release in released_programs()
-                    if "642b8d90" in str(release)]
-        for server in (None, *previous):
+        for server in (None, *released_servers(self, "642b8d90")):
             cluster = self.begin(server=server)
             done = self.back_up(cluster, self.follower_in(cluster).http_address)
             self.assertEqual(done.returncode, 0, done.stderr)

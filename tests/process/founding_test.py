@@ -1,15 +1,12 @@
 """A cluster bootstraps with all of its nodes, and never a second time beside existing data."""
 
-import pathlib
 import shutil
-import tarfile
-import tempfile
 import unittest
 
 from cluster import KV, Cluster
 from ctl import ctl
 from http_client import kv_target
-from programs import released_programs
+from programs import released_servers
 from waiting import wait_until
 
 
@@ -156,16 +153,11 @@ class FoundingTest(unittest.TestCase):
             cluster.wait_ready([second])
 
     def test_nodes_of_a_release_and_of_this_version_found_a_cluster_together(self):
-        archives = [path for path in released_programs() if path.parent.name == "f076c61"]
-        if not archives:
-            self.skipTest("the programs of f076c61 are not available")
-        with tempfile.TemporaryDirectory(prefix="troupe-released-") as folder:
-            with tarfile.open(archives[0]) as programs:
-                programs.extractall(folder)
+        for server in released_servers(self, "f076c61"):
             for released in (1, 2):
                 with self.subTest(released=released), Cluster() as cluster:
                     for node in cluster.nodes[:released]:
-                        node.program = next(pathlib.Path(folder).rglob("trouped"))
+                        node.program = server
                     cluster.start()
                     put(cluster.nodes[2])
                     self.assertEqual(get(cluster.nodes[0]), b"kept")

@@ -6,7 +6,7 @@ import unittest
 
 from cluster import Cluster
 from ctl import ctl, start_ctl
-from programs import released_programs, released_server
+from programs import released_servers
 from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
 
@@ -101,11 +101,11 @@ class HealthTest(unittest.TestCase):
                                                  for group in shown["groups"]))
 
     def test_nodes_of_an_older_release_are_examined_from_one_endpoint(self):
-        for release in released_programs():
+        for release in released_servers(self):
             with self.subTest(release), Cluster(3) as cluster:
                 new, *older = cluster.nodes
                 for node in older:
-                    node.program = released_server(release, cluster.directory)
+                    node.program = release
                 cluster.start()
                 self.assertIn("version", wait_until(lambda: kinds(new), "findings"))
                 for asked in (new, older[0]):

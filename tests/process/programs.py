@@ -2,7 +2,10 @@
 
 import os
 import pathlib
+import re
+import subprocess
 import tarfile
+import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("TROUPE_BUILD", ROOT / "build" / "release"))
@@ -20,13 +23,34 @@ def released_programs():
     return sorted(path for folder in folders for path in folder.glob("*/programs.tar.xz"))
 
 
-def released_server(release, folder):
-    """The trouped of one of released_programs(); an archive is unpacked into `folder`."""
+def unpacked_server(test, release):
     if release.is_dir():
         return release / "trouped"
+    folder = test.enterContext(tempfile.TemporaryDirectory(prefix=f"troupe-{release.parent.name}-"))
     with tarfile.open(release) as programs:
         programs.extractall(folder)
     return next(pathlib.Path(folder).rglob("trouped"))
+
+
+def released_servers(test, commit=""):
+    """The trouped of each release whose path contains `commit`, until `test` ends. If there is
+    none, or one cannot run here, that part of the test is reported as skipped."""
+    def skip(release, reason):
+        with test.subTest(released=release):
+            test.skipTest(reason)
+
+    releases = [each for each in released_programs() if commit in str(each)]
+    if not releases:
+        skip(commit or "any", "needs a released trouped; name its folder in TROUPE_RELEASED")
+    servers = []
+    for release in releases:
+        server = unpacked_server(test, release)
+        started = subprocess.run([server, "--help"], capture_output=True, text=True, check=False)
+        if missing := re.search(r"while loading shared libraries: ([^:]+)", started.stderr):
+            skip(release.parent.name, f"that release was built for a system with {missing[1]}")
+        else:
+            servers.append(server)
+    return servers
 
 
 def program(name):

@@ -2,19 +2,17 @@
 
 import re
 import subprocess
-import tempfile
 import unittest
 
 import bank
 from cluster import Cluster
 from ctl import ctl, ctl_json
 from load import Puts
-from programs import released_programs, released_server
+from programs import released_servers
 from sharded_cluster import ShardedCluster
 from snapshot_test import contents_agree
 from waiting import wait_until
 
-RELEASED = released_programs()
 NEWEST_LEVEL = 3
 DIRECTORY = "cluster:directory"
 
@@ -105,9 +103,7 @@ class FinishUpgradeTest(unittest.TestCase):
 
     def test_a_node_of_a_former_cluster_at_the_same_addresses_does_not_raise_the_level(self):
         """It dials the new nodes, which record its storage ID. An old one names its level."""
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        previous = [released_server(each, folder) for each in RELEASED if "642b8d90" in str(each)]
-        for program in (None, *previous):
+        for program in (None, *released_servers(self, "642b8d90")):
             cluster = self.enterContext(Cluster(4))
             *reinstalled, leftover = cluster.nodes
             for node in cluster.nodes:
@@ -155,13 +151,11 @@ class FinishUpgradeTest(unittest.TestCase):
         self.assertIn(("level", str(NEWEST_LEVEL)), [(e["kind"], e["value"]) for e in events])
 
 
-@unittest.skipUnless(RELEASED, "there are no programs of released versions")
 class UpgradeTest(unittest.TestCase):
     def test_a_cluster_is_upgraded_rolled_back_and_upgraded_again_without_losing_a_write(self):
-        for release in RELEASED:
-            with self.subTest(released=str(release)), \
-                    tempfile.TemporaryDirectory(prefix="troupe-released-") as folder:
-                self.upgrade(released_server(release, folder))
+        for release in released_servers(self):
+            with self.subTest(released=str(release)):
+                self.upgrade(release)
 
     def upgrade(self, released):
         with Cluster() as cluster:

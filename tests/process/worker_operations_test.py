@@ -13,7 +13,7 @@ import minimal_worker
 from accounts_test import AUTH
 from actor_operations_test import wait_for_level_3
 from cluster import Cluster
-from programs import released_programs, released_server
+from programs import released_servers
 from sharded_cluster import ShardedCluster
 from sharded_rescue_test import DIRECTORY, post, rescue_view
 from waiting import PATIENCE_S, wait_until
@@ -314,9 +314,7 @@ class WorkerOperationsTest(unittest.TestCase):
         self.assertEqual(register(node, "another", shards=1).status, 200)
 
     def test_workers_and_their_permission_wait_for_the_end_of_an_upgrade(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        released = [released_server(each, folder) for each in released_programs()
-                    if each.is_dir() or "642b8d90" in str(each)]
+        released = released_servers(self, "642b8d90")
         cluster = self.enterContext(ShardedCluster(3, flags=["--level-max", "2"], server="trouped"))
         first, _, last = cluster.nodes
         last.program = next(iter(released), None)
