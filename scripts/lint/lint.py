@@ -3,6 +3,8 @@
 
 lint.py                  prints the findings; exits with 1 if there are any
 lint.py --counts FILE    also writes the numbers of passed and failed tools to FILE
+lint.py --changed        runs clang-tidy only on the sources and headers that have changed since the
+                         last release, each with its counterpart
 lint.py --tools          prints which tools it would run
 """
 
@@ -13,6 +15,7 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
+import changes
 import new_files
 import tools
 
@@ -38,9 +41,14 @@ def needs_sdk(path: str) -> bool:
     return path.startswith(("sdk/", "examples/python/"))
 
 
-def work(root: pathlib.Path) -> list[Tool]:
-    """The tools that have files to check."""
+def work(root: pathlib.Path, changed: set[str] | None = None) -> list[Tool]:
+    """The tools that have files to check. Only clang-tidy is slow enough to need `changed`."""
     new = new_files.new_files(root)
+    cpp = new.get("c++", [])
+    if changed is not None:
+        # A header's templates and inline functions show their faults where they are used.
+        modules = {path.removesuffix(".hpp").removesuffix(".cpp") for path in changed}
+        cpp = [path for path in cpp if path[:-len(".cpp")] in modules]
     python = new.get("python", [])
     javascript = [path for path in new.get("javascript", []) if not needs_sdk(path)]
     every = [
@@ -50,18 +58,18 @@ def work(root: pathlib.Path) -> list[Tool]:
         Tool("shellcheck", tools.shellcheck, new.get("shell", [])),
         Tool("eslint", tools.eslint, javascript),
         Tool("typescript", tools.typescript, [path for path in javascript if of_console(path)]),
-        Tool("clang-tidy-22", tools.clang_tidy, new.get("c++", [])),
+        Tool("clang-tidy-22", tools.clang_tidy, cpp),
     ]
     return [tool for tool in every if tool.files]
 
 
-def check(root: pathlib.Path) -> tuple[int, int]:
+def check(root: pathlib.Path, changed: set[str] | None = None) -> tuple[int, int]:
     """Returns (passed, failed). The check that exempt.txt matches the tree counts as one."""
     gone = new_files.gone(root)
     for path in gone:
         print(f"{new_files.EXEMPT}: {path} is gone; if it moved, list its new path")
     failed = int(bool(gone))
-    to_do = work(root)
+    to_do = work(root, changed)
     for tool in to_do:
         begin = time.monotonic()
         found = tool.check(root, tool.files)
@@ -76,12 +84,17 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--counts", type=pathlib.Path)
+    parser.add_argument("--changed", action="store_true")
     parser.add_argument("--tools", action="store_true")
     options = parser.parse_args()
     if options.tools:
         print("\n".join(tool.name for tool in work(ROOT)))
         return 0
-    passed, failed = check(ROOT)
+    changed = changes.since_release(ROOT) if options.changed else None
+    if options.changed and changed is None:
+        print(f"checking all files: the linters' settings have changed, or git does not know the "
+              f"commit in {changes.RELEASE}")
+    passed, failed = check(ROOT, changed)
     if options.counts:
         options.counts.write_text(f"{passed} {failed}\n", encoding="utf-8")
     return int(failed > 0)

@@ -6,6 +6,7 @@ import io
 import json
 import pathlib
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -13,7 +14,8 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts/lint"))
 
-import compile_flags  # noqa: E402  (found through the path above)
+import changes  # noqa: E402  (found through the path above)
+import compile_flags  # noqa: E402
 import lint  # noqa: E402
 import new_files  # noqa: E402
 import tools  # noqa: E402
@@ -71,6 +73,42 @@ class NewFilesTest(TreeTest):
         self.assertEqual(lint.work(self.root), [])
         self.put("tests/a_test.py", "")
         self.assertEqual([tool.name for tool in lint.work(self.root)], ["flake8"])
+
+
+class ChangesTest(TreeTest):
+    def setUp(self):
+        super().setUp()
+        self.put(new_files.EXEMPT, "old.py\ncodec/old.cpp\n")
+        self.all = [self.put(path, "") for path in ("http/a.cpp", "http/a.hpp", "http/b.cpp")]
+        self.put("codec/old.cpp", "")
+        for command in ("init", "add .", "-c user.name=a -c user.email=a@localhost commit -m a"):
+            subprocess.run(["git", *command.split()], cwd=self.root, check=True,
+                           capture_output=True)
+        self.put(changes.RELEASE, changes.git(self.root, "rev-parse", "HEAD"))
+
+    def checked(self):
+        tools_to_run = lint.work(self.root, changes.since_release(self.root))
+        return [path for tool in tools_to_run for path in tool.files]
+
+    def test_only_changed_and_new_files_and_their_counterparts_are_checked(self):
+        self.assertEqual(self.checked(), [])
+        self.put("http/a.hpp", "int a;\n")
+        self.put("node/new.cpp", "")
+        self.assertEqual(self.checked(), ["http/a.cpp", "http/a.hpp", "node/new.cpp"])
+
+    def test_a_file_that_is_no_longer_exempt_is_checked(self):
+        self.put(new_files.EXEMPT, "old.py\n")
+        self.assertEqual(self.checked(), ["codec/old.cpp"])
+
+    def test_everything_is_checked_when_the_settings_change(self):
+        self.put(".clang-tidy", "Checks: '*'\n")
+        self.assertEqual(self.checked(), self.all)
+
+    def test_everything_is_checked_without_the_release_or_without_git(self):
+        self.put(changes.RELEASE, "1" * 40)
+        self.assertEqual(self.checked(), self.all)
+        shutil.rmtree(self.root / ".git")
+        self.assertEqual(self.checked(), self.all)
 
 
 class FlagsTest(TreeTest):
