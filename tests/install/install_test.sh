@@ -89,6 +89,17 @@ own_headers_win() {
     -I"$WORK/own"
 }
 
+# Users' handlers run on every replica, so they must not depend on the processor's instructions.
+multiplication_is_not_fused() {
+  local fma=()
+  [ "$(uname -m)" != x86_64 ] || fma=(-mfma)
+  echo 'double f(double a, double b, double c) { return a * b + c; }' >"$WORK/fused.cpp"
+  compile -O2 "${fma[@]}" -S "$WORK/fused.cpp" -o "$WORK/fused.s" &&
+    ! grep fmadd "$WORK/fused.s" &&
+    ninja -C "$WORK/counter/build" -t commands counter | grep -e '-ffp-contract=off.*main.cpp' &&
+    ninja -C "$WORK/shop/build" -t commands shop | grep -e '-ffp-contract=off.*main.cpp'
+}
+
 # released COMMIT EXAMPLE…: builds that release's examples unchanged, as one project.
 released() {
   local folder=$WORK/$1
@@ -146,6 +157,7 @@ check "build a server without Nacos with pkg-config" \
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
 check "every released header can be included" include_released_headers
 check "the public headers do not hide a program's own" own_headers_win
+check "users' code is compiled without fused multiply-add" multiplication_is_not_fused
 check "build the examples of d10cef7 and f076c61" released_are_built
 check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
@@ -173,5 +185,7 @@ check "own_cluster of f076c61 still has Nacos" server_test f076c61/bin/own_clust
 check "an embedding project gets the same headers and libraries" embed
 if [ -e .git ] && git rev-parse HEAD >/dev/null 2>&1; then
   check "the shop can fetch Troupe from a git URL" embed_from_git
+else
+  echo "skipped the shop can fetch Troupe from a git URL: these sources are not a git checkout"
 fi
 [ "$FAILED" -eq 0 ]
