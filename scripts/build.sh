@@ -59,5 +59,6 @@ configure_and_build() {
   shift
   [ $# -eq 0 ] || targets=(--target "$@")
   cmake --preset "$preset" &&
-    GLIBC_TUNABLES=$HUGE_PAGES cmake --build --preset "$preset" -j "$(job_count)" "${targets[@]}"
+    GLIBC_TUNABLES=$HUGE_PAGES cmake --build --preset "$preset" -j "$(job_count)" "${targets[@]}" \
+      -- -k "${BUILD_FAILURES_MAX:-1}"
 }

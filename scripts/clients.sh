@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2046
+# shellcheck shell=bash
 # clients.sh: tests the public Nacos clients, and generated clients. Sourced by test, after test.sh.
 
 # The Go client needs 1.21; Debian 12 has 1.19.
@@ -35,21 +35,19 @@ unpack_nginx() {
     dpkg -x ./libnginx-*.deb new && mv new/usr . && rm -r ./*.deb new)
 }
 
-# test_clients [NAME…]: all clients, or those whose names start with a NAME.
+# test_clients [[--except] NAME…]: all clients, or those whose names start with a NAME.
 test_clients() {
-  local counts=$TROUPE_ROOT/build/clients-counts
   install_packages packages-clients.txt python3-venv openssl
   install_packages_for npm packages-npm.txt
   command -v javac >/dev/null || install_packages packages-clients.txt default-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
   unpack_nginx || say "nginx is not available"
-  try_build release trouped troupectl shop echo_app || return
-  rm -f "$counts"
-  python3 tests/clients/run_clients.py --counts "$counts" "$@"
-  if [ -s "$counts" ]; then
-    count $(cat "$counts")
-  else
-    count 0 1
-  fi
+  build_with_server shop echo_app && count_runner python3 tests/clients/run_clients.py "$@"
+}
+
+# test_python_client NAME: installs none of the other clients' toolchains.
+test_python_client() {
+  install_packages packages-clients.txt python3-venv openssl
+  build_with_server && count_runner python3 tests/clients/run_clients.py "$1"
 }

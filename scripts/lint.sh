@@ -1,8 +1,6 @@
-# shellcheck shell=bash disable=SC2046
+# shellcheck shell=bash
 # lint.sh: lints the files that are not exempt, and installs the tools that they need. Sourced by
 # test, after test.sh.
-
-LINT_COUNTS=$TROUPE_ROOT/build/lint-counts
 
 prepare_tool() {
   case $1 in
@@ -20,26 +18,19 @@ prepare_tool() {
 prepare_lint() {
   local tool
   mkdir -p build
-  rm -f "$LINT_COUNTS" build/lint-output.log
+  install_packages packages-lint.txt git
   for tool in $(python3 scripts/lint/lint.py --tools); do
     prepare_tool "$tool"
   done
 }
 
-run_lint() { GLIBC_TUNABLES=$HUGE_PAGES python3 scripts/lint/lint.py --counts "$LINT_COUNTS"; }
-
-# Counts the results of run_lint, and tests the lint scripts themselves.
-finish_lint() {
-  if [ -s "$LINT_COUNTS" ]; then
-    count $(cat "$LINT_COUNTS")
-  else
-    count 0 1
-  fi
-  if python3 tests/lint/lint_test.py; then count 1 0; else count 0 1; fi
+# run_lint [--changed]: also tests the lint scripts themselves.
+run_lint() {
+  GLIBC_TUNABLES=$HUGE_PAGES count_runner python3 scripts/lint/lint.py "$@"
+  count_runner python3 tests/process/run.py --folder tests/lint
 }
 
 test_lint() {
   prepare_lint
-  run_lint
-  finish_lint
+  run_lint "$@"
 }

@@ -15,6 +15,6 @@ run_site() {
   say "  python3 -m http.server --bind 127.0.0.1 --directory $SITE"
 }
 
-test_site() {
-  if build_site && python3 tests/docs/site_links.py "$SITE"; then count 1 0; else count 0 1; fi
-}
+check_site() { build_site && python3 tests/docs/site_links.py "$SITE"; }
+
+test_site() { count_command check_site; }

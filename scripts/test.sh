@@ -1,29 +1,27 @@
-# shellcheck shell=bash disable=SC2086,SC2046
-# test.sh: runs the kinds of tests and counts their cases. Sourced by test.
+# shellcheck shell=bash disable=SC2086,SC2046,SC2048,SC2153
+# test.sh: builds and runs the unit, process and installation tests. Sourced by test, after
+# results.sh.
 
-PASSED=0
-FAILED=0
-TRACEBACKS=
-# What fits. The unit tests of whole clusters and of HTTP run on demand: asan groups http.
-ASAN_TESTS="raft codec persistence actors processors nacos/state"
 TSAN_TESTS="raft codec"
-
-count() {
-  PASSED=$((PASSED + $1))
-  FAILED=$((FAILED + $2))
-}
+# The unit tests that start threads.
+THREADED_TESTS="actors backup groups durable/host http nacos/naming nacos/http nacos/grpc"
+STRESS_ROUNDS=3
+STRESS_SECONDS_MAX=7200
+# shellcheck disable=SC2034  # for build.sh: build all that can be built
+BUILD_FAILURES_MAX=0
 
 # The number in an attribute of the first line that has it: junit_number FILE ATTRIBUTE.
 junit_number() { sed -n "s/.*[[:space:]]$2=\"\([0-9]*\)\".*/\1/p" "$1" | head -n 1; }
 
-# run_ctest PRESET [CTEST ARGUMENT…]
+# run_ctest PRESET [CTEST ARGUMENT…]: leaves out the tests that match EXCLUDED, and the programs that
+# are not built, which try_build has counted.
 run_ctest() {
   local preset=$1 results
   shift
   results=$TROUPE_ROOT/build/$preset/results.xml
   rm -f "$results"
-  ctest --preset "$preset" -j 2 --timeout 300 --output-junit "$results" "$@" |
-    grep -vE ' Passed |^ +Start '
+  ctest --preset "$preset" -j 2 --timeout 300 --output-junit "$results" \
+    -E "_NOT_BUILT${EXCLUDED:+|$EXCLUDED}" "$@" | grep -vE ' Passed |^ +Start '
   if [ ! -s "$results" ]; then
     say "ctest ($preset) gave no results"
     count 0 1
@@ -34,154 +32,154 @@ run_ctest() {
   failed=$(($(junit_number "$results" failures) + $(junit_number "$results" disabled)))
   failed=$((failed + $(junit_number "$results" skipped)))  # as when its program is missing
   count $((all - failed)) "$failed"
-  [ "$all" -gt 0 ] || count 0 1
+  [ "$all" -gt 0 ] || [ -s "$RESULTS/unbuilt" ] || count 0 1
 }
 
-# try_build PRESET [TARGET…]: a build that fails is a test that failed.
+# try_build PRESET [TARGET…]: each file that cannot be built is a failed test. The other targets are
+# still built, so callers go on unless they need all of them. A run builds a target only once, so a
+# stage whose targets are done can run beside another build in the same folder.
 try_build() {
-  (build "$@") && return 0
-  count 0 1
-  return 1
+  local preset=$1 target result=ok is_done=true
+  shift
+  for target in "${@:-all}"; do
+    [ -e "$RESULTS/built-$preset-$target" ] || is_done=false
+    ! grep -qs failed "$RESULTS/built-$preset-$target" || result=failed
+  done
+  if ! "$is_done"; then
+    if (build "$preset" "$@"); then result=ok; else result=failed && note_unbuilt "$preset"; fi
+    for target in "${@:-all}"; do say "$result" >"$RESULTS/built-$preset-$target"; done
+  fi
+  [ "$result" = ok ]
+}
+
+# note_unbuilt PRESET
+note_unbuilt() {
+  grep -oP '^FAILED: (\[code=\d+\] )?\K\S+' "$TROUPE_ROOT/build/$1.log" >>"$RESULTS/unbuilt" ||
+    say "the $1 preset" >>"$RESULTS/unbuilt"
+}
+
+# build_with_server [TARGET…]: false if trouped or troupectl is missing.
+build_with_server() {
+  try_build release trouped troupectl || return
+  [ $# -eq 0 ] || try_build release "$@"
+  return 0
 }
 
 test_unit() {
-  try_build release || return
+  try_build release
   run_ctest release
 }
 
+# run_process_tests [NAME… | --except NAME…]
+run_process_tests() {
+  # Nodes mostly wait.
+  count_runner python3 tests/process/run.py --tracebacks "$RESULTS/new-tracebacks" --jobs 2 "$@"
+  cat "$RESULTS/new-tracebacks" >>"$RESULTS/tracebacks"
+}
+
+build_for_process_tests() { build_with_server test_servers troupe-bench troupe-bench-nacos; }
+
 test_process() {
-  local counts=$TROUPE_ROOT/build/process-counts
   install_packages packages-process.txt
   install_packages_for npm packages-npm.txt
   install_packages_for chromedriver packages-console.txt
   unpack_package_for promtool promtool prometheus
-  try_build release || return
-  rm -f "$counts"
-  # Nodes mostly wait.
-  python3 tests/process/run.py --counts "$counts" --tracebacks "$counts.tracebacks" --jobs 2
-  [ ! -s "$counts.tracebacks" ] || TRACEBACKS=$(cat "$counts.tracebacks")$'\n'
-  if [ -s "$counts" ]; then
-    count $(cat "$counts")
-  else
-    count 0 1
-  fi
+  build_for_process_tests && run_process_tests "$@"
 }
 
-# with_sanitizer PRESET FOLDER…: the tests of those folders, with raft also the interaction scripts.
-# `routes` stands for the process tests that drive a server's HTTP routes at their limits.
-with_sanitizer() {
-  local preset=$1 folder targets=() pattern=
-  shift
+# select_tests FOLDER…: sets TARGETS and PATTERN to the tests of those folders and their subfolders,
+# with raft also the interaction scripts. `routes` stands for the process tests that drive a
+# server's HTTP routes at their limits.
+select_tests() {
+  local folder found name
+  TARGETS=() PATTERN=
   for folder in "$@"; do
-    if [ "$folder" = routes ]; then
-      targets+=(limits_app)
-      pattern+="${pattern:+|}^routes:"
-    fi
-    ls "tests/$folder"/*.cpp >/dev/null 2>&1 || continue
-    targets+=("${folder//\//_}_tests")
-    pattern+="${pattern:+|}^${folder//\//_}:"
-    if [ "$folder" = raft ]; then
-      targets+=(raft_script)
-      pattern+="|^script:"
-    fi
+    found=$(grep -oP "troupe_tests\(\K\Q${folder%/}\E(/\S+)?(?= )" tests/CMakeLists.txt | tr / _)
+    for name in $found; do
+      TARGETS+=("${name}_tests")
+      PATTERN+="|^$name:"
+    done
+    case $folder in
+      routes) TARGETS+=(limits_app) PATTERN+="|^routes:" ;;
+      raft) TARGETS+=(raft_script) PATTERN+="|^script:" ;;
+      linearizability) TARGETS+=(linearizability_tests) PATTERN+="|^linearizability:" ;;
+      *) [ -n "$found" ] || die "tests/$folder has no unit tests" ;;
+    esac
   done
-  [ "${#targets[@]}" -gt 0 ] || return 0
-  try_build "$preset" "${targets[@]}" || return
-  run_ctest "$preset" -R "$pattern"
+  PATTERN=${PATTERN#|}
+}
+
+# run_selected PRESET FOLDER…
+run_selected() {
+  select_tests "${@:2}"
+  try_build "$1" "${TARGETS[@]}"
+  run_ctest "$1" -R "$PATTERN"
 }
 
 test_asan() {
   install_packages packages-sanitizers.txt
-  with_sanitizer asan ${*:-$ASAN_TESTS routes}
+  [ $# -eq 0 ] || { run_selected asan "$@"; return; }
+  try_build asan sanitized
+  run_ctest asan -L ^sanitized
 }
 
-test_tsan() { with_sanitizer tsan ${*:-$TSAN_TESTS}; }
+test_tsan() { run_selected tsan ${*:-$TSAN_TESTS}; }
+
+# Busy loops take the processors away at random moments, which finds tests that depend on timing.
+test_stress() {
+  local loops=()
+  select_tests ${*:-$THREADED_TESTS}
+  try_build release "${TARGETS[@]}"
+  for _ in $(seq "$(nproc)"); do
+    timeout --foreground "$STRESS_SECONDS_MAX" sha256sum /dev/zero &
+    loops+=($!)
+  done
+  # shellcheck disable=SC2064  # a background job ignores Ctrl-C
+  trap "kill ${loops[*]}" EXIT
+  run_ctest release -R "$PATTERN" --repeat "until-fail:$STRESS_ROUNDS"
+  trap - EXIT
+  kill "${loops[@]}"
+  wait
+}
 
 # Whole clusters in virtual time; with --defect, of a core that has a planted defect.
 test_simulate() {
   local program=troupe_simulate
   case " $* " in *" --defect "*) program=troupe_simulate_planted ;; esac
-  try_build release "$program" || return
-  if "build/release/tests/$program" "$@"; then count 1 0; else count 0 1; fi
+  try_build release "$program" && count_command "build/release/tests/$program" "$@"
 }
 
 # Which planted defects are found.
 test_mutation() {
-  local counts=$TROUPE_ROOT/build/mutation-counts
-  try_build release troupe_simulate_planted raft_tests_planted || return
-  rm -f "$counts"
-  python3 tests/mutation/mutation.py build/release/tests --counts "$counts" "$@"
-  if [ -s "$counts" ]; then
-    count $(cat "$counts")
-  else
-    count 0 1
-  fi
+  try_build release troupe_simulate_planted raft_tests_planted &&
+    count_runner python3 tests/mutation/mutation.py build/release/tests "$@"
 }
 
 # The package as users of the library see it: installed, found, built against.
 test_install() {
-  local line
+  local script
   install_packages packages-deb.txt
   install_packages_for chromedriver packages-console.txt
-  try_build release || return
-  while read -r line; do
-    say "$line"
-    case $line in
-      "ok "*) count 1 0 ;;
-      "failed "*) count 0 1 ;;
-    esac
-  done < <(
-    for script in install_test.sh package_test.sh; do
-      bash "tests/install/$script" build/release 2>&1 || echo "failed  $script"
-    done
-  )
+  try_build release trouped troupectl troupe_testing || return
+  for script in install_test.sh server_packages_test.sh; do
+    run_script "tests/install/$script" build/release
+  done
 }
 
-# timed KIND: its tests, and how long they took.
-timed() {
-  local begin=$SECONDS
-  "test_$1"
-  say "$1 took $((SECONDS - begin)) s"
+# run_script SCRIPT ARGUMENT…: for one that prints what count_lines reads. It may also fail without
+# naming a test.
+run_script() {
+  local output
+  output=$(mktemp -p "$RESULTS")
+  bash "$@" 2>&1 | tee "$output" | count_lines
+  [ "${PIPESTATUS[0]}" -eq 0 ] || grep -q '^failed ' "$output" || say "failed  $1" | count_lines
 }
 
-# Most tests wait for nodes and clients. This uses the processor time that they leave. A build that
-# fails here fails again when its tests need it, and is reported there.
-work_in_background() {
-  chrt --idle -p 0 "$BASHPID"
-  configure_and_build asan $(printf '%s_tests ' ${ASAN_TESTS//\//_}) raft_script limits_app
-  configure_and_build fuzz
-  run_lint >build/lint-output.log 2>&1
-}
-
-test_all() {
-  local background
-  GIBIBYTES_PER_JOB=$((2 * GIBIBYTES_PER_JOB))  # two builds run at a time
-  # Before any build: a compiler may upgrade the system headers, which invalidates cached objects.
-  install_packages packages-sanitizers.txt
-  prepare_lint
-  set -m  # in its own process group, so that it can be stopped with its children
-  work_in_background </dev/null >build/background.log 2>&1 &
-  background=$!
-  set +m
-  trap "kill -- -$background" EXIT
-  timed site
-  timed unit
-  timed process
-  timed sdk
-  timed clients
-  timed install
-  say "waiting for the sanitizer builds and the linters, after $SECONDS s"
-  wait "$background"
-  trap - EXIT
-  cat build/lint-output.log
-  finish_lint
-  timed asan
-  timed fuzz
-}
-
-report() {
-  # Last, because a truncated log keeps its end.
-  printf '%s' "$TRACEBACKS"
-  say "$PASSED passed, $FAILED failed"
-  [ "$FAILED" -eq 0 ] && [ "$PASSED" -gt 0 ]
+test_debian13() {
+  if [ "$(id -u)" -ne 0 ]; then
+    skip "Debian 13" "creating its tree needs root"
+    return
+  fi
+  install_packages packages-debian13.txt
+  count_command tests/install/debian13.sh "$@"
 }

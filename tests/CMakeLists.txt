@@ -1,16 +1,35 @@
 # Deprecated functions must still work.
 add_compile_options(-Wno-deprecated-declarations)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22)
-  add_compile_options(-Wno-c2y-extensions)  # Catch2 uses __COUNTER__
-endif()
 
 set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
 
+# The tiers of CONTRIBUTING.md. Each target builds the programs of one tier, and the label of the
+# same name selects its tests.
+#   quick        ./test, which needs no Clang. CI compiles its unit tests again, with sanitizers.
+#   sanitized    CI compiles these unit tests only with sanitizers.
+#   unsanitized  the rest, also without a label: simulations that compute too much for sanitizers,
+#                and tests of tools that the sanitizer build would otherwise not contain.
+add_custom_target(quick)
+add_custom_target(sanitized)
+add_custom_target(unsanitized)
+add_custom_target(test_servers)  # what the process tests start, besides trouped and troupectl
+if(TROUPE_SANITIZE)
+  set(quick_tier sanitized)
+else()
+  set(quick_tier quick)
+endif()
+
+# troupe_test_server(NAME SOURCE libraries...)
+function(troupe_test_server name source)
+  add_executable(${name} ${source})
+  target_link_libraries(${name} PRIVATE ${ARGN})
+  target_compile_options(${name} PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  add_dependencies(test_servers ${name})
+endfunction()
+
 # ./run demo uses it, so it must build without Catch2.
 if(TROUPE_APPS)
-  add_executable(shop ../examples/shop/main.cpp)
-  target_link_libraries(shop PRIVATE troupe::server_core)
-  target_compile_options(shop PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  troupe_test_server(shop ../examples/shop/main.cpp troupe::server_core)
 endif()
 
 find_package(Catch2 QUIET)
@@ -32,11 +51,12 @@ target_link_libraries(catch_main PUBLIC Catch2::Catch2)
 target_compile_definitions(catch_main PRIVATE CATCH_CONFIG_MAIN)
 target_compile_options(catch_main PRIVATE -O0)
 
-# troupe_tests(FOLDER [COUNTS_MUCH] [WITH sources...] DEPENDS targets...): one executable for the
-# tests of a folder. It is optimized only with COUNTS_MUCH, which doubles the compile time.
+# troupe_tests(FOLDER [QUICK | UNSANITIZED] [COUNTS_MUCH] [WITH sources...] DEPENDS targets...):
+# one executable for the tests of a folder. It is optimized only with COUNTS_MUCH, which doubles the
+# compile time.
 function(troupe_tests folder)
   string(REPLACE "/" "_" name ${folder})
-  cmake_parse_arguments(arg "COUNTS_MUCH" "" "DEPENDS;WITH;WITHOUT" ${ARGN})
+  cmake_parse_arguments(arg "QUICK;UNSANITIZED;COUNTS_MUCH" "" "DEPENDS;WITH;WITHOUT" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp")
   list(REMOVE_ITEM sources ${arg_WITHOUT})
   if(NOT sources)
@@ -52,7 +72,16 @@ function(troupe_tests folder)
   else()
     target_compile_options(${name}_tests PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
   endif()
-  catch_discover_tests(${name}_tests TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST)
+  if(arg_QUICK)
+    set(tier ${quick_tier})
+  elseif(arg_UNSANITIZED)
+    set(tier unsanitized)
+  else()
+    set(tier sanitized)
+  endif()
+  add_dependencies(${tier} ${name}_tests)
+  catch_discover_tests(${name}_tests TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST
+                       PROPERTIES LABELS ${tier})
 endfunction()
 
 # The runner of interaction scripts, and the invariants that it checks.
@@ -74,13 +103,15 @@ file(GLOB raft_scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/raft/scrip
 foreach(script ${raft_scripts})
   get_filename_component(script_name ${script} NAME_WE)
   add_test(NAME "script: ${script_name}" COMMAND raft_script --check ${script})
+  set_tests_properties("script: ${script_name}" PROPERTIES LABELS ${quick_tier})
 endforeach()
+add_dependencies(${quick_tier} raft_script)
 
-troupe_tests(raft COUNTS_MUCH DEPENDS troupe_raft_script
+troupe_tests(raft QUICK COUNTS_MUCH DEPENDS troupe_raft_script
              WITHOUT ${raft_script_main} ${raft_script_sources})
 troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
-troupe_tests(placement COUNTS_MUCH DEPENDS troupe::placement)
-troupe_tests(persistence COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
+troupe_tests(placement UNSANITIZED COUNTS_MUCH DEPENDS troupe::placement)
+troupe_tests(persistence QUICK COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
 troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
 troupe_tests(cluster/health DEPENDS troupe::cluster)
 troupe_tests(backup DEPENDS troupe::backup RocksDB::rocksdb-shared)
@@ -89,22 +120,14 @@ troupe_tests(groups WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
-troupe_tests(durable/shard DEPENDS troupe::durable)
-troupe_tests(durable/testing DEPENDS troupe::testing)
-troupe_tests(durable/workflow DEPENDS troupe::testing
+troupe_tests(durable/shard QUICK DEPENDS troupe::durable)
+troupe_tests(durable/testing QUICK DEPENDS troupe::testing)
+troupe_tests(durable/workflow QUICK DEPENDS troupe::testing
              WITH durable/shard/probe_app.cpp durable/shard/test_shard.cpp)
 troupe_tests(durable/host DEPENDS troupe::processors)
 troupe_tests(durable/workers DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_tests(durable/typed DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)
-if(TROUPE_SANITIZE MATCHES "undefined")
-  # CAF binds a null reference where an actor is spawned without arguments, as only these tests do.
-  # A report that a program cannot go on after cannot be suppressed (sanitizers/undefined.txt).
-  # The standard library's assertions would stop at the same place.
-  foreach(target troupe_headers_actor_tests actors_tests groups_tests)
-    target_compile_options(${target} PRIVATE -fsanitize-recover=null -U_GLIBCXX_ASSERTIONS)
-  endforeach()
-endif()
 troupe_tests(processors DEPENDS troupe::processors troupe::testing msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 troupe_tests(nacos/state DEPENDS $<TARGET_OBJECTS:troupe_nacos_state>
@@ -114,11 +137,13 @@ if(TROUPE_APPS)
   troupe_tests(nacos/naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json)
   # Nodes that share their ephemeral instances, in virtual time.
   set(copies_main "${CMAKE_CURRENT_SOURCE_DIR}/nacos/copies/main.cpp")
-  troupe_tests(nacos/copies COUNTS_MUCH WITHOUT ${copies_main} DEPENDS troupe::naming)
+  troupe_tests(nacos/copies UNSANITIZED COUNTS_MUCH WITHOUT ${copies_main}
+               DEPENDS troupe::naming)
   add_executable(troupe_simulate_copies ${copies_main} nacos/copies/world.cpp)
   troupe_compile_together(troupe_simulate_copies ${copies_main} nacos/copies/world.cpp)
   target_compile_options(troupe_simulate_copies PRIVATE -Wall -Wextra)
   target_link_libraries(troupe_simulate_copies PRIVATE troupe::naming)
+  add_dependencies(unsanitized troupe_simulate_copies)
   add_test(NAME "copies: 200 seeds converge on the same instances on all nodes"
            COMMAND troupe_simulate_copies --seeds 1..200)
   # The HTTP server with the Nacos routes, in front of a fake cluster.
@@ -137,32 +162,18 @@ if(TROUPE_APPS)
   troupe_use_precompiled(json_tests test_server http_tests nacos_http_tests nacos_grpc_tests)
   troupe_use_precompiled(actor_tests nacos_naming_tests)
   troupe_tests(server DEPENDS troupe_nacos_settings)
-  troupe_tests(apps DEPENDS troupectl_commands)
-  add_executable(faulty_server process/faulty_server.cpp)
-  target_link_libraries(faulty_server PRIVATE troupe::server)
-  target_compile_options(faulty_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(module_server process/module_server.cpp)
-  target_link_libraries(module_server PRIVATE troupe::server_core)
-  target_compile_options(module_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  troupe_tests(apps UNSANITIZED DEPENDS troupectl_commands)
+  troupe_test_server(faulty_server process/faulty_server.cpp troupe::server)
+  troupe_test_server(module_server process/module_server.cpp troupe::server_core)
   troupe_tests(durable/processes DEPENDS troupe::testing)
   target_compile_definitions(durable_processes_tests PRIVATE SHOP_PROGRAM="$<TARGET_FILE:shop>"
                              BANK_PROGRAM="$<TARGET_FILE:sharded_bank>")
   add_dependencies(durable_processes_tests shop sharded_bank)
-  add_executable(crashing_app process/crashing_app.cpp)
-  target_link_libraries(crashing_app PRIVATE troupe::server_core)
-  target_compile_options(crashing_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(sample_app process/sample_app.cpp)
-  target_link_libraries(sample_app PRIVATE troupe::server_core)
-  target_compile_options(sample_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(listing_app process/listing_app.cpp)
-  target_link_libraries(listing_app PRIVATE troupe::server_core)
-  target_compile_options(listing_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(echo_app clients/openapi/echo_app.cpp)
-  target_link_libraries(echo_app PRIVATE troupe::server)
-  target_compile_options(echo_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(limits_app process/limits_app.cpp)
-  target_link_libraries(limits_app PRIVATE troupe::server_core)
-  target_compile_options(limits_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  troupe_test_server(crashing_app process/crashing_app.cpp troupe::server_core)
+  troupe_test_server(sample_app process/sample_app.cpp troupe::server_core)
+  troupe_test_server(listing_app process/listing_app.cpp troupe::server_core)
+  troupe_test_server(echo_app clients/openapi/echo_app.cpp troupe::server)
+  troupe_test_server(limits_app process/limits_app.cpp troupe::server_core)
   if(TROUPE_SANITIZE)
     # In other builds, ./test process runs them.
     foreach(name http_limits watchers)
@@ -170,33 +181,37 @@ if(TROUPE_APPS)
                COMMAND ${CMAKE_COMMAND} -E env TROUPE_BUILD=${PROJECT_BINARY_DIR}
                        python3 ${CMAKE_CURRENT_SOURCE_DIR}/process/run.py ${name})
       # They take longest, so they start first.
-      set_tests_properties("routes: ${name}" PROPERTIES RESOURCE_LOCK ports TIMEOUT 600 COST 100)
+      set_tests_properties("routes: ${name}" PROPERTIES LABELS sanitized RESOURCE_LOCK ports
+                           TIMEOUT 600 COST 100)
     endforeach()
+    add_dependencies(sanitized limits_app)
   endif()
-  add_executable(sharded_bank process/sharded_bank.cpp)
-  target_link_libraries(sharded_bank PRIVATE troupe::server_core)
-  target_compile_options(sharded_bank PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(unruly_app process/unruly_app.cpp)
-  target_link_libraries(unruly_app PRIVATE troupe::server_core)
-  target_compile_options(unruly_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(crm_server process/crm_server.cpp)
-  target_link_libraries(crm_server PRIVATE troupe::server_core)
-  target_compile_options(crm_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  add_executable(orders_server process/orders_server.cpp)
-  target_link_libraries(orders_server PRIVATE troupe::server)
+  troupe_test_server(sharded_bank process/sharded_bank.cpp troupe::server_core)
+  troupe_test_server(unruly_app process/unruly_app.cpp troupe::server_core)
+  troupe_test_server(crm_server process/crm_server.cpp troupe::server_core)
+  troupe_test_server(orders_server process/orders_server.cpp troupe::server)
+  if(TROUPE_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    add_subdirectory(fuzz)
+  endif()
 endif()
 find_package(CURL QUIET)
 if(TROUPE_APPS AND CURL_FOUND)
-  add_executable(trips ../examples/trips/main.cpp)
-  add_executable(trips_v2 process/trips_v2.cpp)
-  foreach(target trips trips_v2)
-    target_link_libraries(${target} PRIVATE troupe::server_core CURL::libcurl)
-    target_compile_options(${target} PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
-  endforeach()
+  troupe_test_server(trips ../examples/trips/main.cpp troupe::server_core CURL::libcurl)
+  troupe_test_server(trips_v2 process/trips_v2.cpp troupe::server_core CURL::libcurl)
   troupe_tests(examples DEPENDS troupe::testing CURL::libcurl)
 endif()
+if(TROUPE_SANITIZE)
+  # Only tests spawn actors without arguments. The standard library's assertions would stop at the
+  # null reference that CAF then binds (sanitizers/undefined.txt).
+  foreach(target troupe_headers_actor_tests actors_tests groups_tests durable_host_tests
+                 nacos_naming_tests)
+    if(TARGET ${target})
+      target_compile_options(${target} PRIVATE -U_GLIBCXX_ASSERTIONS)
+    endif()
+  endforeach()
+endif()
 if(TROUPE_BENCH)
-  troupe_tests(bench DEPENDS troupe::bench nlohmann_json::nlohmann_json)
+  troupe_tests(bench UNSANITIZED DEPENDS troupe::bench nlohmann_json::nlohmann_json)
 endif()
 
 find_package(Python3 COMPONENTS Interpreter)
@@ -243,6 +258,7 @@ if(Python3_FOUND)
                      $<TARGET_FILE:troupectl>)
     add_executable(print_settings docs/print_settings.cpp)
     target_link_libraries(print_settings PRIVATE troupe_nacos_settings)
+    add_dependencies(unsanitized print_settings troupectl)
     add_test(NAME "docs: the page of settings shows those of trouped"
              COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/settings_page.py
                      $<TARGET_FILE:print_settings>)
@@ -269,6 +285,7 @@ target_link_libraries(troupe_linearizability PRIVATE nlohmann_json::nlohmann_jso
 
 add_executable(troupe_check_history linearizability/check_history.cpp)
 target_link_libraries(troupe_check_history PRIVATE troupe_linearizability)
+add_dependencies(test_servers troupe_check_history)
 
 file(GLOB linearizability_sources CONFIGURE_DEPENDS
   "${CMAKE_CURRENT_SOURCE_DIR}/linearizability/*_test.cpp")
@@ -282,6 +299,7 @@ catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
                      DISCOVERY_MODE PRE_TEST)
 
 add_subdirectory(cluster)
+add_dependencies(unsanitized linearizability_tests troupe_simulate_cluster troupe_simulate)
 
 # Whole clusters of the core in virtual time, from seeds.
 file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
@@ -296,8 +314,12 @@ add_executable(troupe_simulate ${simulation_sources})
 troupe_compile_together(troupe_simulate ${simulation_sources})
 target_compile_options(troupe_simulate PRIVATE -Wall -Wextra)
 target_link_libraries(troupe_simulate PRIVATE troupe::persistence)
-add_test(NAME "simulation: 2000 seeds keep Raft's invariants and the clients' guarantees"
-         COMMAND troupe_simulate --seeds 1..2000)
+add_dependencies(quick troupe_simulate)
+set(short_simulation "simulation: 200 seeds keep Raft's invariants and the clients' guarantees")
+add_test(NAME "${short_simulation}" COMMAND troupe_simulate --seeds 1..200)
+set_tests_properties("${short_simulation}" PROPERTIES LABELS quick)
+add_test(NAME "simulation: 1,800 more seeds keep them too"
+         COMMAND troupe_simulate --seeds 201..2000)
 add_test(NAME "simulation: the same seed gives the same trace"
          COMMAND troupe_simulate --seeds 1..100 --twice)
 

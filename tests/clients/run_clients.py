@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Runs the public Nacos clients, unmodified and in parallel, against three nodes.
 
-run_clients.py [--counts FILE] [NAME…]   NAME is a prefix of a client's name: java, or "java 2.5.1"
+run_clients.py [--counts FILE] [--except] [NAME…]
+
+NAME is a prefix of a client's name: java, or "java 2.5.1".
 
 Each client takes the steps that its users take; then every node is killed and restarted, then each
 is shut down gracefully and restarted. Prints one line per check; writes "passed failed" to FILE. A
@@ -95,6 +97,9 @@ class Report:
             if result == "failed":
                 self.failed += 1
                 self.failing.add(client)
+            if result == "skipped" and (path := os.environ.get("TROUPE_SKIPPED")):
+                with open(path, "a", encoding="utf-8") as skipped:
+                    skipped.write(f"client {client}: {claim}\n")
             print(f"{result:8}{client:15}{claim}{took}", flush=True)
 
     def check(self, client, claim, act):
@@ -267,14 +272,18 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--counts", type=pathlib.Path)
+    parser.add_argument("--except", dest="inverts", action="store_true",
+                        help="run all clients but the named ones")
     parser.add_argument("names", nargs="*")
     given = parser.parse_args()
     report = Report()
-    run([client for client in CLIENTS
-         if not given.names or client.name.startswith(tuple(given.names))], report)
-    check_alone([module for module in ALONE
-                 if not given.names or module.NAME.startswith(tuple(given.names))], report)
-    if not given.names or "nginx".startswith(tuple(given.names)):
+
+    def is_chosen(name):
+        return not given.names or name.startswith(tuple(given.names)) != given.inverts
+
+    run([client for client in CLIENTS if is_chosen(client.name)], report)
+    check_alone([module for module in ALONE if is_chosen(module.NAME)], report)
+    if is_chosen("nginx"):
         check_behind_nginx(report)
     if given.counts:
         given.counts.write_text(f"{report.passed} {report.failed}\n", encoding="utf-8")

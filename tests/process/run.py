@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Runs the process tests: run.py [--jobs N] [NAME…], where NAME is a file without _test.py.
+"""Runs the process tests: run.py [--jobs N] [--except] [NAME…], where NAME is a file without
+_test.py.
 
 Prints one line per test, and repeats the tracebacks of all failed tests at the end. With N above 1,
 N files run at a time, and each prints when it is done. Variables: TROUPE_BUILD (where the programs
 are), TROUPE_FAILOVER_S (for how long nodes are killed), TROUPE_HISTORY (a file for the clients'
-history).
+history), TROUPE_SKIPPED (a file to which skipped tests are appended, with the reason).
 """
 
 import argparse
@@ -19,6 +20,8 @@ import time
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
+# These start first, so that none of them runs alone at the end.
+LONGEST = ("manual", "garbage", "removed", "copies", "worker_operations", "sharded_backup")
 
 
 class Line(unittest.TextTestResult):
@@ -41,25 +44,29 @@ def arguments():
     parser.add_argument("--tracebacks", type=pathlib.Path, metavar="FILE",
                         help="write the final tracebacks to this file instead of printing them")
     parser.add_argument("--jobs", type=int, default=1)
+    parser.add_argument("--folder", type=pathlib.Path, default=HERE, help="where the files are")
+    parser.add_argument("--except", dest="inverts", action="store_true",
+                        help="run all files but the named ones")
     parser.add_argument("names", nargs="*")
     given = parser.parse_args()
-    given.names = given.names or sorted(path.stem.removesuffix("_test")
-                                        for path in HERE.glob("*_test.py"))
+    if given.inverts or not given.names:
+        found = {path.stem.removesuffix("_test") for path in given.folder.glob("*_test.py")}
+        given.names = sorted(found - set(given.names), key=lambda name: (name not in LONGEST, name))
     return given
 
 
-def suite(names):
-    sys.path.insert(0, str(HERE))
+def suite(folder, names):
+    sys.path.insert(0, str(folder.resolve()))
     return unittest.TestLoader().loadTestsFromNames([name + "_test" for name in names])
 
 
-def run_apart(name, shares, jobs):
+def run_apart(folder, name, shares, jobs):
     """One file in a process of its own, which takes its ports from a share that no other has."""
     share = shares.get()
     try:
         with tempfile.NamedTemporaryFile("r") as counts, tempfile.NamedTemporaryFile("r") as traces:
             done = subprocess.run([sys.executable, __file__, "--counts", counts.name,
-                                   "--tracebacks", traces.name, name],
+                                   "--tracebacks", traces.name, "--folder", folder, name],
                                   env={**os.environ, "TROUPE_PORTS_SHARE": f"{share}/{jobs}"},
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
             passed, failed = (counts.read() or "0 1").split()
@@ -74,33 +81,37 @@ def run_apart(name, shares, jobs):
         shares.put(share)
 
 
-def run_side_by_side(names, jobs):
+def run_side_by_side(folder, names, jobs):
     shares = queue.Queue()
     for share in range(jobs):
         shares.put(share)
     with concurrent.futures.ThreadPoolExecutor(jobs) as several:
         passed, failed, tracebacks = zip(
-            *several.map(lambda name: run_apart(name, shares, jobs), names))
+            *several.map(lambda name: run_apart(folder, name, shares, jobs), names))
     return sum(passed), sum(failed), "".join(tracebacks)
 
 
-def run_here(names):
+def run_here(folder, names):
     runner = unittest.TextTestRunner(stream=sys.stdout, verbosity=2, resultclass=Line)
-    result = runner.run(suite(names))
+    result = runner.run(suite(folder, names))
+    if path := os.environ.get("TROUPE_SKIPPED"):
+        with open(path, "a", encoding="utf-8") as file:
+            file.writelines(f"{test.id()}: {reason}\n" for test, reason in result.skipped)
     # A test whose subtests fail counts once; a file that cannot be loaded is a failed test.
     failures = result.failures + result.errors
     failed = len({getattr(test, "test_case", test).id() for test, _ in failures})
     tracebacks = "".join(f"--- {test.id()}\n{traceback}" for test, traceback in failures)
-    return max(result.testsRun - failed - len(result.skipped), 0), failed, tracebacks
+    skipped = len({getattr(test, "test_case", test).id() for test, _ in result.skipped})
+    return max(result.testsRun - failed - skipped, 0), failed, tracebacks
 
 
 def main():
     given = arguments()
     sys.stdout.reconfigure(line_buffering=True)
     if given.jobs > 1:
-        passed, failed, tracebacks = run_side_by_side(given.names, given.jobs)
+        passed, failed, tracebacks = run_side_by_side(given.folder, given.names, given.jobs)
     else:
-        passed, failed, tracebacks = run_here(given.names)
+        passed, failed, tracebacks = run_here(given.folder, given.names)
     if given.counts:
         given.counts.write_text(f"{passed} {failed}\n")
     if given.tracebacks:

@@ -1,12 +1,11 @@
 """The TypeScript SDK with real nodes, the examples of its reference, and its client in Chromium.
 
-`./test sdk` runs its unit tests and the conformance test.
+`./test sdk` runs its unit tests, its cluster tests and the conformance test.
 """
 
 import contextlib
 import functools
 import http.server
-import os
 import pathlib
 import re
 import tempfile
@@ -79,9 +78,6 @@ class TypeScriptSdkTest(unittest.TestCase):
         typescript_sdk.built()
         cls.project = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         typescript_sdk.install(cls.project)
-
-    def test_the_cluster_tests_pass(self):
-        run(["npm", "run", "test:cluster"], env=os.environ | {"TROUPED": program("trouped")})
 
     def test_the_examples_of_the_reference_compile_against_the_packed_archive(self):
         page = (ROOT / "docs/reference/typescript.md").read_text(encoding="utf-8")
