@@ -13,8 +13,8 @@ BUILD_FAILURES_MAX=0
 # The number in an attribute of the first line that has it: junit_number FILE ATTRIBUTE.
 junit_number() { sed -n "s/.*[[:space:]]$2=\"\([0-9]*\)\".*/\1/p" "$1" | head -n 1; }
 
-# run_ctest PRESET [CTEST ARGUMENT…]: leaves out the tests that match EXCLUDED, and the programs that
-# are not built, which try_build has counted.
+# run_ctest PRESET [CTEST ARGUMENT…]: leaves out the tests that match EXCLUDED, and the programs
+# that are not built, which try_build has counted.
 run_ctest() {
   local preset=$1 results
   shift
