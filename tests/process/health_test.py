@@ -107,10 +107,13 @@ class HealthTest(unittest.TestCase):
                 for node in older:
                     node.program = release
                 cluster.start()
-                self.assertIn("version", wait_until(lambda: kinds(new), "findings"))
+                # A release that has today's version number differs only in its commit.
+                self.assertTrue({"version", "commit"} & wait_until(lambda: kinds(new), "findings"))
                 for asked in (new, older[0]):
                     wait_until(lambda at=asked: doctor(at)["examined"] == 3, "all nodes")
-                    self.assertIn("version", [each["topic"] for each in doctor(asked)["findings"]])
+                    seen = doctor(asked)
+                    self.assertIn("version", [each["topic"]
+                                              for each in seen["findings"] + seen["notices"]])
                     done = ctl(asked.http_address, "node", "can-stop", "--wait", "20s")
                     self.assertEqual(done.returncode, 0, done.stdout)
                 new.kill()

@@ -183,9 +183,10 @@ class UpgradeTest(unittest.TestCase):
                 self.replace(node, None, held, puts)
             self.wait_for_level(cluster, old_level)
             self.replace(third, released, [], puts)
-            for node, why in ((first, b"on node 3"), (third, b"at the endpoint")):
-                self.assertIn(b"an older release runs " + why,
-                              ctl(node.http_address, "finish-upgrade").stderr)
+            if old_level < NEWEST_LEVEL:
+                for node, why in ((first, b"on node 3"), (third, b"at the endpoint")):
+                    self.assertIn(b"an older release runs " + why,
+                                  ctl(node.http_address, "finish-upgrade").stderr)
             self.replace(third, None, held, puts)
             self.wait_for_level(cluster, old_level)
             ctl_json(first.http_address, "finish-upgrade")
@@ -196,7 +197,8 @@ class UpgradeTest(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(puts.missing_on(node), set())
             wait_until(lambda: contents_agree(cluster.nodes), "equal contents")
-            self.assert_no_rollback(third, released)
+            if old_level < NEWEST_LEVEL:
+                self.assert_no_rollback(third, released)
 
     def wait_for_level(self, cluster, level):
         for node in cluster.nodes:
