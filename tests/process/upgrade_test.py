@@ -13,7 +13,7 @@ from sharded_cluster import ShardedCluster
 from snapshot_test import contents_agree
 from waiting import wait_until
 
-NEWEST_LEVEL = 3
+NEWEST_LEVEL = 4
 DIRECTORY = "cluster:directory"
 
 
