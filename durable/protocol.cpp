@@ -43,9 +43,56 @@ void fields(auto& f, codec::is<turns_query> auto& m) {
   f("search", m.search, codec::as::binary{});
 }
 
+void fields(auto& f, codec::is<activation_request> auto& m) {
+  f("account", m.account, codec::as::text{caller_bytes_max});
+  f("worker", m.worker, codec::as::text{caller_bytes_max});
+  f("is_by_operator", m.is_by_operator);
+  f("earlier schema", m.earlier_schema, codec::as::binary{});
+  f.require(m.is_by_operator || m.earlier_schema.empty(), "earlier schema: needs an operator");
+}
+
 void fields(auto& f, codec::is<declare_command> auto& m) {
   f("schema", m.schema, codec::as::binary{});
-  final_place(f, m.place);
+  if (!final_part(f, m.place.count > 1 || m.by)) return;
+  f("place", m.place);
+  if (!final_part(f, m.by.has_value())) {
+    return f.require(m.place.count > 1, "shard count: must be left out if it is 1");
+  }
+  f("by", m.by, codec::as::optional{codec::as::tuple{4}});
+  f.require(m.by.has_value(), "by: must be left out if there is none");
+}
+
+void fields(auto& f, codec::is<activation> auto& m) {
+  f("version", m.version);
+  f("time_ms", m.time_ms);
+  f("account", m.account);
+  f("worker", m.worker);
+  f("is_by_operator", m.is_by_operator);
+}
+
+/// The rule for schemas by version.
+struct as_schemas {
+  static void write(codec::field_writer& w, const std::map<std::uint32_t, std::string>& all) {
+    w.map(all.size());
+    for (const auto& [version, bytes] : all) {
+      w.integer(version);
+      w.binary(bytes);
+    }
+  }
+  static void read(codec::field_reader& r, std::string_view field,
+                   std::map<std::uint32_t, std::string>& all) {
+    for (auto left = r.map(field, kept_schemas_max + 1); left > 0 && r.ok(); --left) {
+      const auto version = static_cast<std::uint32_t>(r.integer("version", UINT32_MAX));
+      r.require(all.empty() || all.rbegin()->first < version, "schemas: must be in order");
+      all[version] = r.binary("schema");
+    }
+  }
+};
+
+void fields(auto& f, codec::is<versions_reply> auto& m) {
+  f("active", m.active);
+  f("schemas", m.schemas, as_schemas{});
+  f("history", m.history, codec::as::list{activations_max, "activation", codec::as::tuple{5}});
 }
 
 void fields(auto& f, codec::is<effect_done_command> auto& m) {
@@ -274,7 +321,7 @@ constexpr auto first_query = static_cast<std::size_t>(operation::query);
 static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
               static_cast<std::size_t>(operation::turn_done));
 static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
-              static_cast<std::size_t>(operation::read_turns));
+              static_cast<std::size_t>(operation::list_versions));
 
 /// Which alternative of `Variant` the bytes claim to be.
 template <class Variant>
@@ -324,6 +371,8 @@ std::optional<operation> operation_of(std::string_view request) {
 }
 
 codec::group_level level_of(const shard_command& command) {
+  const auto* const declare = std::get_if<declare_command>(&command);
+  if (declare != nullptr && declare->by) return codec::group_level::level_4;
   const auto is_new_kind = [](const channel_message& message) {
     return message.item && (message.item->kind > work_kind::effect ||
                             message.item->has_deadline() || optional_fields_of(*message.item) > 1);
@@ -360,18 +409,6 @@ std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_
   name.append(type).append(1, '/').append(key);
   const auto slot = XXH64(name.data(), name.size(), 0) >> 48U;
   return static_cast<std::uint32_t>((slot * shard_count) >> 16U);
-}
-
-bool final_place(codec::field_writer& w, const shard_place& place) {
-  if (place.count > 1) fields(w, place);
-  return place.count > 1;
-}
-
-bool final_place(codec::field_reader& r, shard_place& place) {
-  if (r.bytes_left() == 0) return false;
-  fields(r, place);
-  r.require(place.count > 1, "shard count: must be left out if it is 1");
-  return true;
 }
 
 void as_shard_set::write(codec::field_writer& w, const std::bitset<shard_count_max>& shards) {
@@ -526,6 +563,7 @@ template std::string encode_reply(const channels_reply&);
 template std::string encode_reply(const batches_reply&);
 template std::string encode_reply(const paused_reply&);
 template std::string encode_reply(const control_reply&);
+template std::string encode_reply(const versions_reply&);
 template raft::expected<call_reply, error> decode_reply(std::string_view);
 template raft::expected<poll_reply, error> decode_reply(std::string_view);
 template raft::expected<shard_status, error> decode_reply(std::string_view);
@@ -538,5 +576,6 @@ template raft::expected<channels_reply, error> decode_reply(std::string_view);
 template raft::expected<batches_reply, error> decode_reply(std::string_view);
 template raft::expected<paused_reply, error> decode_reply(std::string_view);
 template raft::expected<control_reply, error> decode_reply(std::string_view);
+template raft::expected<versions_reply, error> decode_reply(std::string_view);
 
 }  // namespace troupe::durable

@@ -9,6 +9,7 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -61,6 +62,7 @@ enum class operation : std::uint8_t {
   read_batches = 73,
   list_paused = 74,
   read_turns = 75,
+  list_versions = 76,
 };
 
 /// Nullopt if the bytes do not start like a request. Does not validate the rest.
@@ -231,10 +233,19 @@ struct acknowledge_command {
 
 // The reply to each of the following commands is a shard_status.
 
+/// Who asks for a version of a worker app.
+struct activation_request {
+  std::string account{};
+  std::string worker{};  ///< whose registration has the schema, if any
+  bool is_by_operator = false;
+  /// Only from an operator: workers of this schema get the turns, instead of the declared one's.
+  std::string earlier_schema{};
+};
 /// Stores the schema of the active version.
 struct declare_command {
   std::string schema{};
   shard_place place{};
+  std::optional<activation_request> by{};  ///< only for a worker app; needs level 4
 };
 /// Handles the oldest queued messages.
 struct deliver_command {};
@@ -425,9 +436,12 @@ struct turns_query {
   std::string search{};
 };
 
+/// For shard 0 of a worker app. A node below level 4 does not know it. Reply: versions_reply.
+struct versions_query {};
+
 using shard_query = std::variant<actor_query, poll_query, schema_query, status_query, actors_query,
                                  inspect_query, effects_query, dead_letters_query, channels_query,
-                                 batches_query, paused_query, turns_query>;
+                                 batches_query, paused_query, turns_query, versions_query>;
 
 // Replies.
 
@@ -612,6 +626,22 @@ struct inspect_reply {
 
 struct paused_reply {
   std::vector<backlog> actors{};  ///< by reason, then the longest pause first
+};
+
+struct activation {
+  std::uint32_t version = 0;
+  std::uint64_t time_ms = 0;
+  std::string account{};
+  std::string worker{};
+  bool is_by_operator = false;
+};
+inline constexpr std::size_t activations_max = 100;
+inline constexpr std::size_t kept_schemas_max = 16;
+
+struct versions_reply {
+  std::uint32_t active = 0;                        ///< 0 until a schema is stored
+  std::map<std::uint32_t, std::string> schemas{};  ///< always with the active and the newest one
+  std::vector<activation> history{};               ///< the oldest first
 };
 
 struct control_reply {

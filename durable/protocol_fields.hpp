@@ -66,11 +66,6 @@ void fields(auto& f, codec::is<shard_place> auto& m) {
   f.require(is_valid_shard_count(m.count) && m.index < m.count, "shard: does not exist");
 }
 
-/// Starts the last part of a record, which is left out in an app with one shard. Returns whether
-/// that part is present.
-bool final_place(codec::field_writer& w, const shard_place& place);
-bool final_place(codec::field_reader& r, shard_place& place);
-
 /// Starts a last part of a record that is written only if `is_needed`. Returns whether it is
 /// present.
 inline bool final_part(codec::field_writer& /*w*/, bool is_needed) {

@@ -28,6 +28,14 @@ void fields(auto& f, codec::is<turn_search> auto& m) {
   f("wanted", m.wanted, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
   f("query", m.query, codec::as::optional{codec::as::tuple{5}});
   f("list_from", m.list_from, codec::as::optional{codec::as::binary{}});
+  if (!final_part(f, m.bytes_max != 0)) return;
+  f("bytes_max", m.bytes_max);
+  f.require(m.bytes_max != 0, "bytes_max: must be left out if it is 0");
+}
+
+void fields(auto& f, codec::is<held_work> auto& m) {
+  f("actor", m.actor);
+  f("lacked", m.lacked);
 }
 
 void fields(auto& f, codec::is<found_turns> auto& m) {
@@ -35,6 +43,9 @@ void fields(auto& f, codec::is<found_turns> auto& m) {
   f("searched", m.searched);
   f("listed", m.listed, codec::as::list{page_items_max, "actor", codec::as::tuple{2}});
   f("next", m.next, codec::as::binary{});
+  if (!final_part(f, !m.held.empty())) return;
+  f("held", m.held, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
+  f.require(!m.held.empty(), "held: must be left out if it is empty");
 }
 
 /// More than the fields around the strings of a turn, item, result or action take.

@@ -134,6 +134,13 @@ struct turn_search {
   std::vector<wanted_turn> wanted{};
   std::optional<actor_query> query{};      ///< a turn for this query
   std::optional<std::string> list_from{};  ///< a page of the actors that have work; "" is the first
+  std::uint32_t bytes_max = 0;             ///< 0, or where the wanted turns end
+};
+
+/// An actor with work that the active version cannot run; see shard/held_items.hpp.
+struct held_work {
+  actor_address actor{};
+  std::string lacked{};
 };
 
 struct found_turns {
@@ -142,6 +149,7 @@ struct found_turns {
   std::uint32_t searched = 0;
   std::vector<actor_address> listed{};
   std::string next{};  ///< `list_from` for the next page; empty after the last
+  std::vector<held_work> held{};  ///< of the wanted actors
 };
 
 turn_done_command command_of(const finished_turns& done);

@@ -76,12 +76,12 @@ void app_replica::update_workers(const commit_summary* summary) {
   if (workers() == nullptr) return;
   const bool is_reloaded = summary != nullptr && summary->is_reloaded;
   std::unique_lock lock(workers_mutex_);
-  if (summary != nullptr) schema_hash_ = summary->schema_hash;
+  if (summary != nullptr) served_ = summary->version;
   const auto replica = view();
   const bool has_turns = !has_stopped_ && replica.is_leading && replica.status &&
                          !replica.status->is_stopped(replica.agreement.lineage);
   if (has_turns && (!has_turns_ || is_reloaded)) {
-    workers()->lead(index_, replica.status->schema_version, schema_hash_);
+    workers()->lead(index_, served_);
   } else if (!has_turns && has_turns_) {
     workers()->follow(index_);
   }

@@ -78,7 +78,7 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   mutable std::mutex mutex_;
   app_counters counters_;
   std::mutex workers_mutex_;
-  std::uint64_t schema_hash_ = 0;
+  served_version served_;
   bool has_turns_ = false;  ///< the worker_host knows that this replica leads
   bool has_stopped_ = false;
 };

@@ -1,7 +1,6 @@
 #include "durable/host/worker_host.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <random>
 
 #include "actors/callback.hpp"
@@ -19,14 +18,9 @@ namespace {
 constexpr std::string_view workers_part = "#workers ";
 constexpr std::chrono::milliseconds take_timeout{take_wait_ms + 1'000};
 constexpr std::chrono::seconds result_timeout{5};
-constexpr std::uint64_t enrolment_ms = 10'000;
 
 std::uint64_t ms_of(std::chrono::steady_clock::time_point time) {
   return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::milliseconds{1});
-}
-
-std::uint64_t steady_ms() {
-  return ms_of(std::chrono::steady_clock::now());
 }
 
 /// Small enough never to wrap around.
@@ -39,41 +33,28 @@ raft::unexpected<error> host_is_stopping() {
   return raft::unexpected(error{error_code::shutting_down, "the node or the app is stopping", {}});
 }
 
-/// Error: see worker_host::enroll().
-error compare_with_stored(const registration& own, std::string_view stored_bytes,
-                          const schema& stored) {
-  const auto version = std::to_string(stored.version);
-  if (stored.version > own.schema.version) {
-    return {error_code::term_mismatch,
-            "version " + version + " of app " + stored.app + " is active, and this worker has " +
-                std::to_string(own.schema.version) + "; to go back, deploy the old logic with " +
-                "the schema and number of version " + version,
-            {}};
-  }
-  auto conflict = check_compatible(stored, own.schema);
-  if (conflict.code != error_code::ok) return conflict;
-  if (stored.version < own.schema.version || stored_bytes == own.encoded_schema) return {};
-  return {error_code::invalid_argument,
-          "app " + stored.app + ": the schema differs from the stored version " + version +
-              "; undo this change, or give the app a version above " + version,
-          {}};
-}
-
 }  // namespace
 
 worker_host::worker_host(std::string app, std::uint32_t shard_count, host_services node)
     : app_(std::move(app)),
       shard_count_(shard_count),
       node_(std::move(node)),
-      dispatcher_(node_.facts->self.value(), random_lease()),
+      dispatcher_(node_.facts->self.value(), random_lease(), shard_count,
+                  [this](std::uint32_t shard) { return pin_of(shard); }),
       relay_(shard_count) {}
 
-template <class Change>
-void worker_host::update(const Change& change) {
-  std::unique_lock lock(mutex_);
-  change(steady_ms());
-  lock.unlock();
-  loop_.wake();
+std::uint64_t worker_host::steady_ms() {
+  return ms_of(std::chrono::steady_clock::now());
+}
+
+bool worker_host::has_level_4() const {
+  return node_.facts->nodes->agreed() >= codec::group_level::level_4;
+}
+
+std::vector<std::uint64_t> worker_host::all_nodes() const {
+  std::vector<std::uint64_t> all{node_.facts->self.value()};
+  for (const auto& other : node_.nodes->others()) all.push_back(other.node.value());
+  return all;
 }
 
 std::string worker_host::group_of(std::uint32_t shard) const {
@@ -84,17 +65,22 @@ void worker_host::start(caf::actor_system& system) {
   auto respond = [weak = weak_from_this()](const raft::bytes& request, completion done) {
     const auto self = weak.lock();
     if (!self) return done(host_is_stopping());
+    const bool has_details = self->has_level_4();
     if (request.size() == 0) {
-      return done(response{raft::bytes(encode_take(self->report())), {}, {}});
+      auto report = self->report();
+      report.has_details = has_details;
+      return done(response{raft::bytes(encode_take(report)), {}, {}});
     }
     auto sent = decode_take<take_request>(request.view());
     if (!sent) return done(raft::unexpected(sent.error()));
-    self->take(*std::move(sent), [done = std::move(done)](const auto& reply) {
+    self->take(*std::move(sent), [has_details, done = std::move(done)](auto reply) {
       if (!reply) return done(raft::unexpected(reply.error()));
+      if (!has_details) (*reply).shards = 0;
       done(response{raft::bytes(encode_take(*reply)), {}, {}});
     });
   };
   node_.nodes->serve(std::string(workers_part) + app_, std::move(respond));
+  share_registrations();
   loop_.start(system, [self = shared_from_this()](actors::loop_actor::time_point now) {
     const auto now_ms = steady_ms();
     const auto wake_ms = self->step(now_ms);
@@ -130,79 +116,6 @@ void worker_host::stop() {
   for (const auto& [due_ms, again] : later) again();
 }
 
-// ---- registration ------------------------------------------------------------------------------
-
-struct worker_host::enrolment {
-  registration_ptr app;
-  std::function<void(error)> done;
-  std::uint64_t until_ms = 0;
-  std::atomic<std::uint32_t> declared{0};
-  std::atomic<bool> has_ended{false};
-
-  void end(const error& why) {
-    if (!has_ended.exchange(true)) done(why);
-  }
-};
-
-void worker_host::enroll(registration_ptr app, std::function<void(error)> done) {
-  compare(std::make_shared<enrolment>(std::move(app), std::move(done), steady_ms() + enrolment_ms));
-}
-
-void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
-                        std::function<void()> again) {
-  constexpr std::uint64_t pause_ms = 25;
-  bool is_late = why.code > error_code::unknown_group;
-  update([&](std::uint64_t now_ms) {
-    is_late = is_late || is_stopped_ || now_ms >= e->until_ms;
-    if (!is_late) later_.emplace(now_ms + pause_ms, std::move(again));
-  });
-  if (!is_late) return;
-  // The shards of a new app take a moment to appear.
-  const bool is_new = why.code == error_code::unknown_group;
-  e->end(is_new ? error{error_code::no_leader, "app " + app_ + " has no shards yet", {}} : why);
-}
-
-void worker_host::compare(const std::shared_ptr<enrolment>& e) {
-  node_.query(group_of(0), raft::bytes(encode(schema_query{})), {},
-              [self = shared_from_this(), e](const result& r) {
-                if (!r) return self->retry(e, r.error(), [self, e] { self->compare(e); });
-                if (r->data.size() == 0) return self->declare_first(e, 0);
-                const auto stored = decode_schema(r->data.view());
-                const auto why =
-                    stored ? compare_with_stored(*e->app, r->data.view(), *stored) : stored.error();
-                if (why.code == error_code::ok) self->remember(e->app);
-                e->end(why);
-              });
-}
-
-/// Shard 0 is first; see relay::activate().
-void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
-  const declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
-    if (!r) return self->retry(e, r.error(), [self, e, shard] { self->declare_first(e, shard); });
-    for (std::uint32_t other = 1; shard == 0 && other < self->shard_count_; ++other) {
-      self->declare_first(e, other);
-    }
-    if (++e->declared < self->shard_count_) return;
-    self->remember(e->app);
-    e->end({});
-  });
-}
-
-void worker_host::remember(const registration_ptr& app) {
-  const std::lock_guard lock(mutex_);
-  std::erase_if(registrations_, [&](const auto& one) { return one->hash == app->hash; });
-  registrations_.push_front(app);
-  if (registrations_.size() > registrations_max) registrations_.pop_back();
-}
-
-registration_ptr worker_host::find(const std::string& name) const {
-  const std::lock_guard lock(mutex_);
-  const auto found =
-      std::ranges::find_if(registrations_, [&](const auto& one) { return one->name() == name; });
-  return found == registrations_.end() ? nullptr : *found;
-}
-
 // ---- inputs ------------------------------------------------------------------------------------
 
 std::function<void()> worker_host::exchange(worker_exchange request, exchange_callback done) {
@@ -221,6 +134,25 @@ std::function<void()> worker_host::exchange(worker_exchange request, exchange_ca
   };
 }
 
+std::shared_ptr<worker_presence> worker_host::presence_of(const std::string& worker) {
+  const std::lock_guard lock(mutex_);
+  auto& known = presences_[worker];
+  auto shared = known.lock();
+  if (!shared) known = shared = std::make_shared<worker_presence>(weak_from_this(), worker);
+  return shared;
+}
+
+worker_presence::~worker_presence() {
+  const auto host = host_.lock();
+  if (!host) return;
+  host->update([&](std::uint64_t /*now_ms*/) {
+    const auto known = host->presences_.find(worker_);
+    if (known == host->presences_.end() || !known->second.expired()) return;  // it has returned
+    host->presences_.erase(known);
+    if (!is_proxied_) host->relay_.disconnect(worker_);
+  });
+}
+
 void worker_host::take(take_request request, take_callback done) {
   update([&](std::uint64_t now_ms) {
     if (is_stopped_) return;
@@ -230,8 +162,8 @@ void worker_host::take(take_request request, take_callback done) {
   if (done) done(host_is_stopping());
 }
 
-void worker_host::lead(std::uint32_t shard, std::uint32_t version, std::uint64_t schema_hash) {
-  update([&](std::uint64_t /*now_ms*/) { dispatcher_.lead(shard, version, schema_hash); });
+void worker_host::lead(std::uint32_t shard, const served_version& version) {
+  update([&](std::uint64_t now_ms) { dispatcher_.lead(shard, version, now_ms); });
 }
 
 void worker_host::follow(std::uint32_t shard) {
@@ -239,6 +171,7 @@ void worker_host::follow(std::uint32_t shard) {
 }
 
 void worker_host::committed(std::uint32_t shard, const commit_summary& summary) {
+  active_version_ = summary.version.active;
   waiting_calls::replies ready;
   std::unique_lock lock(mutex_);
   calls_.committed(summary.turns.calls, ready);
@@ -301,13 +234,16 @@ void worker_host::send(shard_request sent, completion done) const {
 }
 
 void worker_host::send(node_take sent) {
-  take_callback done = [self = shared_from_this(), id = sent.id](auto reply) {
+  ask(sent.node, std::move(sent.request), [self = shared_from_this(), id = sent.id](auto reply) {
     self->update([&](std::uint64_t now_ms) { self->relay_.taken(id, std::move(reply), now_ms); });
-  };
-  sent.request.node = node_.facts->self.value();
-  if (sent.node == node_.facts->self.value()) return take(std::move(sent.request), std::move(done));
-  node_.nodes->ask(raft::node_id(sent.node), std::string(workers_part) + app_,
-                   raft::bytes(encode_take(sent.request)), take_timeout,
+  });
+}
+
+void worker_host::ask(std::uint64_t node, take_request request, take_callback done) {
+  request.node = node_.facts->self.value();
+  if (node == request.node) return take(std::move(request), std::move(done));
+  node_.nodes->ask(raft::node_id(node), std::string(workers_part) + app_,
+                   raft::bytes(encode_take(request)), take_timeout,
                    [done = std::move(done)](const result& r) {
                      if (!r) return done(raft::unexpected(r.error()));
                      done(decode_take<take_reply>(r->data.view()));
@@ -317,8 +253,8 @@ void worker_host::send(node_take sent) {
 /// Returns when to run again.
 std::uint64_t worker_host::step(std::uint64_t now_ms) {
   if (now_ms >= nodes_until_ms_) {
-    nodes_ = {node_.facts->self.value()};
-    for (const auto& other : node_.nodes->others()) nodes_.push_back(other.node.value());
+    nodes_ = all_nodes();
+    level_ = node_.facts->nodes->agreed();
     nodes_until_ms_ = now_ms + take_wait_ms / 4;
   }
   std::vector<std::function<void()>> calls;  // after leaving the lock
@@ -331,6 +267,7 @@ std::uint64_t worker_host::step(std::uint64_t now_ms) {
   };
   waiting_calls::replies ready;
   std::unique_lock lock(mutex_);
+  relay_.set_level(level_);
   auto handed = dispatcher_.take_output(now_ms);
   auto relayed = relay_.take_output(nodes_, now_ms);
   for (auto& [id, reply] : handed.takes) finish(takes_, id, reply);

@@ -7,6 +7,7 @@
 //   bound    registrations_max, of which the oldest is dropped; otherwise those of its parts
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <deque>
 #include <functional>
@@ -23,11 +24,46 @@
 
 namespace troupe::durable {
 
+/// Who sends a registration.
+struct applicant {
+  std::string account{};
+  std::string worker{};
+  bool is_running = false;  ///< it has registered before
+};
+
+struct activation_outcome {
+  std::uint32_t previous = 0;  ///< the version that was active
+  std::uint64_t workers = 0;   ///< of the version, that are connected
+  bool is_pinned = false;      ///< now to this version
+};
+
+class worker_host;
+
+/// The connections of one worker to this node share it. When the last has closed, the worker has
+/// probably died, and its turns go to others at once.
+class worker_presence {
+ public:
+  worker_presence(std::weak_ptr<worker_host> host, std::string worker)
+      : host_(std::move(host)), worker_(std::move(worker)) {}
+  worker_presence(const worker_presence&) = delete;
+  worker_presence& operator=(const worker_presence&) = delete;
+  ~worker_presence();
+
+  /// One of the connections also serves another worker, so they are those of a proxy.
+  void mark_as_proxied() { is_proxied_ = true; }
+
+ private:
+  const std::weak_ptr<worker_host> host_;
+  const std::string worker_;
+  std::atomic<bool> is_proxied_{false};
+};
+
 /// Create it with std::make_shared.
 class worker_host : public std::enable_shared_from_this<worker_host> {
  public:
   static constexpr std::size_t registrations_max = 16;
   using exchange_callback = std::function<void(raft::expected<exchange_reply, error>)>;
+  using activation_callback = std::function<void(raft::expected<activation_outcome, error>)>;
 
   worker_host(std::string app, std::uint32_t shard_count, host_services node);
 
@@ -40,16 +76,27 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   // For workers.
 
   /// Compares it with the stored schema, or stores it if the app is new. `done` may get
-  /// term_mismatch, which means that a higher version is active.
-  void enroll(registration_ptr app, std::function<void(error)> done);
-  /// Null unless it was enrolled on this node.
-  [[nodiscard]] registration_ptr find(const std::string& name) const;
+  /// term_mismatch, which means that a higher version is active and the app is not pinned.
+  void enroll(registration_ptr app, applicant from, std::function<void(error)> done);
+  /// By its name, or its schema's hash in hexadecimal. Null unless it was enrolled on this node.
+  [[nodiscard]] registration_ptr find(const std::string& key) const;
+  /// Asks all nodes. `done` gets the registration's JSON, which is empty if none has it.
+  void fetch(const std::string& key, std::function<void(std::string)> done) const;
+  [[nodiscard]] std::shared_ptr<worker_presence> presence_of(const std::string& worker);
   /// Returns a function to call if the worker no longer waits.
   std::function<void()> exchange(worker_exchange request, exchange_callback done);
 
+  // For operators.
+
+  /// Below level 4, it has only the active version.
+  void versions(std::function<void(raft::expected<versions_reply, error>)> done) const;
+  /// Makes a version active that is stored, or that a connected worker has. Errors: refused;
+  /// invalid_argument if it conflicts with the stored schema; outcome_unknown, to be repeated.
+  void activate(std::uint32_t version, std::string account, activation_callback done);
+
   // For this node's replicas; see dispatcher.
 
-  void lead(std::uint32_t shard, std::uint32_t version, std::uint64_t schema_hash);
+  void lead(std::uint32_t shard, const served_version& version);
   void follow(std::uint32_t shard);
   void committed(std::uint32_t shard, const commit_summary& summary);
   /// The replica has stopped or loaded another state.
@@ -60,28 +107,47 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
                                       completion done);
   void query(std::uint32_t shard, actor_query sent, const query_options& options, completion done);
 
+  /// As of this node's last commit; 0 if it has had no replica.
+  [[nodiscard]] std::uint32_t active_version() const { return active_version_; }
   [[nodiscard]] turns_report report() const;
   /// Asks all nodes, for up to a second.
   void survey(std::function<void(turns_report)> done) const;
 
  private:
   using take_callback = std::function<void(raft::expected<take_reply, error>)>;
+  friend class worker_presence;
   struct enrolment;
+  class pending_activation;
   struct held_query {
     response read;
     completion done;
   };
 
+  static std::uint64_t steady_ms();
+  [[nodiscard]] bool has_level_4() const;
+  [[nodiscard]] std::vector<std::uint64_t> all_nodes() const;
+  [[nodiscard]] std::uint32_t pin_of(std::uint32_t shard) const;
+
   void take(take_request request, take_callback done);
+  void ask(std::uint64_t node, take_request request, take_callback done);
+
+  void share_registrations();
   void compare(const std::shared_ptr<enrolment>& e);
+  /// For a version below the active one. `conflict` is with the stored schema.
+  void stand_by(const std::shared_ptr<enrolment>& e, const error& conflict);
   void declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard);
   /// Calls `again` after a pause if the error may pass and time is left; otherwise ends `e`.
   void retry(const std::shared_ptr<enrolment>& e, const error& why, std::function<void()> again);
-  void remember(const registration_ptr& app);
+  void conclude(enrolment& e, const error& why);
 
   /// Changes the state, and wakes the loop.
   template <class Change>
-  void update(const Change& change);
+  void update(const Change& change) {
+    std::unique_lock lock(mutex_);
+    change(steady_ms());
+    lock.unlock();
+    loop_.wake();
+  }
   std::uint64_t step(std::uint64_t now_ms);
   void send(node_take sent);
   void send(shard_request sent, completion done) const;
@@ -91,6 +157,7 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   const std::uint32_t shard_count_;
   const host_services node_;
 
+  std::atomic<std::uint32_t> active_version_{0};
   mutable std::mutex mutex_;
   dispatcher dispatcher_;
   relay relay_;
@@ -101,13 +168,15 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   std::map<std::uint64_t, exchange_callback> exchanges_;
   std::multimap<std::uint64_t, std::function<void()>> later_;
   std::deque<registration_ptr> registrations_;
+  std::map<std::string, std::weak_ptr<worker_presence>> presences_;
   std::uint64_t wake_ms_ = never_ms;  ///< when the loop runs next
   bool is_draining_ = false;
   bool is_stopped_ = false;
 
   // Only the loop uses these.
   std::vector<std::uint64_t> nodes_;
-  std::uint64_t nodes_until_ms_ = 0;
+  codec::group_level level_ = codec::group_level::level_0;
+  std::uint64_t nodes_until_ms_ = 0;  ///< when both are read again
   std::uint64_t quiet_until_ms_ = 0;  ///< no warning is logged before
 
   actors::loop_actor loop_{"workers", actors::loop_actor::runs::on_io_threads};

@@ -217,7 +217,10 @@ class resharding {
       case row_kind::table_type:
         if (number_in(key) == 0) merge_row_type(key, decode_row<row_type_record>(value));
         return;
+      case row_kind::versions:
+        return to_.front().batch.put(key, value);
       case row_kind::schema:
+      case row_kind::earlier_schema:
         if (&shard != &from_.front()) return;
         for (auto& w : to_) w.batch.put(key, value);
         return;

@@ -218,7 +218,11 @@ void add_to_inbox(shard_write& w, const work_item& item) {
     add_to(*queue, size_of(item));
   }
   charge(w, item);
-  if (b.pause != pause_reason::none || (w.has_workers && b.inbox.count > 1)) return;
+  if (b.pause != pause_reason::none) return;
+  if (w.has_workers && b.inbox.count > 1) {
+    if (w.earlier != nullptr) w.summary.turns.woken.push_back(item.actor);  // the rest may be held
+    return;
+  }
   if (!w.has_workers || is_obsolete(w.batch, item)) return add_turn(w, item.actor);
   w.summary.turns.woken.push_back(item.actor);
 }
@@ -233,6 +237,23 @@ work_item first_in_inbox(const state_view& view, const backlog& of) {
 
 work_item item_in_inbox(const state_view& view, const backlog& of, std::uint64_t offset) {
   return get_row<work_item>(view, inbox_key(of.actor, of.first + offset));
+}
+
+std::uint64_t move_in_inbox(shard_write& w, const backlog& of, std::uint64_t from,
+                            std::uint64_t to) {
+  const auto row_at = [&](std::uint64_t offset) {
+    return encode_fields(item_in_inbox(w.batch, of, offset));
+  };
+  const auto moved = row_at(from);
+  auto bytes = moved.size();
+  for (auto at = from; at != to;) {
+    const auto next = at < to ? at + 1 : at - 1;
+    const auto row = row_at(next);
+    bytes += row.size();
+    w.batch.put(inbox_key(of.actor, of.first + std::exchange(at, next)), row);
+  }
+  w.batch.put(inbox_key(of.actor, of.first + to), moved);
+  return bytes;
 }
 
 void remove_from_inbox(shard_write& w, const work_item& first) {

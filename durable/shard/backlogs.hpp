@@ -31,6 +31,9 @@ void add_to_inbox(shard_write& w, const work_item& item);
 work_item first_in_inbox(const state_view& view, const backlog& of);
 /// `offset` is below the inbox's count.
 work_item item_in_inbox(const state_view& view, const backlog& of, std::uint64_t offset);
+/// Moves an item to another offset, and shifts those in between. Returns the bytes written.
+std::uint64_t move_in_inbox(shard_write& w, const backlog& of, std::uint64_t from,
+                            std::uint64_t to);
 void remove_from_inbox(shard_write& w, const work_item& first);
 std::string first_inbox_key(const backlog& of);
 /// Marks all that is in the inbox now, for the actor's next turns to discard. Returns how many

@@ -52,6 +52,14 @@ struct turn_summary {
   std::vector<finished_call> calls{};
 };
 
+/// Which workers get a shard's turns.
+struct served_version {
+  std::uint32_t active = 0;
+  std::uint64_t schema_hash = 0;  ///< of the active version
+  std::uint32_t newest = 0;       ///< higher after an operator has gone back
+  friend bool operator==(const served_version&, const served_version&) = default;
+};
+
 struct commit_summary {
   shard_status status{};
   /// The state was loaded or replaced, or the app was started, so any actor may have changed.
@@ -60,7 +68,7 @@ struct commit_summary {
   std::uint64_t dead_letters_added = 0;
   std::uint64_t dead_letters_dropped = 0;
   std::vector<backlog> paused{};  ///< the actors that the shard itself has paused
-  std::uint64_t schema_hash = 0;
+  served_version version{};
   turn_summary turns{};
 };
 

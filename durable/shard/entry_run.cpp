@@ -13,6 +13,7 @@
 #include "durable/shard/restore_mark.hpp"
 #include "durable/shard/timer_table.hpp"
 #include "durable/shard/type_options.hpp"
+#include "durable/shard/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -36,7 +37,8 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
       w_(w),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
-      scope_{app, active, w.batch, w.record, w.limits, entry_id_, w.unrecorded, w.decoded},
+      scope_{app, active, w.batch, w.record, w.limits, entry_id_, w.unrecorded, w.decoded,
+             w.earlier},
       work_(scope_, active, w, is_skipped),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;
@@ -84,7 +86,8 @@ reply entry_run::operator()(const call_command& call) {
   // Before the message is checked: a newer schema may reject what has already run.
   call_record record(w_, call);
   if (auto repeated = record.find_reply()) return *std::move(repeated);
-  auto target = check_request(scope_.app, active_, call.actor, call.name, call.message, false);
+  auto target =
+      check_request(scope_.app, scope_.running(), call.actor, call.name, call.message, false);
   if (!target) return failed_reply(std::move(target).error());
 
   begin_writing();
@@ -142,16 +145,12 @@ reply entry_run::operator()(const declare_command& declare) {
     w_.record.status.place = declare.place;
     w_.record.status.next_id = declare.place.count + declare.place.index;
   }
-  auto& version = w_.record.status.version;
-  if (w_.has_workers) version = decode_schema(declare.schema).value().version;
-  if (w_.record.status.schema_version < version) {
-    w_.batch.put(row_key(row_kind::schema), declare.schema);
-    w_.record.schema_hash = hash_of_schema(declare.schema);
-    w_.record.status.schema_version = version;
+  if (activate_version(w_, declare)) {
     // The new version may have repaired the handler before which an actor is paused.
     if (w_.has_level_3()) w_.record.status.backlogs.retry_position = w_.record.status.position;
-    adopt(decode_schema(declare.schema).value());
+    adopt(decode_schema(w_.batch.get(row_key(row_kind::schema)).value()).value());
   }
+  if (w_.has_workers) w_.record.status.version = w_.record.status.schema_version;
   return finish_with_status();
 }
 

@@ -32,6 +32,11 @@ struct run_scope {
   // Null in a query.
   unrecorded_row_types* unrecorded = nullptr;
   decoded_actors* decoded = nullptr;
+  /// Null unless a worker app has gone back; see worker_versions.hpp.
+  const schema* earlier = nullptr;
+
+  /// The schema of the handlers that run.
+  [[nodiscard]] const schema& running() const { return earlier != nullptr ? *earlier : active; }
 };
 
 struct run_result {

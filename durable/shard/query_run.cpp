@@ -8,6 +8,7 @@
 #include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
 #include "durable/shard/turn_reads.hpp"
+#include "durable/shard/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -62,6 +63,10 @@ class query_run {
   reply operator()(const schema_query& /*query*/) const {
     const bool has_none = scope_.app.has_workers && scope_.shard.status.schema_version == 0;
     return reply::ok(has_none ? "" : encode_schema(active_));
+  }
+
+  reply operator()(const versions_query& /*query*/) const {
+    return reply::ok(encode_reply(read_versions(scope_.view)));
   }
 
   reply operator()(const status_query& /*query*/) const {

@@ -19,11 +19,13 @@ namespace troupe::durable {
 /// The first byte of a key.
 enum class row_kind : char {
   delayed = 'D',
+  earlier_schema = 'E',
   index = 'I',
   period_key = 'K',
   type_options = 'O',
   start = 'S',
   table_type = 'T',
+  versions = 'V',
   idle_index = 'X',
   actor = 'a',
   backlog = 'b',

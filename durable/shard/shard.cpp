@@ -12,6 +12,7 @@
 #include "durable/shard/restore_mark.hpp"
 #include "durable/shard/schema_conflict.hpp"
 #include "durable/shard/type_options.hpp"
+#include "durable/shard/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -69,10 +70,17 @@ bool runs_handlers(const shard_command& sent) {
 
 /// The declared schema, if it may replace `stored`, which is null in a new shard.
 raft::expected<schema, error> check_declared(const declare_command& declare, const command& entry,
-                                             const app_definition& defined, const schema* stored) {
+                                             const app_definition& defined, const schema* stored,
+                                             bool has_gone_back) {
   const auto& app = defined.name;
   auto declared = decode_schema(declare.schema);
   if (!declared) return declared;
+  if (declare.by && !defined.has_workers) {
+    return raft::unexpected(error{error_code::invalid_argument, "by: the app has no workers", {}});
+  }
+  // The stored schema then has the earlier version's options.
+  const auto as_declared = has_gone_back ? with_options_of(*stored, *declared) : schema{};
+  if (has_gone_back) stored = &as_declared;
   if (defined.has_workers && entry.level < codec::group_level::level_3) {
     return raft::unexpected(
         error{error_code::no_leader, "the shard is not at feature level 3 yet", {}});
@@ -98,6 +106,10 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     }
   }
   auto conflict = stored == nullptr ? error{} : check_compatible(*stored, *declared);
+  if (conflict.code == error_code::ok && declare.by && !declare.by->earlier_schema.empty()) {
+    const auto earlier = decode_schema(declare.by->earlier_schema);
+    conflict = earlier ? check_going_back(*declared, *earlier) : earlier.error();
+  }
   if (conflict.code != error_code::ok) return raft::unexpected(std::move(conflict));
   return declared;
 }
@@ -124,9 +136,11 @@ reply shard::apply(const command& entry, state_batch& rows) {
   const bool is_skipped = entry.data.view().starts_with(skipped_mark);
   auto sent = decode_command(entry.data.view().substr(is_skipped ? 1 : 0));
   if (!sent) return failed_reply(std::move(sent).error());
-  if (level_of(sent->command) > std::max(entry.level, codec::group_level::level_2)) {
-    // Retriable: its sender has seen level 3 elsewhere, so this shard is about to follow.
-    return failed_reply(error_code::no_leader, "the shard is not at feature level 3 yet");
+  if (const auto needs = level_of(sent->command);
+      needs > std::max(entry.level, codec::group_level::level_2)) {
+    // Retriable: its sender has seen that level elsewhere, so this shard is about to follow.
+    return failed_reply(error_code::no_leader, "the shard is not at feature level " +
+                                                   std::to_string(static_cast<int>(needs)) + " yet");
   }
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");
@@ -156,7 +170,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
 
   if (const auto* declare = std::get_if<declare_command>(&sent->command)) {
     const auto* stored = applied_->hash == 0 ? nullptr : applied_->active.get();
-    auto declared = check_declared(*declare, entry, *app_, stored);
+    auto declared = check_declared(*declare, entry, *app_, stored, applied_->earlier != nullptr);
     if (!declared) return failed_reply(std::move(declared).error());
     const auto conflict = conflict_with(*declared, declare->place);
     if (conflict.code != error_code::ok) {
@@ -166,6 +180,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     }
   }
 
+  w.earlier = applied_->earlier.get();
   entry_run current(*app_, group_, *applied_->active, w, entry, sent->stamp, is_skipped);
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
@@ -206,7 +221,9 @@ reply shard::query(std::string_view request, const state_view& view) const {
   if (current->conflict.code != error_code::ok && !std::holds_alternative<status_query>(*sent)) {
     return reply::refused(current->conflict.message);
   }
-  return run_query({*app_, *current->active, view, record, limits_}, *current->active, *sent);
+  run_scope scope{*app_, *current->active, view, record, limits_};
+  scope.earlier = current->earlier.get();
+  return run_query(scope, *current->active, *sent);
 }
 
 bool shard::query_may_scan(std::string_view request) const {
@@ -236,7 +253,10 @@ void shard::committed() {
   publish(applied_);
   auto summary = std::exchange(uncommitted_, {});
   summary.status = reported(std::move(summary.status));
-  summary.schema_hash = applied_->hash;
+  const auto newest = summary.status.schema_version;
+  summary.version = applied_->earlier
+                        ? served_version{applied_->earlier->version, applied_->earlier_hash, newest}
+                        : served_version{newest, applied_->hash, newest};
   summary.status.unrecorded = unrecorded_->first();
   // The next batch is likely to be as large.
   uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
@@ -267,12 +287,16 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
   if (record.schema_hash == 0) {
     return std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}});
   }
-  auto stored = decode_schema(view.get(row_key(row_kind::schema)).value_or(""));
-  if (!stored) throw std::runtime_error("the stored schema is corrupt: " + stored.error().message);
-  auto conflict = conflict_with(*stored, record.status.place);
-  return std::make_shared<checked_schema>(
-      checked_schema{record.schema_hash, std::make_shared<schema>(*std::move(stored)),
-                     std::move(conflict), record.status.place});
+  const auto decode = [](std::string_view row) {
+    auto found = decode_schema(row);
+    if (!found) throw std::runtime_error("the stored schema is corrupt: " + found.error().message);
+    return std::make_shared<const schema>(*std::move(found));
+  };
+  const auto stored = decode(view.get(row_key(row_kind::schema)).value_or(""));
+  const auto earlier = view.get(row_key(row_kind::earlier_schema));
+  return std::make_shared<checked_schema>(checked_schema{
+      record.schema_hash, stored, conflict_with(*stored, record.status.place), record.status.place,
+      earlier ? decode(*earlier) : nullptr, earlier ? hash_of_schema(*earlier) : 0});
 }
 
 shard_record shard::load_record(const state_view& view) const {

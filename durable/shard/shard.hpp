@@ -63,7 +63,9 @@ class shard : public processor {
     std::uint64_t hash = 0;  ///< 0 if none is stored
     std::shared_ptr<const schema> active;
     error conflict;
-    shard_place place{};  ///< that is stored with it
+    shard_place place{};                      ///< that is stored with it
+    std::shared_ptr<const schema> earlier{};  ///< see worker_versions.hpp
+    std::uint64_t earlier_hash = 0;
 
     [[nodiscard]] bool is_of(const shard_record& record) const;
   };

@@ -14,6 +14,7 @@
 namespace troupe::durable {
 
 class decoded_actors;
+struct schema;
 class unrecorded_row_types;
 
 /// Returns `next_id` and advances it, so that no two shards issue the same ID; see shard_of_id().
@@ -41,7 +42,8 @@ struct shard_write {
   decoded_actors* decoded = nullptr;           ///< likewise
   std::uint64_t (*handler_clock)() = nullptr;  ///< only for handler_report::elapsed_ms
   bool has_workers = false;
-  std::string_view entry_id{};  ///< see run_scope
+  std::string_view entry_id{};      ///< see run_scope
+  const schema* earlier = nullptr;  ///< likewise
 
   [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }

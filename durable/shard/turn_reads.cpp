@@ -1,9 +1,11 @@
 #include "durable/shard/turn_reads.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "codec/checksum.hpp"
 #include "durable/shard/backlogs.hpp"
+#include "durable/shard/held_items.hpp"
 #include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
@@ -16,12 +18,13 @@ constexpr std::size_t found_bytes_max = std::size_t{4} << 20U;
 turn turn_without_items(const run_scope& scope, const actor_address& actor) {
   auto record = load_actor(scope.view, scope.shard, actor);
   const auto& status = scope.shard.status;
+  const auto version = scope.running().version;
   return {.basis = {.actor = actor,
                     .revision = record.revision,
-                    .version = status.schema_version,
+                    .version = version,
                     .cursor = scope.shard.cursor},
           .state = std::move(record.state),
-          .state_version = record.version,
+          .state_version = std::min(record.version, version),  // nothing migrates backwards
           .now_ms = status.now_ms,
           .position = status.position};
 }
@@ -42,19 +45,27 @@ turn_item item_for_worker(const state_view& view, work_item item) {
           std::move(item.trace)};
 }
 
-std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted) {
+std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
+                              std::size_t payload_bytes_max, std::vector<held_work>& held) {
   const auto own = find_backlog(scope.view, wanted.actor);
   if (!own || !may_have_turn(*own)) return std::nullopt;
   auto out = turn_without_items(scope, wanted.actor);
-  const auto count = std::min<std::uint64_t>(
-      own->inbox.count, own->first < wanted.single_until ? 1 : worker_items_max);
-  for (std::size_t bytes = 0; out.items.size() < count && bytes < turn_bytes_max;) {
-    auto item = item_in_inbox(scope.view, *own, out.items.size());
+  auto next = scope.earlier != nullptr ? find_next_item(scope.view, *scope.earlier, *own, out.state)
+                                       : next_item{};
+  if (!next.held.empty()) held.push_back({wanted.actor, std::move(next.held)});
+  if (!next.offset) return std::nullopt;
+  const bool is_single = own->first < wanted.single_until || *next.offset > 0;
+  const auto count = std::min<std::uint64_t>(own->inbox.count, is_single ? 1 : worker_items_max);
+  for (std::size_t bytes = 0; out.items.size() < count && bytes < payload_bytes_max &&
+                              bytes + out.items.size() * out.state.size() < turn_bytes_max;) {
+    auto item = item_in_inbox(scope.view, *own, *next.offset + out.items.size());
     // The handler of an earlier item could make it obsolete, and it must then not run at all.
     if (!out.items.empty() && may_become_obsolete(item)) break;
     if (is_obsolete(scope.view, item)) return std::nullopt;
-    bytes += out.state.size() +
-             out.items.emplace_back(item_for_worker(scope.view, std::move(item))).payload.size();
+    if (scope.earlier != nullptr && !lacked_for_item(scope.view, *scope.earlier, item).empty()) {
+      break;
+    }
+    bytes += out.items.emplace_back(item_for_worker(scope.view, std::move(item))).payload.size();
   }
   out.basis.first = own->first;
   out.basis.items = static_cast<std::uint32_t>(out.items.size());
@@ -66,10 +77,18 @@ raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const a
   auto problem = check_own_address(scope, scope.active, query.actor);
   if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
   auto target =
-      check_request(scope.app, scope.active, query.actor, query.name, query.message, true);
+      check_request(scope.app, scope.running(), query.actor, query.name, query.message, true);
   if (!target) return raft::unexpected(std::move(target).error());
   found_turns out;
   auto& read = out.turns.emplace_back(turn_without_items(scope, query.actor));
+  if (scope.earlier != nullptr) {
+    const auto lacked = lacked_for_state(*scope.earlier, query.actor.type, read.state);
+    if (!lacked.empty()) {
+      return raft::unexpected(error{
+          error_code::refused,
+          "version " + std::to_string(read.basis.version) + " does not know " + lacked, {}});
+    }
+  }
   read.basis.items = 1;
   read.items.push_back({.kind = item_kind::query,
                         .name = query.name,
@@ -105,8 +124,11 @@ raft::expected<found_turns, error> read_turns(const run_scope& scope, const turn
   if (search.query) return turn_of_query(scope, *search.query);
   if (search.list_from) return actors_with_work(scope, *search.list_from);
   found_turns out;
-  for (std::size_t bytes = 0; out.searched < search.wanted.size() && bytes < found_bytes_max;) {
-    auto read = next_turn(scope, search.wanted[out.searched++]);
+  const auto bytes_max = search.bytes_max == 0
+                             ? found_bytes_max
+                             : std::min<std::size_t>(search.bytes_max, found_bytes_max);
+  for (std::size_t bytes = 0; out.searched < search.wanted.size() && bytes < bytes_max;) {
+    auto read = next_turn(scope, search.wanted[out.searched++], bytes_max, out.held);
     if (read) bytes += out.turns.emplace_back(*std::move(read)).bytes();
   }
   return out;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "durable/shard/handler_run.hpp"
@@ -56,7 +57,8 @@ class work_run {
     bool is_in_step = true;
   };
 
-  [[nodiscard]] bool holds(const turn_basis& basis);
+  /// The offset of the turn's first item in the inbox; nullopt if the turn is stale.
+  [[nodiscard]] std::optional<std::uint32_t> place_of_turn(const turn_basis& basis);
   /// For the first item of the inbox. Returns whether the turn may continue.
   bool adopt_first(const turn_basis& basis, const item_result& given);
   /// Discards the first items if they are purged or obsolete, and reports what is left.

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/admission.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/call_record.hpp"
 #include "durable/shard/event_log.hpp"
+#include "durable/shard/held_items.hpp"
 #include "durable/shard/result_check.hpp"
 #include "durable/shard/turn_reads.hpp"
 #include "durable/shard/work_run.hpp"
@@ -23,14 +25,20 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   }
   const bool keeps_state = given.state.empty() && record_.revision != 0;
   version_ = keeps_state ? record_.version : worker_version;
-  const auto& state = keeps_state ? record_.state : given.state;
+  auto state = keeps_state ? record_.state : given.state;
+  if (scope_.earlier != nullptr && !keeps_state && record_.revision != 0) {
+    const auto& type = scope_.earlier->actors.at(actor_.type).state;
+    state = keep_unknown_fields(*scope_.earlier, type, record_.state, state);
+    const auto why = check_value_size("the state, with the fields of later versions,", state.size());
+    if (why.code != error_code::ok) return {how::failed, as_final(why)};
+  }
   try {
     for (const auto& action : given.actions) perform(action);
     charge(state.size());
   } catch (const handler_failure& e) {
     return {how::failed, as_final({e.code(), e.what(), {}})};
   }
-  state_ = state.empty() ? encoded_defaults : state;
+  state_ = state.empty() ? std::string(encoded_defaults) : std::move(state);
   return {.response = given.value};
 }
 
@@ -98,29 +106,41 @@ void work_run::finish_call(const work_item& call, run_result result) {
 
 // ---- turns -------------------------------------------------------------------------------------
 
-bool work_run::holds(const turn_basis& basis) {
-  if (check_own_address(scope_, active_, basis.actor).code != error_code::ok) return false;
+std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
+  const auto& running = scope_.running();
+  if (check_own_address(scope_, running, basis.actor).code != error_code::ok) return std::nullopt;
   const auto& own = backlog_of(w_, basis.actor);
   if (!may_have_turn(own) || own.first != basis.first || own.inbox.count < basis.items ||
-      basis.version > active_.version || !is_in_history(w_.batch, w_.record, basis.cursor)) {
-    return false;
+      basis.version > running.version || !is_in_history(w_.batch, w_.record, basis.cursor)) {
+    return std::nullopt;
   }
   const auto record = load_actor(w_.batch, w_.record, basis.actor);
-  const auto last = item_in_inbox(w_.batch, own, basis.items - 1);
-  return record.revision == basis.revision && record.version <= basis.version &&
-         digest_of(record.state, last.effect_key) == basis.digest;
+  const auto offset =
+      scope_.earlier != nullptr ? find_next_item(w_.batch, running, own, record.state).offset : 0U;
+  if (!offset || (*offset > 0 && basis.items > 1)) return std::nullopt;
+  const auto last = item_in_inbox(w_.batch, own, *offset + basis.items - 1);
+  const bool holds = record.revision == basis.revision &&
+                     std::min(record.version, running.version) <= basis.version &&
+                     digest_of(record.state, last.effect_key) == basis.digest;
+  return holds ? offset : std::nullopt;
 }
 
 void work_run::finish_turn(const finished_turn& done) {
   const auto& actor = done.basis.actor;
   if (actor.type.size() + actor.key.size() > 2 * key_bytes_max) return;
-  const auto count =
-      holds(done.basis) ? std::min<std::size_t>(done.results.size(), done.basis.items) : 0;
+  const auto offset = place_of_turn(done.basis);
+  const auto count = offset ? std::min<std::size_t>(done.results.size(), done.basis.items) : 0;
   ended_turn end{actor, done.lease};
   for (std::size_t i = 0; i < count && written_bytes_ < w_.limits.entry_written_bytes_max; ++i) {
     const auto& given = done.results[i];
     if (given.how == result_kind::retry) end.retry_ms = given.retry_ms;
-    if (end.retry_ms || !adopt_first(done.basis, given)) break;
+    if (end.retry_ms) break;
+    // An item overtakes held ones only if it then leaves, so equal numbers mean equal items.
+    const auto& own = backlog_of(w_, actor);
+    if (*offset > 0) written_bytes_ += move_in_inbox(w_, own, *offset, 0);
+    const bool continues = adopt_first(done.basis, given);
+    if (*offset > 0 && own.first == done.basis.first) move_in_inbox(w_, own, 0, *offset);
+    if (!continues) break;
   }
   skip_to_work(std::move(end));
 }
@@ -132,9 +152,10 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
   const auto fault =
       given.how != result_kind::returned
           ? error{}
-          : check_result(active_, basis.actor.type, has_value ? first.name : "", given);
+          : check_result(scope_.running(), basis.actor.type, has_value ? first.name : "", given);
   const bool is_valid = fault.code == error_code::ok;
-  if (!is_valid && basis.version < active_.version) return false;  // a newer worker runs it again
+  // A newer worker runs it again.
+  if (!is_valid && basis.version < scope_.running().version) return false;
   const item_result failed{result_kind::failed, is_valid ? error{} : invalid_result(fault)};
   worker_ = {is_valid ? &given : &failed, basis.version, is_valid};
   const auto reason = try_first_in_inbox(first);

@@ -2,12 +2,17 @@
 // received, and keeps their leases. Inputs go in and take_output() returns what to do. Independent
 // of clocks, threads and the network. Not thread-safe.
 //
+// A lease ends without a result when its turn times out, or when the worker has died or no longer
+// has the turn. A worker that merely pauses sends nothing and keeps its connections, so each kind
+// of evidence has its own delay; see docs/specification/workers.md#leases.
+//
 //   bound   workers_max workers, each with one take that waits; queries_max queries; see also
 //           turn_schedule. Further workers and queries get `overloaded`.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -16,6 +21,7 @@
 
 #include "durable/driver_requests.hpp"
 #include "durable/workers/turn_schedule.hpp"
+#include "durable/workers/worker_table.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
@@ -39,18 +45,24 @@ struct dispatcher_output {
 /// Times are milliseconds of one monotonic clock.
 class dispatcher {
  public:
-  static constexpr std::uint64_t lease_ms = 1'000;
-  /// A worker counts as connected for this long after its last request.
-  static constexpr std::uint64_t presence_ms = 3'000;
+  /// How long leases last after their worker has closed its connections.
+  static constexpr std::uint64_t gone_ms = 1'000;
+  /// How long a lease lasts while its worker sends requests that do not list it.
+  static constexpr std::uint64_t unlisted_ms = 2'000;
+  /// How long a worker keeps its turns while one of them blocks its event loop.
+  static constexpr std::uint64_t blocked_ms_max = handler_timeout_ms_default;
   static constexpr std::size_t queries_max = 16'384;
   static constexpr std::size_t query_bytes_max = std::size_t{64} << 20U;
 
   /// `first_lease` must be far from that of any other dispatcher, also an earlier one on this node.
-  dispatcher(std::uint64_t node, std::uint64_t first_lease) : node_(node), leases_(first_lease) {}
+  /// `pin_of` returns the version to which a shard is pinned, or 0.
+  dispatcher(std::uint64_t node, std::uint64_t first_lease, std::uint32_t shard_count = 1,
+             std::function<std::uint32_t(std::uint32_t)> pin_of = {})
+      : node_(node), shard_count_(shard_count), pin_of_(std::move(pin_of)), leases_(first_lease) {}
 
   /// This node leads the shard from now on, and the shard is not stopped. Forgets its earlier
   /// turns.
-  void lead(std::uint32_t shard, std::uint32_t version, std::uint64_t schema_hash);
+  void lead(std::uint32_t shard, const served_version& version, std::uint64_t now_ms);
   void follow(std::uint32_t shard);
   /// Ignored unless this node leads the shard. Returns false if take_output() has nothing new.
   bool committed(std::uint32_t shard, const commit_summary& summary, std::uint64_t now_ms);
@@ -70,8 +82,9 @@ class dispatcher {
     std::uint64_t expires_ms = 0;
   };
   struct led_shard {
-    std::uint32_t version = 0;
-    std::uint64_t schema_hash = 0;
+    served_version version{};
+    std::uint32_t pinned = 0;     ///< read again whenever it may matter
+    std::uint64_t served_ms = 0;  ///< when it last had a worker, or began to be led
     turn_schedule schedule{};
     std::deque<read_turn> read{};
     std::map<std::uint64_t, turn_search> searches{};  ///< by request ID
@@ -82,15 +95,10 @@ class dispatcher {
   struct waiting_take {
     std::uint64_t id = 0;
     take_request request;
+    known_worker* worker = nullptr;
     std::uint64_t until_ms = 0;
     take_reply reply{};
     std::size_t bytes = 0;
-  };
-  struct present_worker {
-    std::uint32_t version = 0;
-    std::uint64_t schema_hash = 0;
-    std::uint64_t seen_ms = 0;
-    std::uint64_t node = 0;
   };
   struct held_query {
     std::uint64_t id = 0;
@@ -98,10 +106,14 @@ class dispatcher {
     std::uint64_t deadline_ms = 0;
   };
   struct lease {
-    std::string worker;
+    std::string worker_name;
+    known_worker* worker = nullptr;
     std::uint32_t shard = 0;
     turn_basis basis{};
-    std::uint64_t listed_ms = 0;
+    std::size_t bytes = 0;
+    std::size_t in_transit = 0;   ///< see worker_load::add(); 0 once it has left the window
+    std::uint64_t listed_ms = 0;  ///< at first, when it should have arrived
+    std::uint64_t lost_ms = never_ms;  ///< when it ends, unless it is listed
     std::uint64_t timeout_ms = 0;
     std::uint64_t deadline_ms = 0;
     bool is_alone = false;  ///< it is running alone now
@@ -113,32 +125,48 @@ class dispatcher {
     std::uint64_t waited_ms = 0;
   };
   using lease_table = std::map<std::uint64_t, lease>;
+  using take_queue = std::deque<waiting_take>;
+
+  [[nodiscard]] std::uint32_t pin_of(std::uint32_t shard) const;
+  void change_version(std::uint32_t index, led_shard& shard, const served_version& next,
+                      std::uint64_t now_ms);
 
   void note(take_request& request, take_reply& reply, std::uint64_t now_ms);
-  void end_take(const std::string& worker);
+  /// Returns the next take.
+  take_queue::iterator reply_to(const take_queue::iterator& at);
   void describe_versions(waiting_take& take) const;
   void end_query(const held_query& query, raft::expected<call_reply, error> outcome);
 
   /// Ends a lease whose result has arrived. Returns false if there is none.
   bool finish(std::uint64_t id, std::uint64_t now_ms);
+  static void confirm(lease& held, std::uint64_t now_ms);
+  lease_table::iterator end_lease(lease_table::iterator at);
+  /// Ends a lease so that its items lose no attempt.
+  lease_table::iterator take_back(lease_table::iterator at, std::uint64_t now_ms);
+  void cancel(std::uint64_t id, std::uint64_t now_ms);
   void expire(std::uint64_t now_ms);
+  lease_table::iterator check_lease(lease_table::iterator at, std::uint64_t now_ms);
   [[nodiscard]] bool lose(std::uint64_t id, lease& lost, std::uint64_t now_ms);
   /// Drops the turns that no take has fetched, ends pauses, and continues the scan.
   void advance(std::uint32_t index, led_shard& shard, std::uint64_t now_ms);
   void search(std::uint32_t index, led_shard& shard, turn_search wanted);
+  [[nodiscard]] std::size_t space_of(const waiting_take& take) const;
   void read_for_takes(std::uint64_t now_ms);
   void fill(waiting_take& take, std::uint64_t now_ms);
   lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
 
   const std::uint64_t node_;
+  const std::uint32_t shard_count_;
+  const std::function<std::uint32_t(std::uint32_t)> pin_of_;
   std::uint64_t leases_;
   std::uint64_t requests_ = 0;
   std::map<std::uint32_t, led_shard> shards_;
   std::map<std::uint64_t, std::uint32_t> shard_of_request_;
   std::uint32_t next_shard_ = 0;  ///< where the next take starts, so that shards take turns
   std::uint32_t next_read_ = 0;   ///< likewise for reads
-  std::deque<waiting_take> takes_;
-  std::map<std::string, present_worker> workers_;
+  take_queue takes_;
+  worker_table workers_;
+  bool has_full_worker_ = false;  ///< a take waits for its worker's leases to end
   std::deque<held_query> queries_;
   std::size_t query_count_ = 0;  ///< also those with a lease
   std::size_t query_bytes_ = 0;

@@ -350,7 +350,8 @@ raft::expected<parsed_exchange, error> parse_exchange(
     request.capacity = static_cast<std::uint32_t>(in.number("capacity", 0, read_turns_max, 0));
     request.wait_ms = in.number("wait_ms", 0, exchange_wait_ms_max, 0);
     request.is_leaving = in.flag("leaving");
-    request.app = find(in.text("registration"));
+    out.registration = in.text("registration");
+    request.app = find(out.registration);
     if (!request.app) return out;
     const auto each = [&](std::span<const nlohmann::json> all, const auto& read) {
       for (const auto& one : all) {
@@ -373,6 +374,11 @@ raft::expected<parsed_exchange, error> parse_exchange(
   } catch (const bad_member& bad) {
     return raft::unexpected(bad.why);
   }
+}
+
+std::uint64_t lease_in(const std::string& id) {
+  const auto decoded = decode_fields<turn_id>(codec::from_base64(id).value_or(""));
+  return decoded ? decoded->lease : 0;
 }
 
 written_exchange write_exchange(const registration& app, const exchange_reply& reply,
@@ -401,6 +407,9 @@ written_exchange write_exchange(const registration& app, const exchange_reply& r
   append_texts(json, "problems", problems);
   if (reply.superseded_by != 0) {
     json.append(R"(,"superseded_by":)").append(std::to_string(reply.superseded_by));
+  }
+  if (reply.active_version != 0) {
+    json.append(R"(,"active_version":)").append(std::to_string(reply.active_version));
   }
   json += '}';
   return out;

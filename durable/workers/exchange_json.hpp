@@ -16,12 +16,16 @@ inline constexpr std::size_t exchange_body_bytes_max = std::size_t{16} << 20U;
 struct parsed_exchange {
   worker_exchange request{};  ///< without `app`, the rest has not been read
   std::vector<std::string> problems{};
+  std::string registration{};  ///< its name
 };
 
 /// Accepts any bytes. `find` returns null for an unknown registration. A bad result becomes a
 /// failed one and a problem. Errors: invalid_argument, too_large.
 raft::expected<parsed_exchange, error> parse_exchange(
     std::string_view json, const std::function<registration_ptr(const std::string&)>& find);
+
+/// 0 if it is not the ID of a turn.
+std::uint64_t lease_in(const std::string& id);
 
 struct written_exchange {
   std::string json{};

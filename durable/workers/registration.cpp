@@ -213,15 +213,19 @@ class schema_reader {
 
 std::uint64_t instance_in(const json_object& in) {
   if (in.find("previous") == nullptr) return 0;
-  const auto& text = in.text("previous");
-  const auto* const end = text.data() + text.size();
-  std::uint64_t instance = 0;
-  const auto* const rest = std::from_chars(text.data(), end, instance, 16).ptr;
-  if (instance == 0 || rest == end || *rest != '-') in.fail("previous", "is not a registration");
+  const auto instance = instance_named(in.text("previous"));
+  if (instance == 0) in.fail("previous", "is not a registration");
   return instance;
 }
 
 }  // namespace
+
+std::uint64_t instance_named(std::string_view name) {
+  const auto* const end = name.data() + name.size();
+  std::uint64_t instance = 0;
+  const auto* const rest = std::from_chars(name.data(), end, instance, 16).ptr;
+  return rest == end || *rest != '-' ? 0 : instance;
+}
 
 std::string registration::name() const {
   return hex_of_number(instance) + '-' + hex_of_number(hash);
@@ -253,6 +257,7 @@ raft::expected<registration, error> parse_registration(const std::string& app,
   if (auto why = check_schema(described); why.code != error_code::ok) {
     return raft::unexpected(std::move(why));
   }
+  out.json = json;
   out.encoded_schema = encode_schema(described);
   out.schema_hash = hash_of_schema(out.encoded_schema);
   std::string rest;

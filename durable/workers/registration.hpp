@@ -24,12 +24,16 @@ struct registration {
   std::uint64_t hash = 0;                ///< of the schema and the timeouts
   /// Identifies the app until it is removed. After parsing: that of `previous`, or 0.
   std::uint64_t instance = 0;
+  std::string json{};  ///< that it was parsed from, for other nodes
 
   /// What the worker sends in its exchanges.
   [[nodiscard]] std::string name() const;
 };
 
 using registration_ptr = std::shared_ptr<const registration>;
+
+/// The `instance` in a registration's name; 0 if it is no such name.
+std::uint64_t instance_named(std::string_view name);
 
 /// Accepts any bytes. Errors: invalid_argument, naming the member; too_large.
 raft::expected<registration, error> parse_registration(const std::string& app,

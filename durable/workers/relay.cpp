@@ -13,6 +13,9 @@ constexpr std::uint64_t renewal_ms = 250;
 constexpr std::uint64_t link_pause_ms = 100;
 constexpr std::uint64_t leaving_ms = 5'000;
 constexpr std::uint64_t session_ms = 15'000;
+/// If only some shards are out of reach, other nodes may be no better off. A worker is then sent on
+/// only this often, so that it still serves the rest.
+constexpr std::uint64_t redirect_interval_ms = 10'000;
 /// An entry or a take ends with the results that exceed this.
 constexpr std::size_t results_bytes_max = std::size_t{1} << 20U;
 /// The shard counts the state for every result, and ignores the results beyond its own limit.
@@ -30,14 +33,14 @@ take_request& relay::news_for(session& own, std::uint64_t node) {
 // ---- exchanges ---------------------------------------------------------------------------------
 
 void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms) {
-  const auto reject = [&](const char* why) {
-    out_.replies.emplace_back(id, raft::unexpected(error{error_code::overloaded, why, {}}));
+  const auto reject = [&](error_code code, std::string why) {
+    out_.replies.emplace_back(id, raft::unexpected(error{code, std::move(why), {}}));
   };
   if (sessions_.size() >= workers_max && !sessions_.contains(request.worker)) {
-    return reject("the app has its limit of workers");
+    return reject(error_code::overloaded, "the app has its limit of workers");
   }
   if (!request.finished.empty() && committing_bytes_ > committing_bytes_max) {
-    return reject("too many results wait to commit");
+    return reject(error_code::overloaded, "too many results wait to commit");
   }
   auto& own = sessions_[request.worker];
   if (own.app && own.app->schema_hash != request.app->schema_hash) {
@@ -47,6 +50,17 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   own.app = std::move(request.app);
   own.seen_ms = now_ms;
   own.is_gone = false;
+  own.account = std::move(request.account);
+  own.held_bytes_max = request.held_bytes_max;
+  if ((own.blocked.ms == 0) != (request.blocked.ms == 0)) {
+    for (auto& [node, to] : own.links) to.has_news = true;
+  }
+  own.blocked = std::move(request.blocked);
+  if (redirects(own, request.capacity != 0, now_ms)) {
+    const auto* const how_many = reachable_shards_ == 0 ? "no leader" : "not all leaders";
+    return reject(error_code::no_leader, std::string("this node reaches ") + how_many +
+                                             " of the app's shards, or the app is stopped");
+  }
   accept_results(request.worker, own, std::move(request.finished), now_ms);
   if (!request.running.empty()) own.listed.clear();
   for (auto& one : request.running) {
@@ -66,6 +80,29 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
     // Even without a wait, the nodes must have time to respond.
     own.waiting = {id, request.capacity, now_ms + std::max(request.wait_ms, spare_turn_ms)};
   }
+}
+
+bool relay::redirects(session& own, bool wants_turns, std::uint64_t now_ms) const {
+  if (now_ms - std::min(now_ms, incomplete_since_ms_) < cut_off_ms) return false;
+  if (reachable_shards_ == 0) return true;
+  if (!wants_turns || now_ms < own.next_redirect_ms) return false;
+  own.next_redirect_ms = now_ms + redirect_interval_ms;
+  return true;
+}
+
+void relay::count_reachable_shards(const std::vector<std::uint64_t>& nodes, std::uint64_t now_ms) {
+  if (sessions_.empty()) shards_by_node_.clear();  // without takes, it would become stale
+  reachable_shards_ = 0;
+  for (const auto& [node, count] : shards_by_node_) {
+    if (std::ranges::find(nodes, node) != nodes.end()) reachable_shards_ += count;
+  }
+  const bool is_incomplete = !sessions_.empty() && reachable_shards_ < shard_count_;
+  incomplete_since_ms_ = is_incomplete ? std::min(incomplete_since_ms_, now_ms) : never_ms;
+}
+
+void relay::disconnect(const std::string& worker) {
+  const auto at = sessions_.find(worker);
+  if (at != sessions_.end() && !at->second.is_gone) leave(at->second);
 }
 
 void relay::abandon(std::uint64_t id, const std::string& worker) {
@@ -90,6 +127,9 @@ void relay::leave(session& own) {
 
 void relay::respond(session& own, std::uint64_t id, std::uint32_t capacity) {
   exchange_reply reply{{}, std::exchange(own.cancelled, {}), own.superseded_by};
+  if (own.superseded_by == 0 && own.active_version != own.app->schema.version) {
+    reply.active_version = own.active_version;
+  }
   own.has_news = false;
   std::size_t bytes = 0;
   while (!own.spare.empty() && reply.turns.size() < capacity && bytes < exchange_bytes_max) {
@@ -146,12 +186,12 @@ void relay::accept_results(const std::string& worker, session& own,
 
 void relay::completed(std::uint64_t proposal_id, const result& outcome, std::uint64_t now_ms) {
   if (const auto declared = declares_.extract(proposal_id)) {
-    const auto& [app, shard] = declared.mapped();
+    const auto& [app, by, shard] = declared.mapped();
     if (!outcome && outcome.error().code == error_code::invalid_argument) {
       out_.withdrawn.push_back(app);
     }
     if (!outcome || shard != 0) return;
-    for (std::uint32_t other = 1; other < shard_count_; ++other) declare(app, other);
+    for (std::uint32_t other = 1; other < shard_count_; ++other) declare({app, by, other});
     return;
   }
   const auto at = proposals_.find(proposal_id);
@@ -190,19 +230,16 @@ void relay::renew_proposals(std::uint64_t now_ms) {
 
 // ---- versions ----------------------------------------------------------------------------------
 
-/// Shard 0 decides first, so that two schemas with one version cannot each win some shards.
-void relay::activate(const registration_ptr& app) {
-  declare(app, 0);
-}
-
-void relay::declare(const registration_ptr& app, std::uint32_t shard) {
+void relay::declare(pending_declare wanted) {
   const auto is_same = [&](const auto& one) {
-    return one.second.second == shard && one.second.first->schema_hash == app->schema_hash;
+    return one.second.shard == wanted.shard &&
+           one.second.app->schema_hash == wanted.app->schema_hash;
   };
   if (std::ranges::any_of(declares_, is_same)) return;
-  out_.proposals.push_back({++requests_, shard, false,
-                            encode(declare_command{app->encoded_schema, {shard, shard_count_}})});
-  declares_.emplace(requests_, std::pair(app, shard));
+  declare_command command{wanted.app->encoded_schema, {wanted.shard, shard_count_}};
+  if (has_level_4_) command.by = wanted.by;
+  out_.proposals.push_back({++requests_, wanted.shard, false, encode(command)});
+  declares_.emplace(requests_, std::move(wanted));
 }
 
 // ---- takes -------------------------------------------------------------------------------------
@@ -222,7 +259,20 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
   if (has_waited && is_out_of_step && (!outcome || outcome->turns.empty())) {
     from.paused_until_ms = now_ms + link_pause_ms;
   }
+  // Below level 4, a node only shows whether it leads any shard.
+  const bool leads = outcome && (outcome->newest_version != 0 || outcome->is_behind);
+  const auto shards = outcome && outcome->shards != 0 ? outcome->shards : shard_count_;
+  shards_by_node_[sent.mapped().node] = leads ? shards : 0;
   if (!outcome) return;
+  // Behind a proxy, the worker's next exchange may have gone to another node, whose take has
+  // replaced this one. Asking again would replace that in turn.
+  const bool is_replaced = has_waited && !is_out_of_step && outcome->turns.empty() &&
+                           outcome->cancelled.empty() &&
+                           now_ms + spare_turn_ms < from.asked_ms + take_wait_ms;
+  if (is_replaced && own.waiting && own.waiting->id == from.asked_for) own.has_news = true;
+  if (outcome->active_version != 0) {
+    own.active_version = outcome->is_behind ? version : outcome->active_version;
+  }
   for (auto& read : (*outcome).turns) {
     const bool is_wanted = !own.is_gone && read.basis.version == version;
     own.spare.push_back({std::move(read), is_wanted ? now_ms + spare_turn_ms : 0});
@@ -238,7 +288,9 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
     own.has_news = true;
   }
   if (outcome->has_conflict) out_.withdrawn.push_back(own.app);
-  if (has_waited && outcome->is_behind && own.superseded_by == 0) activate(own.app);
+  if (has_waited && outcome->is_behind && own.superseded_by == 0) {
+    declare({own.app, {own.account, at->first}});
+  }
 }
 
 void relay::serve(session& own, std::uint64_t now_ms) {
@@ -247,8 +299,10 @@ void relay::serve(session& own, std::uint64_t now_ms) {
     news_for(own, one.read.node).returned.push_back(one.read.lease);
     return true;
   });
-  if (own.waiting && (!own.spare.empty() || own.has_news || own.waiting->until_ms <= now_ms)) {
-    respond(own, own.waiting->id, own.waiting->capacity);
+  const bool is_blocked = own.blocked.ms != 0;
+  if (own.waiting &&
+      (!own.spare.empty() || own.has_news || is_blocked || own.waiting->until_ms <= now_ms)) {
+    respond(own, own.waiting->id, is_blocked ? 0 : own.waiting->capacity);
     own.waiting.reset();
   }
   if (own.leaving && (own.committing == 0 || own.leaving->until_ms <= now_ms)) {
@@ -284,11 +338,17 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
   request.version = own.app->schema.version;
   request.schema_hash = own.app->schema_hash;
   request.is_gone = own.is_gone;
+  if (has_level_4_) {
+    request.held_bytes_max = own.held_bytes_max;
+    request.blocked = own.blocked;
+  }
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {
     request.capacity = own.waiting->capacity;
     request.timeouts = own.app->timeouts;
     to.waiting_take = requests_;
+    to.asked_ms = now_ms;
+    to.asked_for = own.waiting->id;
   }
   out_.takes.push_back({requests_, node, std::move(request)});
 }
@@ -310,6 +370,7 @@ relay_output relay::take_output(const std::vector<std::uint64_t>& nodes, std::ui
     const bool is_needed = own.committing > 0 || own.waiting || own.leaving;
     at = is_over && !is_needed ? sessions_.erase(at) : std::next(at);
   }
+  count_reachable_shards(nodes, now_ms);
   return std::exchange(out_, {});
 }
 

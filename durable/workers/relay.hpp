@@ -43,12 +43,16 @@ struct worker_exchange {
   std::uint32_t capacity = 0;
   std::uint64_t wait_ms = 0;
   bool is_leaving = false;
+  std::string account{};
+  std::uint64_t held_bytes_max = 0;  ///< see take_request
+  blocked_loop blocked{};
 };
 
 struct exchange_reply {
   std::vector<turn> turns{};
   std::vector<std::string> cancelled{};  ///< named_turn::id
   std::uint32_t superseded_by = 0;
+  std::uint32_t active_version = 0;  ///< only if the worker stands by
 };
 
 /// Report its result with taken(), exactly once.
@@ -72,12 +76,21 @@ class relay {
  public:
   static constexpr std::size_t committing_bytes_max = std::size_t{128} << 20U;
 
+  /// Once some shards' leaders have been out of reach for this long, workers are sent elsewhere.
+  /// An election takes less.
+  static constexpr std::uint64_t cut_off_ms = 3'000;
+
   explicit relay(std::uint32_t shard_count) : shard_count_(shard_count) {}
+
+  /// The feature level that all nodes support.
+  void set_level(codec::group_level level) { has_level_4_ = level >= codec::group_level::level_4; }
 
   /// The ID comes back once in the output.
   void exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms);
   /// The worker no longer waits for this exchange.
   void abandon(std::uint64_t id, const std::string& worker);
+  /// The worker has closed all its connections to this node.
+  void disconnect(const std::string& worker);
   void abandon_all();
   void taken(std::uint64_t id, raft::expected<take_reply, error> outcome, std::uint64_t now_ms);
   void completed(std::uint64_t proposal_id, const result& outcome, std::uint64_t now_ms);
@@ -97,6 +110,8 @@ class relay {
     take_request next{};  ///< what is to be sent
     bool has_news = false;
     std::uint64_t waiting_take = 0;
+    std::uint64_t asked_ms = 0;   ///< when that was sent
+    std::uint64_t asked_for = 0;  ///< and for which exchange
     std::uint64_t sent_ms = 0;
     std::uint64_t paused_until_ms = 0;
   };
@@ -113,7 +128,12 @@ class relay {
     std::deque<spare_turn> spare{};  ///< they arrived while no exchange could take them
     std::map<std::uint64_t, std::string> listed{};
     std::vector<std::string> cancelled{};
+    std::string account{};
+    std::uint64_t held_bytes_max = 0;
+    blocked_loop blocked{};
     std::uint32_t superseded_by = 0;
+    std::uint32_t active_version = 0;
+    std::uint64_t next_redirect_ms = 0;
     bool has_news = false;  ///< for the worker
     bool is_gone = false;
     std::size_t committing = 0;  ///< proposals
@@ -130,13 +150,21 @@ class relay {
     std::string worker;
     std::uint64_t node = 0;
   };
+  struct pending_declare {
+    registration_ptr app;
+    activation_request by;
+    std::uint32_t shard = 0;
+  };
 
   static take_request& news_for(session& own, std::uint64_t node);
   void accept_results(const std::string& worker, session& own, std::vector<worker_results> finished,
                       std::uint64_t now_ms);
-  /// Stores the schema in every shard that has an older one, unless that is in progress.
-  void activate(const registration_ptr& app);
-  void declare(const registration_ptr& app, std::uint32_t shard);
+  /// Whether the worker is to try another node, because this one cannot reach the shards.
+  [[nodiscard]] bool redirects(session& own, bool wants_turns, std::uint64_t now_ms) const;
+  void count_reachable_shards(const std::vector<std::uint64_t>& nodes, std::uint64_t now_ms);
+  /// Stores the schema in the shard, unless that is in progress. Shard 0 decides first, so that two
+  /// schemas with one version cannot each win some shards. The others follow when it has accepted.
+  void declare(pending_declare wanted);
   void respond(session& own, std::uint64_t id, std::uint32_t capacity);
   void leave(session& own);
   void renew_proposals(std::uint64_t now_ms);
@@ -149,7 +177,11 @@ class relay {
   std::map<std::string, session> sessions_;
   std::map<std::uint64_t, pending_take> takes_;
   std::map<std::uint64_t, proposal> proposals_;
-  std::map<std::uint64_t, std::pair<registration_ptr, std::uint32_t>> declares_;
+  std::map<std::uint64_t, pending_declare> declares_;
+  std::map<std::uint64_t, std::uint32_t> shards_by_node_;  ///< led, by its last response
+  std::uint64_t reachable_shards_ = 0;
+  std::uint64_t incomplete_since_ms_ = never_ms;
+  bool has_level_4_ = false;
   std::size_t committing_bytes_ = 0;
   relay_output out_;
 };

@@ -34,6 +34,13 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("alone", m.alone);
   f("is_gone", m.is_gone);
   f("node", m.node);
+  const auto has_more = [&m] { return m.held_bytes_max != 0 || m.blocked.ms != 0; };
+  if (!final_part(f, has_more())) return;
+  f("held_bytes_max", m.held_bytes_max);
+  f("blocked_ms", m.blocked.ms);
+  f("blocked_lease", m.blocked.lease);
+  f("blocked_place", m.blocked.place, codec::as::text{blocked_place_bytes_max});
+  f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
 }
 
 void fields(auto& f, codec::is<take_reply> auto& m) {
@@ -42,6 +49,9 @@ void fields(auto& f, codec::is<take_reply> auto& m) {
   f("newest_version", m.newest_version);
   f("is_behind", m.is_behind);
   f("has_conflict", m.has_conflict);
+  if (!final_part(f, m.shards != 0)) return;
+  f("shards", m.shards, codec::as::limit{shard_count_max});
+  f("active_version", m.active_version);
 }
 
 void fields(auto& f, codec::is<worker_report> auto& m) {
@@ -79,6 +89,22 @@ void fields(auto& f, codec::is<turns_report> auto& m) {
   f("finished_ms", m.finished_ms);
   f("lost_turns", m.lost_turns);
   f("timed_out_turns", m.timed_out_turns);
+  const bool has_details =
+      final_part(f, m.has_details && !(m.workers.empty() && m.shards.empty()));
+  f.set(m.has_details, has_details);
+  if (!has_details) return;
+  for (auto& worker : m.workers) {
+    f("schema_hash", worker.schema_hash);
+    f("problem", worker.problem);
+  }
+  for (auto& shard : m.shards) {
+    f("version", shard.version);
+    f("pinned", shard.pinned);
+    f("unserved_ms", shard.unserved_ms);
+    f("held_actors", shard.held_actors);
+    f("held actor", shard.held.actor);
+    f("lacked", shard.held.lacked);
+  }
 }
 
 std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_view type) {
@@ -93,6 +119,7 @@ void add_report(turns_report& total, const turns_report& one) {
       total.workers.insert(at, worker);
     } else {
       at->running_turns += worker.running_turns;
+      if (at->problem.empty()) at->problem = worker.problem;
     }
   }
   for (const auto& shard : one.shards) {

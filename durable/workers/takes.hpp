@@ -19,6 +19,10 @@ inline constexpr std::uint64_t handler_timeout_ms_default = 30'000;
 /// How long a dispatcher holds a take.
 inline constexpr std::uint64_t take_wait_ms = 1'000;
 
+/// Of the turns that one worker has, as they are stored. They take several times that in memory.
+inline constexpr std::size_t held_bytes_default = std::size_t{16} << 20U;
+inline constexpr std::size_t blocked_place_bytes_max = 256;
+
 struct type_timeout {
   std::string type{};
   std::uint64_t timeout_ms = 0;
@@ -30,6 +34,13 @@ std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_
 struct query_result {
   std::uint64_t lease = 0;
   item_result result{};
+};
+
+/// What a worker reports while its event loop does not run.
+struct blocked_loop {
+  std::uint64_t ms = 0;     ///< 0 if it runs
+  std::uint64_t lease = 0;  ///< of the turn that blocks it, if that is known
+  std::string place{};      ///< such as "shop.py:12 in pay"
 };
 
 struct take_request {
@@ -45,15 +56,22 @@ struct take_request {
   std::uint64_t alone = 0;  ///< the lease that now runs alone on the worker
   bool is_gone = false;     ///< ends the worker's request that waits, and its presence
   std::uint64_t node = 0;   ///< to which the worker is connected
+  // A node below level 4 rejects these, unless they have their defaults.
+  std::uint64_t held_bytes_max = 0;  ///< 0: held_bytes_default
+  blocked_loop blocked{};
 };
 
 struct take_reply {
   std::vector<turn> turns{};
   std::vector<std::uint64_t> cancelled{};  ///< of the running leases
   // About the shards that the node leads.
+  /// The highest active one; if the app is pinned, at most the worker's. 0 without shards.
   std::uint32_t newest_version = 0;
-  bool is_behind = false;     ///< one has an older version than the worker
+  bool is_behind = false;     ///< the worker's version is to become active in one
   bool has_conflict = false;  ///< one has the worker's version with another schema
+  // A node below level 4 rejects these, unless `shards` is 0.
+  std::uint32_t shards = 0;
+  std::uint32_t active_version = 0;
 };
 
 /// A worker as one node sees it.
@@ -62,6 +80,9 @@ struct worker_report {
   std::uint32_t version = 0;
   std::uint64_t running_turns = 0;
   std::uint64_t node = 0;  ///< to which it is connected
+  // See turns_report::has_details.
+  std::uint64_t schema_hash = 0;
+  std::string problem{};  ///< why it gets no turns
 };
 
 /// A turn or query that a worker has.
@@ -78,7 +99,7 @@ inline constexpr std::size_t reported_turns_max = 100;
 /// A shard as its leader sees it.
 struct shard_turns {
   std::uint32_t shard = 0;
-  std::uint64_t workers = 0;  ///< that have the shard's schema
+  std::uint64_t workers = 0;  ///< that have the shard's schema, and no problem
   /// That have work and no turn, as far as the leader knows them.
   std::uint64_t waiting_actors = 0;
   /// The longest wait of one of them, or of an item whose first attempt has recently begun.
@@ -87,6 +108,12 @@ struct shard_turns {
   std::uint64_t retrying_actors = 0;  ///< that wait for the end of a retry's pause
   std::uint64_t retried_ms = 0;       ///< the longest time since an item's first retry
   actor_address retried{};            ///< that item's actor
+  // See turns_report::has_details.
+  std::uint32_t version = 0;  ///< the active one
+  std::uint32_t pinned = 0;
+  std::uint64_t unserved_ms = 0;  ///< for how long `workers` has been 0
+  std::uint64_t held_actors = 0;  ///< with work that the active version cannot run
+  held_work held{};               ///< one of them
 };
 
 struct turns_report {
@@ -99,6 +126,7 @@ struct turns_report {
   std::uint64_t finished_ms = 0;  ///< the sum of their ages
   std::uint64_t lost_turns = 0;
   std::uint64_t timed_out_turns = 0;
+  bool has_details = true;  ///< otherwise they are not encoded, as a node below level 4 requires
 };
 
 /// Adds the report of another node.

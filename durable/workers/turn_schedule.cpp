@@ -29,6 +29,7 @@ void turn_schedule::wake(const actor_address& actor, std::uint64_t now_ms) {
 }
 
 std::uint64_t turn_schedule::ended(const ended_turn& end, std::uint64_t now_ms) {
+  if (!end.has_more) held_.erase(end.actor);
   const auto at = actors_.find(end.actor);
   if (at == actors_.end()) return 0;
   auto& work = at->second;
@@ -63,6 +64,11 @@ std::uint64_t turn_schedule::advance(std::uint64_t now_ms) {
     make_ready(pauses_.extract(pauses_.begin()).mapped(), now_ms);
   }
   return pauses_.empty() ? never_ms : pauses_.begin()->first;
+}
+
+void turn_schedule::rescan() {
+  held_.clear();
+  has_overflowed_ = true;
 }
 
 std::optional<turn_search> turn_schedule::begin_scan() {
@@ -107,6 +113,7 @@ std::vector<turn> turn_schedule::end_read(const turn_search& search, found_turns
   for (std::size_t i = 0; i < search.wanted.size(); ++i) {
     const auto at = actors_.find(search.wanted[i].actor);
     auto& work = at->second;
+    if (i < found.searched) held_.erase(at->first);
     auto* const read =
         next != found.turns.end() && next->basis.actor == at->first ? &*next++ : nullptr;
     if (read != nullptr && !work.is_outdated) {
@@ -120,6 +127,9 @@ std::vector<turn> turn_schedule::end_read(const turn_search& search, found_turns
     } else {
       actors_.erase(at);
     }
+  }
+  for (auto& [actor, lacked] : found.held) {
+    if (held_.size() < ready_max) held_.emplace(std::move(actor), std::move(lacked));
   }
   return current;
 }
@@ -165,7 +175,9 @@ shard_turns turn_schedule::report(std::uint64_t now_ms) const {
   shard_turns out{
       .waiting_actors = ready_.size(),
       .waiting_ms = ready_.empty() ? 0 : now_ms - std::min(now_ms, ready_.front()->second.since_ms),
-      .retrying_actors = pauses_.size()};
+      .retrying_actors = pauses_.size(),
+      .held_actors = held_.size()};
+  if (!held_.empty()) out.held = {held_.begin()->first, held_.begin()->second};
   for (const auto& [actor, work] : actors_) {
     const auto retried_ms = now_ms - std::min(now_ms, work.first_retry_ms);
     if (retried_ms <= out.retried_ms) continue;

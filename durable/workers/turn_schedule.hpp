@@ -2,7 +2,8 @@
 // turn is lost. It exists only in the leader's memory, and only avoids duplicate work: the shard
 // checks every result. Independent of workers, clocks and threads.
 //
-//   bound   ready_max actors that wait for a turn; a scan of the shard finds the others later
+//   bound   ready_max actors that wait for a turn; a scan of the shard finds the others later.
+//           As many are reported as held.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +34,8 @@ class turn_schedule {
   /// Ends the pauses that are over. Returns when to call it again.
   std::uint64_t advance(std::uint64_t now_ms);
 
+  /// Another version is active, so work that was held may be able to run.
+  void rescan();
   /// The next page of the scan, if one is needed and none is being read.
   [[nodiscard]] std::optional<turn_search> begin_scan();
   /// Null if the search has failed.
@@ -84,6 +87,7 @@ class turn_schedule {
   actor_table actors_;
   std::deque<actor_table::iterator> ready_;
   std::multimap<std::uint64_t, actor_table::iterator> pauses_;
+  std::map<actor_address, std::string> held_;  ///< see held_work
   std::optional<std::string> scan_from_ = "";
   bool is_scanning_ = false;
   std::size_t read_since_scan_ = 0;  ///< actors

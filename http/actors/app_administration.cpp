@@ -241,6 +241,8 @@ void add_app_routes(router& routes, const app_source& apps) {
   add("GET", "effects", list_effects);
   add("GET", "dead-letters", list_dead_letters);
   add("GET", "paused", list_paused);
+  add("GET", "versions", list_app_versions);
+  add("POST", "activate", activate_app_version);
   add("POST", "resume", resume_app);
   add("POST", "cancel-effect", cancel_effect);
 

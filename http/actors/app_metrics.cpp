@@ -42,6 +42,7 @@ struct local_app : durable::shard_report, durable::app_report {
     if (const auto workers = app.workers()) {
       has_workers = true;
       turns = workers->report();
+      active_version = workers->active_version();
       add_worker_handlers(*app.active_schema(shards.empty() ? 0 : shards.front().shard));
     }
   }
@@ -66,13 +67,14 @@ struct local_app : durable::shard_report, durable::app_report {
   /// Without a replica, the node does not know which version is active.
   [[nodiscard]] double active_workers() const {
     if (shards.empty()) return no_series;
-    const auto count =
-        std::ranges::count(turns.workers, status.schema_version, &durable::worker_report::version);
-    return static_cast<double>(count);
+    return static_cast<double>(std::ranges::count_if(turns.workers, [this](const auto& worker) {
+      return worker.version == active_version && worker.problem.empty();
+    }));
   }
 
   bool has_leaders = false;
   bool has_workers = false;
+  std::uint32_t active_version = 0;
   durable::turns_report turns;
 };
 

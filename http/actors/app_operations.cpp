@@ -6,6 +6,7 @@
 #include <limits>
 #include <set>
 
+#include "durable/host/worker_host.hpp"
 #include "http/actors/across_shards.hpp"
 #include "http/wire/on_strand.hpp"
 
@@ -221,6 +222,24 @@ void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool ret
   if (!id) return call->respond(id.error());
   app->propose(durable::shard_of_id(*id, app->shard_count()), durable::resolve_command{*id, retry},
                options_within(call, query->timeout), respond_with_status(call));
+}
+
+void activate_app_version(const exchange_ptr& call, const app_ptr& app) {
+  const auto query = read_required(call->request(), {"version"});
+  if (!query) return call->respond(query.error());
+  const auto version =
+      read_number(*query, "version", 1, std::numeric_limits<std::int32_t>::max(), 0);
+  if (!version) return call->respond(version.error());
+  const auto workers = app->workers();
+  if (!workers) return call->respond(not_a_worker_app(*app));
+  workers->activate(static_cast<std::uint32_t>(*version), call->user(),
+                    [call, active = *version](const auto& done) {
+                      if (!done) return call->respond(answer_of(done.error()));
+                      call->respond(json_answer({{"version", active},
+                                                 {"previous", done->previous},
+                                                 {"workers", done->workers},
+                                                 {"pinned", done->is_pinned}}));
+                    });
 }
 
 void command_all_shards(const exchange_ptr& call, const app_ptr& app,

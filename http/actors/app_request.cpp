@@ -5,6 +5,13 @@
 
 namespace troupe::http {
 
+response not_a_worker_app(const durable::hosted_app& app) {
+  return answer_of({troupe::error_code::refused,
+                    "app " + app.definition().name +
+                        " has no workers; the nodes' programs and its pin decide its version",
+                    {}});
+}
+
 response unknown_app(const std::string& name) {
   return answer_of(
       {error_code::unknown_group, "there is no app '" + name + "'; see troupectl app list", {}});

@@ -26,6 +26,7 @@ using app_ptr = std::shared_ptr<durable::hosted_app>;
 inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
 
 response unknown_app(const std::string& name);
+response not_a_worker_app(const durable::hosted_app& app);
 
 /// The parameter `name`, or `otherwise` if it is absent.
 or_refusal<std::uint64_t> read_number(const query_string& query, const char* name,

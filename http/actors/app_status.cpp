@@ -14,6 +14,10 @@ nlohmann::ordered_json time_or_null(std::uint64_t ms) {
   return ms == 0 || ms == durable::never_ms ? nlohmann::ordered_json() : nlohmann::ordered_json(ms);
 }
 
+nlohmann::ordered_json text_or_null(const std::string& text) {
+  return text.empty() ? nlohmann::ordered_json() : nlohmann::ordered_json(text);
+}
+
 /// The members that an app and a shard have in common.
 void add_report(nlohmann::ordered_json& out, const durable::shard_report& report) {
   constexpr std::array clock_states{"agreed", "disagreeing", "alone", "unknown"};
@@ -119,7 +123,11 @@ nlohmann::ordered_json describe_turns(const durable::shard_turns& turns) {
           {"retrying_actors", turns.retrying_actors},
           {"retried_ms", turns.retried_ms},
           {"retried_actor", turns.retried_ms == 0 ? nlohmann::ordered_json()
-                                                  : describe_actor_address(turns.retried)}};
+                                                  : describe_actor_address(turns.retried)},
+          {"held_actors", turns.held_actors},
+          {"held_actor", turns.held_actors == 0 ? nlohmann::ordered_json()
+                                                : describe_actor_address(turns.held.actor)},
+          {"held_for", text_or_null(turns.held.lacked)}};
 }
 
 /// A shard whose leader has not responded has nulls.
@@ -129,7 +137,8 @@ void add_workers(nlohmann::ordered_json& app, const durable::turns_report& repor
     app["workers"].push_back({{"name", one.name},
                               {"version", one.version},
                               {"node", one.node},
-                              {"running_turns", one.running_turns}});
+                              {"running_turns", one.running_turns},
+                              {"problem", text_or_null(one.problem)}});
   }
   app["turns"] = nlohmann::ordered_json::array();
   for (const auto& one : report.running) {
@@ -139,7 +148,11 @@ void add_workers(nlohmann::ordered_json& app, const durable::turns_report& repor
                             {"attempt", one.attempt},
                             {"age_ms", one.age_ms}});
   }
-  app.update(describe_turns(total_turns_of(report)));
+  const auto total = total_turns_of(report);
+  app.update(describe_turns(total));
+  app["newest_version"] = app["version"];
+  if (total.version != 0) app["version"] = total.version;
+  app["pinned_version"] = total.pinned;
   auto unknown = describe_turns({});
   for (auto& value : unknown) value = nullptr;
   unknown["worker_count"] = nullptr;
@@ -148,6 +161,7 @@ void add_workers(nlohmann::ordered_json& app, const durable::turns_report& repor
     if (one.shard >= app["shards"].size()) continue;
     app["shards"][one.shard].update(describe_turns(one));
     app["shards"][one.shard]["worker_count"] = one.workers;
+    if (one.version != 0) app["shards"][one.shard]["version"] = one.version;
   }
 }
 
@@ -184,11 +198,38 @@ durable::shard_turns total_turns_of(const durable::turns_report& report) {
     total.waiting_actors += one.waiting_actors;
     total.waiting_ms = std::max(total.waiting_ms, one.waiting_ms);
     total.retrying_actors += one.retrying_actors;
+    if (total.version == 0 || (one.version != 0 && one.version < total.version)) {
+      total.version = one.version;
+    }
+    total.pinned = std::max(total.pinned, one.pinned);
+    if (total.held_actors == 0) total.held = one.held;
+    total.held_actors += one.held_actors;
     if (one.retried_ms <= total.retried_ms) continue;
     total.retried_ms = one.retried_ms;
     total.retried = one.retried;
   }
   return total;
+}
+
+void list_app_versions(const exchange_ptr& call, const app_ptr& app) {
+  const auto workers = app->workers();
+  if (!workers) return call->respond(not_a_worker_app(*app));
+  workers->versions([call](const raft::expected<durable::versions_reply, error>& all) {
+    if (!all) return call->respond(answer_of(all.error()));
+    auto stored = nlohmann::ordered_json::array();
+    for (const auto& [version, bytes] : all->schemas) stored.push_back(version);
+    auto history = nlohmann::ordered_json::array();
+    for (const auto& one : all->history) {
+      history.push_back({{"version", one.version},
+                         {"time_ms", one.time_ms},
+                         {"by", one.is_by_operator ? "operator" : "worker"},
+                         {"account", text_or_null(one.account)},
+                         {"worker", text_or_null(one.worker)}});
+    }
+    call->respond(json_answer({{"version", all->active},
+                               {"stored_versions", std::move(stored)},
+                               {"activations", std::move(history)}}));
+  });
 }
 
 void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps) {

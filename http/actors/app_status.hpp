@@ -14,6 +14,9 @@ durable::shard_report local_total_of(const durable::app_report& report);
 /// The sums and the longest times of its shards, without `workers`.
 durable::shard_turns total_turns_of(const durable::turns_report& report);
 
+/// The active version of a worker app, and who has activated which.
+void list_app_versions(const exchange_ptr& call, const app_ptr& app);
+
 void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps);
 
 }  // namespace troupe::http

@@ -4,6 +4,8 @@
 #include <optional>
 #include <string>
 
+#include "durable/host/hosted_app.hpp"
+#include "durable/host/worker_host.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "node/level_raising.hpp"
@@ -44,6 +46,35 @@ std::optional<codec::control> control_in(std::string_view body, const control_ro
                         raft::term{needs_term ? read["term"].get<std::uint64_t>() : 0}};
 }
 
+void send_control(const exchange_ptr& call, node& running, const std::string& group,
+                  const codec::control& wanted) {
+  control_group(running, group, wanted, [call](const error& e) {
+    call->respond(e.code == error_code::ok ? json_answer({{"accepted", true}}) : answer_of(e));
+  });
+}
+
+/// The group of a worker app's shard does not know the app's version, so it would accept any pin.
+void pin_group(const exchange_ptr& call, const std::shared_ptr<node>& running,
+               const std::string& group, const codec::control& wanted) {
+  const auto name = group.substr(0, group.find(':'));
+  const auto app = durable::find_app(*running, name);
+  const auto workers = app && wanted.number != 0 ? app->workers() : nullptr;
+  if (!workers) return send_control(call, *running, group, wanted);
+  workers->versions([call, weak = std::weak_ptr(running), name, group, wanted](const auto& all) {
+    if (!all) return call->respond(answer_of(all.error()));
+    if (all->active > wanted.number) {
+      return call->respond(answer_of(
+          {error_code::refused,
+           "version " + std::to_string(all->active) + " is already active; to go back, run: " +
+               "troupectl app activate " + name + ' ' + std::to_string(wanted.number),
+           {}}));
+    }
+    call->post([call, weak, group, wanted] {
+      if (const auto alive = weak.lock()) send_control(call, *alive, group, wanted);
+    });
+  });
+}
+
 void raise_level(const exchange_ptr& call, node& running) {
   // A caller that names a level must not get another one.
   const auto body = parse_json(call->request().body);
@@ -71,10 +102,10 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
           if (!wanted) {
             return call->respond(invalid_argument(std::string("body: must be ") + route.form));
           }
-          control_group(*running, group, *wanted, [call](const error& e) {
-            call->respond(e.code == error_code::ok ? json_answer({{"accepted", true}})
-                                                   : answer_of(e));
-          });
+          if (route.kind == codec::control_kind::pin) {
+            return pin_group(call, running, group, *wanted);
+          }
+          send_control(call, *running, group, *wanted);
         });
   }
 }

@@ -76,6 +76,13 @@ class exchange {
   /// client that has sent its next request already is not watched. Without a connection: never.
   virtual void on_disconnect(std::function<void()> gone) { static_cast<void>(gone); }
 
+  /// Whether the connection is open, and stays so after this request. On the connection's strand.
+  [[nodiscard]] virtual bool is_kept_alive() const { return false; }
+  /// Only then: the connection keeps `mark` until it closes, in place of the one that this returns.
+  virtual std::shared_ptr<void> mark_connection(const std::shared_ptr<void>& /*mark*/) {
+    return {};
+  }
+
   /// Where the answer is to be counted; told before the handler runs.
   virtual void count_in(route_tally& tally) { static_cast<void>(tally); }
 

@@ -272,6 +272,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     owe(false);
     stream_.close();
     deadline_.cancel();
+    mark_.reset();
     hung_up();
   }
 
@@ -311,6 +312,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   std::string_view allowed_origin_;  ///< of the current request
   std::uint64_t calls_ = 0;     ///< answered so far
   std::function<void()> gone_;  ///< of the call in work
+  std::shared_ptr<void> mark_;  ///< see exchange::mark_connection()
 };
 
 class session::call final : public exchange,
@@ -383,6 +385,13 @@ class session::call final : public exchange,
   [[nodiscard]] turn_queue& turns() override { return *session_->shared_->turns; }
 
   void on_disconnect(std::function<void()> gone) override { session_->watch(std::move(gone)); }
+
+  [[nodiscard]] bool is_kept_alive() const override {
+    return session_->keep_alive_ && !session_->closed_;
+  }
+  std::shared_ptr<void> mark_connection(const std::shared_ptr<void>& mark) override {
+    return std::exchange(session_->mark_, mark);
+  }
 
   void count_in(route_tally& tally) override { tally_ = &tally; }
   void also_count_in(std::shared_ptr<route_tally> tally) override { app_tally_ = std::move(tally); }

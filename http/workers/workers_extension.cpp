@@ -1,5 +1,9 @@
 #include "http/workers/workers_extension.hpp"
 
+#include <algorithm>
+#include <array>
+
+#include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workers/exchange_json.hpp"
 #include "http/actors/app_request.hpp"
@@ -28,31 +32,52 @@ std::vector<resource> served_app(const request& r, const form_ptr& /*form*/) {
 
 // ---- registration ------------------------------------------------------------------------------
 
-void enroll_worker(const exchange_ptr& call, const host_ptr& host,
-                   const durable::registration_ptr& app) {
-  if (!host) {
-    return call->respond(
-        answer_of({troupe::error_code::no_leader, "the app is not running here yet", {}}));
-  }
-  host->enroll(app, [call, app](const error& why) {
-    if (why.code == troupe::error_code::ok) {
-      return call->respond(json_answer({{"registration", app->name()}}));
-    }
-    const bool is_old = why.code == troupe::error_code::term_mismatch;
-    call->respond(is_old ? answer_of(409, "superseded", why.message) : answer_of(why));
-  });
-}
+using enrolment_callback = std::function<void(raft::expected<durable::registration_ptr, error>)>;
 
-void register_worker(const exchange_ptr& call, const std::string& name, const app_source& apps,
-                     const app_registrar& registrar) {
-  auto parsed = durable::parse_registration(name, call->request().body);
-  if (!parsed) return call->respond(answer_of(parsed.error()));
-  const auto app = std::make_shared<durable::registration>(*std::move(parsed));
-  registrar(name, app->shard_count, app->instance, [call, apps, app](const auto& instance) {
-    if (!instance) return call->respond(answer_of(instance.error()));
-    app->instance = *instance;
-    enroll_worker(call, host_of(apps, app->schema.app), app);
-  });
+/// What the routes need of the node.
+struct worker_apps {
+  app_source apps;
+  app_registrar registrar;
+
+  /// `known_as` is the name of the registration if the worker has sent it to another node.
+  void enroll(const std::string& name, std::string_view json, durable::applicant from,
+              const std::string& known_as, const enrolment_callback& done) const {
+    auto parsed = durable::parse_registration(name, json);
+    if (!parsed) return done(raft::unexpected(parsed.error()));
+    const auto app = std::make_shared<durable::registration>(*std::move(parsed));
+    if (!known_as.empty()) app->instance = durable::instance_named(known_as);
+    from.is_running = app->instance != 0;
+    auto enroll_here = [source = apps, app, from = std::move(from), done](const auto& instance) {
+      if (!instance) return done(raft::unexpected(instance.error()));
+      app->instance = *instance;
+      const auto host = host_of(source, app->schema.app);
+      if (!host) {
+        return done(raft::unexpected(
+            error{troupe::error_code::no_leader, "the app is not running here yet", {}}));
+      }
+      host->enroll(app, from, [app, done](const error& why) {
+        if (why.code != troupe::error_code::ok) return done(raft::unexpected(why));
+        done(durable::registration_ptr(app));
+      });
+    };
+    registrar(name, app->shard_count, app->instance, std::move(enroll_here));
+  }
+};
+using worker_apps_ptr = std::shared_ptr<const worker_apps>;
+
+void register_worker(const exchange_ptr& call, const std::string& name, const worker_apps& on) {
+  const auto& r = call->request();
+  parameters query;
+  if (!query.add_form(r.query)) return call->respond(invalid_argument(std::string(bad_escape)));
+  const auto worker = query.find("worker").value_or(r.client_address());
+  on.enroll(name, r.body,
+            {call->user(), std::string(worker.substr(0, durable::worker_name_bytes_max))}, {},
+            [call](const auto& app) {
+              if (app) return call->respond(json_answer({{"registration", (*app)->name()}}));
+              const auto& why = app.error();
+              const bool is_old = why.code == troupe::error_code::term_mismatch;
+              call->respond(is_old ? answer_of(409, "superseded", why.message) : answer_of(why));
+            });
 }
 
 // ---- exchanges ---------------------------------------------------------------------------------
@@ -61,25 +86,29 @@ void register_worker(const exchange_ptr& call, const std::string& name, const ap
 struct worker_call {
   exchange_ptr call;
   host_ptr host;
-  std::string worker;
-  durable::registration_ptr app;
+  durable::worker_exchange sender;  ///< the request, without its turns and its capacity
   std::vector<std::string> problems;
 
+  void finish(std::vector<durable::worker_results> turns) const {
+    auto request = sender;
+    request.finished = std::move(turns);
+    host->exchange(std::move(request), [](const auto& /*reply*/) {});
+  }
+
   void respond(const durable::exchange_reply& reply) const {
-    auto written = durable::write_exchange(*app, reply, problems);
-    if (!written.left_out.empty()) {
-      host->exchange({worker, app, std::move(written.left_out)}, [](const auto& /*reply*/) {});
-    }
+    auto written = durable::write_exchange(*sender.app, reply, problems);
+    if (!written.left_out.empty()) finish(std::move(written.left_out));
     call->respond(json_text_response(std::move(written.json)));
   }
 
   /// Returns the turns, which would otherwise count as lost.
   void reject(const durable::exchange_reply& reply) const {
-    durable::worker_exchange back{worker, app};
+    std::vector<durable::worker_results> back;
+    back.reserve(reply.turns.size());
     for (const auto& one : reply.turns) {
-      back.finished.push_back({one.node, one.is_query(), {one.basis, one.lease}});
+      back.push_back({one.node, one.is_query(), {one.basis, one.lease}});
     }
-    host->exchange(std::move(back), [](const auto& /*reply*/) {});
+    finish(std::move(back));
     call->respond(answer_of(
         {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
   }
@@ -91,13 +120,53 @@ bool is_small(const durable::exchange_reply& reply) {
   return bytes <= 2 * inline_json_bytes_max;
 }
 
+/// These are in the query, which an older node ignores. It would reject them in the body.
+or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
+  if (r.query.empty()) return false;
+  const auto query = read_query(r, {});
+  if (!query) return raft::unexpected(query.error());
+  const auto bytes = read_number(*query, "bytes_max", 1U << 10U, std::uint64_t{1} << 40U, 0);
+  const auto blocked_ms = read_number(*query, "blocked_ms", 1, UINT64_MAX, 0);
+  if (!bytes || !blocked_ms) return raft::unexpected((bytes ? blocked_ms : bytes).error());
+  into.held_bytes_max = *bytes;
+  if (*blocked_ms == 0) return true;
+  const auto text = [&](const char* name) { return query->values.find(name).value_or(""); };
+  into.blocked = {*blocked_ms, durable::lease_in(std::string(text("blocked_turn"))),
+                  durable::printable(text("blocked_at"))};
+  return true;
+}
+
+/// A connection that closes shows that its worker has died, unless it is that of a proxy.
+void watch_connection(exchange& call, durable::worker_host& host, const std::string& worker) {
+  constexpr std::array of_proxies{"X-Forwarded-For", "Forwarded", "Via", "X-Real-IP"};
+  const auto is_sent = [&](const char* name) { return call.request().header(name).has_value(); };
+  if (std::ranges::any_of(of_proxies, is_sent) || !call.is_kept_alive()) return;
+  const auto own = host.presence_of(worker);
+  const auto other = std::static_pointer_cast<durable::worker_presence>(call.mark_connection(own));
+  if (!other || other == own) return;
+  other->mark_as_proxied();
+  own->mark_as_proxied();
+}
+
 /// On the connection's strand.
 void begin_exchange(const exchange_ptr& call, const host_ptr& host,
                     durable::parsed_exchange parsed) {
   auto& request = parsed.request;
   if (!parsed.problems.empty()) request.wait_ms = 0;
+  if (const auto read = read_hints(call->request(), request); !read) {
+    return call->respond(read.error());
+  }
+  request.account = call->user();
+  watch_connection(*call, *host, request.worker);
   const auto current = std::make_shared<const worker_call>(
-      worker_call{call, host, request.worker, request.app, std::move(parsed.problems)});
+      worker_call{call,
+                  host,
+                  {.worker = request.worker,
+                   .app = request.app,
+                   .account = request.account,
+                   .held_bytes_max = request.held_bytes_max,
+                   .blocked = request.blocked},
+                  std::move(parsed.problems)});
   const bool may_wait = request.capacity != 0;
   auto abandon = host->exchange(std::move(request), [current](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
@@ -110,18 +179,44 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
   if (may_wait) call->on_disconnect(std::move(abandon));
 }
 
-void exchange_turns(const exchange_ptr& call, const host_ptr& host) {
-  const auto not_registered = [call] {
-    call->respond(answer_of(409, "not_registered",
-                            "this node does not know the registration; repeat the PUT"));
+void not_registered(const exchange_ptr& call) {
+  call->respond(answer_of(409, "not_registered", "no node knows the registration; repeat the PUT"));
+}
+
+void exchange_turns(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on,
+                    bool may_fetch);
+
+/// So a worker can register through one node of a proxy, and continue through any other.
+void fetch_registration(const exchange_ptr& call, const std::string& name,
+                        const worker_apps_ptr& on, const host_ptr& host,
+                        const durable::parsed_exchange& parsed) {
+  if (durable::instance_named(parsed.registration) == 0) return not_registered(call);
+  const auto resume = [call, name, on](const auto& app) {
+    if (!app && is_retriable(app.error().code)) return call->respond(answer_of(app.error()));
+    if (!app) return not_registered(call);  // the worker's own PUT gets the reason
+    call->post([call, name, on] { exchange_turns(call, name, on, false); });
   };
-  if (!host) return not_registered();
+  host->fetch(parsed.registration, [call, name, on, resume, known_as = parsed.registration,
+                                    worker = parsed.request.worker](std::string json) {
+    if (json.empty()) return not_registered(call);
+    post_aside(call, [call, name, on, resume, known_as, worker, json = std::move(json)] {
+      on->enroll(name, json, {call->user(), worker}, known_as, resume);
+    });
+  });
+}
+
+void exchange_turns(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on,
+                    bool may_fetch) {
+  const auto host = host_of(on->apps, name);
+  if (!host) return not_registered(call);
   const bool is_inline = call->request().body.size() <= inline_json_bytes_max;
-  const auto work = [call, host, not_registered, is_inline] {
+  const auto work = [call, name, on, host, may_fetch, is_inline] {
     auto parsed = durable::parse_exchange(
-        call->request().body, [&](const std::string& name) { return host->find(name); });
+        call->request().body, [&](const std::string& key) { return host->find(key); });
     if (!parsed) return call->respond(answer_of(parsed.error()));
-    if (!parsed->request.app) return not_registered();
+    if (!parsed->request.app) {
+      return may_fetch ? fetch_registration(call, name, on, host, *parsed) : not_registered(call);
+    }
     if (is_inline) return begin_exchange(call, host, *std::move(parsed));
     call->post([call, host, large = *std::move(parsed)]() mutable {
       begin_exchange(call, host, std::move(large));
@@ -134,14 +229,14 @@ void exchange_turns(const exchange_ptr& call, const host_ptr& host) {
 
 extension workers_extension(const app_source& apps, const app_registrar& registrar) {
   extension added;
-  added.add_routes = [apps, registrar](router& routes, const guard& /*door*/) {
-    routes.add("PUT", "/workers/v1/{app}",
-               [apps, registrar](const exchange_ptr& call, const std::string& name) {
-                 post_aside(call, [=] { register_worker(call, name, apps, registrar); });
-               });
+  const auto on = std::make_shared<const worker_apps>(worker_apps{apps, registrar});
+  added.add_routes = [on](router& routes, const guard& /*door*/) {
+    routes.add("PUT", "/workers/v1/{app}", [on](const exchange_ptr& call, const std::string& name) {
+      post_aside(call, [=] { register_worker(call, name, *on); });
+    });
     routes.add("POST", "/workers/v1/{app}/turns",
-               [apps](const exchange_ptr& call, const std::string& name) {
-                 exchange_turns(call, host_of(apps, name));
+               [on](const exchange_ptr& call, const std::string& name) {
+                 exchange_turns(call, name, on, true);
                });
   };
   added.need_of = [](const request& r) -> std::optional<access_need> {

@@ -17,6 +17,7 @@ struct app_arguments {
   std::string app;
   std::uint64_t id = 0;
   std::uint32_t limit = 100;
+  std::uint32_t version = 0;
   bool is_all = false;
   std::map<std::string, std::string> filter;  ///< by parameter; empty values were not given
 
@@ -32,7 +33,7 @@ std::string state_of_app(const json& app) {
   if (!app.contains("workers")) return "running";
   const auto& workers = app.at("workers");
   const auto active = std::count_if(workers.begin(), workers.end(), [&app](const json& worker) {
-    return worker.at("version") == app.at("version");
+    return worker.at("version") == app.at("version") && worker.value("problem", json()).is_null();
   });
   return active == 0 ? "no worker" : "running; workers: " + std::to_string(active);
 }
@@ -49,6 +50,7 @@ std::string warnings_of_app(const json& app) {
     return total;
   };
   add("paused actors", sum("paused"));
+  add("actors with held work", app.value("held_actors", std::uint64_t{0}));
   add("overdue attempts", sum("overdue_effects"));
   add("results waiting for the schema", app.value("undeclared_results", std::uint64_t{0}));
   add("dead letters lost", app.value("dead_letters_dropped", std::uint64_t{0}));
@@ -76,13 +78,20 @@ std::string seconds_cell(const json& ms) {
 }
 
 void print_turn_counts(const json& app) {
+  const auto pinned = app.value("pinned_version", 0U);
   std::cout << "state: " << printable(state_of_app(app))
             << "\nactive version: " << app.at("version")
+            << (pinned == 0 ? "" : " (pinned to " + std::to_string(pinned) + ")")
             << "\ninbox items: " << app.at("inbox_items")
             << "\nwaiting actors: " << app.at("waiting_actors")
             << "\nlongest wait: " << seconds_cell(app.at("waiting_ms"))
             << "\nretrying actors: " << app.at("retrying_actors")
             << "\nrunning turns: " << app.at("running_turns") << '\n';
+  if (app.value("held_actors", 0U) != 0) {
+    std::cout << "actors with held work: " << app.at("held_actors") << ", such as "
+              << printable(actor_cell(app.at("held_actor"))) << "; the active version lacks "
+              << printable(cell(app.at("held_for"))) << '\n';
+  }
   if (app.at("retried_actor").is_null()) return;
   std::cout << "retried longest: " << printable(actor_cell(app.at("retried_actor"))) << ", for "
             << seconds_cell(app.at("retried_ms")) << '\n';
@@ -97,6 +106,11 @@ void print_workers(const json& app) {
   }
   std::cout << '\n';
   lines.print(std::cout);
+  for (const auto& worker : app.at("workers")) {
+    if (worker.value("problem", json()).is_null()) continue;
+    std::cout << printable(cell(worker.at("name")))
+              << " gets no work: " << printable(cell(worker.at("problem"))) << '\n';
+  }
 }
 
 void print_turns(const json& app) {
@@ -126,6 +140,38 @@ outcome show_workers(session& s, const app_arguments& given) {
   return raft::unexpected<failure>(
       {exit_refused,
        "no worker has registered an app '" + printable(given.app) + "'; see troupectl app list"});
+}
+
+outcome list_versions(session& s, const app_arguments& given) {
+  const auto all = send_for_json(s, {"GET", given.target("versions"), {}, {}, true});
+  if (!all) return raft::unexpected<failure>(all.error());
+  if (s.output == output_format::json) return report(s, *all, {});
+  std::cout << "active version: " << all->at("version") << "\nstored versions:";
+  for (const auto& version : all->at("stored_versions")) std::cout << ' ' << version;
+  std::cout << "\n\n";
+  table lines({"ACTIVATED", "VERSION", "BY", "ACCOUNT", "WORKER"});
+  for (const auto& one : all->at("activations")) {
+    lines.add({utc_cell(one.at("time_ms")), cell(one.at("version")), cell(one.at("by")),
+               cell(one.at("account")), cell(one.at("worker"))});
+  }
+  lines.print(std::cout);
+  return {};
+}
+
+outcome activate_version(session& s, const app_arguments& given) {
+  const auto version = std::to_string(given.version);
+  const auto done =
+      send_for_json(s, {"POST", given.target("activate?version=" + version), {}, {}, true});
+  if (!done) return raft::unexpected<failure>(done.error());
+  auto text = "version " + version + " of " + given.app + " is active" +
+              (done->at("pinned") == true ? " and pinned" : "") +
+              "; workers: " + cell(done->at("workers"));
+  if (done->at("previous") > given.version) {
+    text += "\nThis does not undo what version " + cell(done->at("previous")) +
+            " has written, or its migrations. Work that only it can run waits.";
+  }
+  if (done->at("workers") == 0) text += "\nThe app serves nothing until you start such a worker.";
+  return report(s, *done, text);
 }
 
 outcome print_openapi(session& s, const app_arguments& given) {
@@ -273,6 +319,12 @@ void add_app_commands(CLI::App& app, command& selected) {
 
   add_command(*parent, "list", "list apps with their queues", selected, list_apps);
   add("workers", "show an app's workers, backlog and running turns", show_workers);
+  add("versions", "show who has activated which version of a worker app", list_versions);
+  const auto [activate, activated] =
+      add("activate", "switch a worker app to a new version, or back", activate_version);
+  activate->add_option("version", activated->version, "the version whose workers get the work")
+      ->required()
+      ->check(CLI::Range(1, INT32_MAX));
   add("openapi", "print an app's OpenAPI document", print_openapi);
   const auto [effects, pending] = add("effects", "list pending effects", list_effects);
   effects->add_option("--from", pending->id, "start at this ID");

@@ -54,7 +54,7 @@ class test_worker {
     }));
     host_ = durable::find_app(on, "tallies")->workers();
     REQUIRE(eventually([&] {
-      return awaited<error>([&](const auto& done) { host_->enroll(app_, done); }).code ==
+      return awaited<error>([&](const auto& done) { host_->enroll(app_, {}, done); }).code ==
              error_code::ok;
     }));
   }

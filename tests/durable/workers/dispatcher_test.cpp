@@ -10,10 +10,10 @@ namespace troupe::durable::worker_test {
 namespace {
 
 struct leading_node {
-  leading_node() { turns.lead(0, 1, s.app->schema_hash); }
+  leading_node() { turns.lead(0, s.summary.version, now_ms); }
 
-  void call(const std::string& key) {
-    s.call(s.call_of(key, "x"));
+  void call(const std::string& key, std::size_t bytes = 1) {
+    s.call(s.call_of(key, std::string(bytes, 'x')));
     turns.committed(0, s.summary, now_ms);
   }
   void finish(const turn& done, item_result result = {.value = "\xa0"}) {
@@ -37,9 +37,9 @@ struct leading_node {
     return last;
   }
   take_reply send(take_request request) {
-    request.worker = "w";
-    request.version = 1;
-    request.schema_hash = s.app->schema_hash;
+    if (request.worker.empty()) request.worker = "w";
+    if (request.version == 0) request.version = 1;
+    request.schema_hash = registered(described_app(request.version))->schema_hash;
     turns.take(1, std::move(request), now_ms);
     return settle();
   }
@@ -53,6 +53,19 @@ struct leading_node {
     now_ms += ms;
     settle();
   }
+  void kill_worker() {
+    send({.is_gone = true});
+    wait(dispatcher::gone_ms);
+  }
+  /// Returns the time until a turn is lost. The worker sends this request every 250 ms.
+  std::uint64_t time_to_loss(const std::optional<take_request>& sent) {
+    const auto began_ms = now_ms;
+    while (turns.report(now_ms).lost_turns == 0 && now_ms < began_ms + 20'000) {
+      if (sent) send(*sent);
+      wait(250);
+    }
+    return now_ms - began_ms;
+  }
   void query() {
     const actor_query sent{{"Log", "a"}, "count", "\x80"};
     turns.query(1, s.search({.query = sent}).turns.at(0), now_ms + 5'000);
@@ -60,7 +73,8 @@ struct leading_node {
   }
 
   worker_shard s;
-  dispatcher turns{1, 100};
+  std::uint32_t pinned = 0;
+  dispatcher turns{1, 100, 1, [this](std::uint32_t /*shard*/) { return pinned; }};
   std::uint64_t now_ms = 10'000;
   std::vector<raft::expected<call_reply, error>> queries;
 };
@@ -85,6 +99,123 @@ TEST_CASE("an actor has one turn while its lease is renewed, and another a secon
   n.finish(first);
   CHECK(n.send({.running = {second.lease}}).cancelled == std::vector{second.lease});
   CHECK(n.take().at(0).basis.first == first.basis.first + 1);
+}
+
+TEST_CASE("a turn survives a pause of its worker, but not its death or a lost response") {
+  leading_node n;
+  n.call("a");
+  const auto lease = n.take().at(0).lease;
+  SECTION("paused") {
+    n.wait(worker_table::silence_ms - 100);
+    n.send({});  // a request that was due during the pause
+    n.wait(100);
+    CHECK(n.time_to_loss(take_request{.running = {lease}}) == 20'000);
+  }
+  SECTION("unresponsive") {
+    CHECK(n.time_to_loss(std::nullopt) == worker_table::silence_ms);
+  }
+  SECTION("disconnected") {
+    n.send({.is_gone = true});
+    CHECK(n.time_to_loss(std::nullopt) == dispatcher::gone_ms);
+  }
+  SECTION("never received") {
+    CHECK(n.time_to_loss(take_request{}) <= dispatcher::unlisted_ms + 500);
+  }
+}
+
+TEST_CASE("batches shrink to fit a slow link, and grow on a fast one") {
+  leading_node n;
+  const std::size_t bytes_per_ms = GENERATE(as<std::size_t>(), 125, 1'250, 1'000'000);
+  for (int i = 0; i < 250; ++i) n.call(std::to_string(i), 20'000);
+  std::size_t batches = 0;
+  for (std::size_t left = 250; left > 0; ++batches) {
+    const auto turns = n.take(256);
+    REQUIRE(!turns.empty());
+    const auto transfer_ms = turns.size() * 20'000 / bytes_per_ms;
+    CHECK(transfer_ms <= (batches == 0 ? 2'100 : 1'000));
+    n.wait(transfer_ms);
+    for (const auto& turn : turns) n.finish(turn);
+    left -= turns.size();
+  }
+  CHECK(n.turns.report(n.now_ms).lost_turns == 0);
+  if (bytes_per_ms == 1'000'000) CHECK(batches <= 5);
+}
+
+TEST_CASE("a worker holds only so many bytes, and gets more when a turn ends") {
+  leading_node n;
+  const std::uint64_t limit = GENERATE(as<std::uint64_t>(), 0, 1U << 20U);
+  for (int i = 0; i < 40; ++i) n.call(std::to_string(i), 1U << 19U);
+  std::vector<turn> held;
+  take_request request{.capacity = 256, .held_bytes_max = limit};
+  for (int i = 0; i < 40; ++i) {
+    for (auto& turn : n.send(request).turns) {
+      request.running.push_back(held.emplace_back(std::move(turn)).lease);
+    }
+  }
+  CHECK(held.size() == (limit == 0 ? held_bytes_default : limit) >> 19U);
+  n.finish(held.front());
+  CHECK(n.settle().turns.size() == 1);
+}
+
+TEST_CASE("a worker with a blocked event loop gets nothing, and only the cause loses an attempt") {
+  leading_node n;
+  for (const char* key : {"cause", "bystander"}) n.call(key);
+  const auto turns = n.send({.capacity = 2, .timeouts = {{"Log", 3'000}}}).turns;
+  n.call("later");
+  const blocked_loop blocked{3'000, turns.at(0).lease, "shop.py:1"};
+  const std::vector running{turns[0].lease, turns.at(1).lease};
+  CHECK(n.send({.capacity = 9, .running = running, .blocked = blocked}).turns.empty());
+  const auto report = decode_take<turns_report>(encode_take(n.turns.report(n.now_ms))).value();
+  CHECK_THAT(report.workers.at(0).problem, Catch::Contains("shop.py:1"));
+  CHECK(report.shards.at(0).workers == 0);
+
+  n.wait(3'000);
+  const auto again = n.send({.worker = "other", .capacity = 9}).turns;
+  REQUIRE(again.size() == 3);
+  for (const auto& turn : again) CHECK(turn.attempt == (turn.basis.actor.key == "cause" ? 2 : 1));
+}
+
+TEST_CASE("a worker whose turns time out gets no more while those of another worker do not") {
+  leading_node n;
+  const auto hangs = [&n](const char* worker) {
+    const auto turns = n.send({.worker = worker, .capacity = 1, .timeouts = {{"Log", 500}}}).turns;
+    n.wait(500);
+    return !turns.empty();
+  };
+  n.call("a");
+  n.send({.worker = "sound"});
+  for (std::uint32_t i = 0; i < worker_table::timeouts_until_suspect; ++i) CHECK(hangs("hung"));
+  CHECK(!hangs("hung"));
+  CHECK(!n.turns.report(n.now_ms).workers.at(0).problem.empty());
+  CHECK(hangs("sound"));  // so the item is to blame
+  CHECK(n.turns.report(n.now_ms).workers.at(0).problem.empty());
+}
+
+TEST_CASE("while an app is pinned, workers of other versions stand by") {
+  leading_node n;
+  n.pinned = 1;
+  CHECK(!n.send({.worker = "new", .version = 2}).is_behind);
+  n.pinned = 2;
+  CHECK(n.send({.worker = "new", .version = 2}).is_behind);
+  n.s.apply(declare_command{registered(described_app(2))->encoded_schema});
+  n.turns.committed(0, n.s.summary, n.now_ms);
+  const auto waiting = n.send({});
+  CHECK((waiting.newest_version == 1 && waiting.active_version == 2));
+  n.pinned = 0;
+  CHECK(n.send({}).newest_version == 2);
+}
+
+TEST_CASE("going back cancels the later version's turns, and gives their items to the earlier") {
+  leading_node n;
+  const auto second = registered(described_app(2))->encoded_schema;
+  n.s.apply(declare_command{second});
+  n.call("a");
+  const auto lease = n.send({.worker = "new", .version = 2, .capacity = 1}).turns.at(0).lease;
+  n.s.apply(declare_command{second, {}, {{"ann", "", true, n.s.app->encoded_schema}}});
+  n.turns.committed(0, n.s.summary, n.now_ms);
+  const auto reply = n.send({.worker = "new", .version = 2, .running = {lease}});
+  CHECK((reply.cancelled.size() == 1 && !reply.is_behind && reply.newest_version == 1));
+  CHECK(n.take().at(0).attempt == 1);
 }
 
 TEST_CASE("a retry delays only its own actor, for its pause") {
@@ -120,7 +251,7 @@ TEST_CASE("only the item that kills its workers alone becomes a dead letter") {
     const auto turns = n.take();
     REQUIRE(turns.size() == 2);
     CHECK(!turns[0].is_alone);
-    n.wait(1000);
+    n.kill_worker();
   }
   for (int i = 0; i < 5; ++i) {
     CHECK(n.s.dead_letters().empty());
@@ -130,7 +261,7 @@ TEST_CASE("only the item that kills its workers alone becomes a dead letter") {
       if (is_poison) n.send({.alone = turn.lease});
       if (!is_poison && i > 0) n.finish(turn);
     }
-    n.wait(1000);
+    n.kill_worker();
   }
   CHECK(n.s.dead_letters().size() == 1);
   const auto next = n.take().at(0);
@@ -155,7 +286,7 @@ TEST_CASE("a query runs beside a turn, and fails retriably without a worker") {
   CHECK(n.queries.at(1).value().value == "\x07");
   n.query();
   n.take();
-  n.wait(1000);
+  n.kill_worker();
   CHECK(n.queries.at(2).error().code == error_code::unreachable);
 }
 
@@ -178,7 +309,7 @@ TEST_CASE("a report lists the oldest turns first, and counts how each has ended"
   CHECK(report.running[1].worker == "other");
 
   n.finish(first);
-  n.wait(1000);
+  n.kill_worker();
   report = n.turns.report(n.now_ms);
   CHECK((report.finished_turns == 1 && report.finished_ms == 300));
   CHECK((report.lost_turns == reported_turns_max && report.running.empty()));
@@ -192,7 +323,7 @@ TEST_CASE("a report shows how long the items of a busy actor wait, but not for a
   const auto turn = n.send({.capacity = 1, .timeouts = {{"Log", 3'600'000}}}).turns.at(0);
   CHECK(n.turns.report(n.now_ms).shards.at(0).waiting_ms == 90'000);
   CHECK(n.turns.report(n.now_ms + handler_timeout_ms_default).shards.at(0).waiting_ms == 0);
-  n.wait(1000);
+  n.kill_worker();
   CHECK(n.take().at(0).basis.first == turn.basis.first);
   CHECK(n.turns.report(n.now_ms).shards.at(0).waiting_ms == 0);
 }
@@ -255,11 +386,10 @@ TEST_CASE("actors that always have work do not starve those that did not fit") {
 
 TEST_CASE("shards share the capacity of a take, and a slow one holds up no other") {
   dispatcher turns{1, 100};
-  commit_summary woken{.schema_hash = 7};
-  woken.status.schema_version = 1;
+  commit_summary woken{.version = {1, 7, 1}};
   for (int i = 0; i < 10; ++i) woken.turns.woken.push_back({"Log", std::to_string(i)});
   for (std::uint32_t shard = 0; shard < 8; ++shard) {
-    turns.lead(shard, 1, 7);
+    turns.lead(shard, woken.version, 0);
     turns.committed(shard, woken, 0);
   }
   turns.take(1, {.worker = "w", .version = 1, .schema_hash = 7, .capacity = 15}, 0);

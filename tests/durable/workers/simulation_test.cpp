@@ -19,14 +19,16 @@ using broken_rules = std::set<std::string>;
 /// Changes a finished turn before the shard sees it, given the basis that it has now.
 using planted_bug = std::function<void(turn_basis& sent, const turn_basis& current)>;
 
-/// Each call adds a line with a random suffix to one log, and sends a copy to another.
+/// Each call adds a line with a random suffix to one log, and sends a copy to another. Version 2
+/// ends its lines with '!', and counts them in a field that version 1 does not have.
 class simulated_workers {
  public:
   static constexpr std::uint32_t shard_count = 2;
   static constexpr std::uint64_t fault_ms = 8'000;
 
+  /// With an odd seed the app is pinned, and an operator switches between the versions.
   simulated_workers(unsigned seed, bool rolls_back, planted_bug bug = {})
-      : random_(seed), rolls_back_(rolls_back), bug_(std::move(bug)) {
+      : random_(seed), rolls_back_(rolls_back), is_pinned_(seed % 2 == 1), bug_(std::move(bug)) {
     for (const auto id : node_ids_) restart_node(id);
     for (std::uint32_t i = 0; i < shard_count; ++i) {
       shards_.push_back(std::make_unique<group>(apps_[0], i));
@@ -47,6 +49,7 @@ class simulated_workers {
     for (int i = 0; i < 16; ++i) after(below(fault_ms), [this] { inject_fault(); });
     after(below(fault_ms), [this] { upgrade(0); });
     after(fault_ms, [this] { upgrade(1); });
+    if (is_pinned_) after(fault_ms + 2'000, [this] { activate(1); });
     while (now_ms_ < fault_ms + 60'000 && (now_ms_ < fault_ms + 4'000 || has_work())) {
       auto next = events_.extract(events_.begin());
       now_ms_ = next.key();
@@ -58,7 +61,10 @@ class simulated_workers {
 
  private:
   struct node {
-    explicit node(std::uint64_t id, std::uint64_t lease) : turns(id, lease) {}
+    node(std::uint64_t id, std::uint64_t lease, std::uint32_t pinned)
+        : turns(id, lease, shard_count, [pinned](std::uint32_t /*shard*/) { return pinned; }) {
+      workers.set_level(codec::newest_group_level);
+    }
     dispatcher turns;
     relay workers{shard_count};
     waiting_calls calls;
@@ -101,7 +107,7 @@ class simulated_workers {
     g.leader = nodes_[node_ids_[below(node_ids_.size())]];
     g.other.term = ++g.main.term;
     g.main.restart();
-    g.leader->turns.lead(index, g.main.summary.status.schema_version, g.main.summary.schema_hash);
+    g.leader->turns.lead(index, g.main.summary.version, now_ms_);
     g.drives = std::make_shared<driver>(definition_of(*apps_[0]), driver_options{7});
     drive(index);
     step(g.leader);
@@ -158,7 +164,7 @@ class simulated_workers {
       const auto lines = g.main.lines(key);
       if (std::ranges::mismatch(old, lines).in1 != old.end()) broken_.insert("a log only grows");
     }
-    if (g.main.summary.schema_hash == 0) return response;
+    if (g.main.summary.version.active == 0) return response;
     waiting_calls::replies ready;
     g.leader->calls.committed(g.main.summary.turns.calls, ready);
     g.leader->turns.committed(index, g.main.summary, now_ms_);
@@ -171,7 +177,8 @@ class simulated_workers {
   // ---- nodes ----
 
   void restart_node(std::uint64_t id) {
-    const auto old = std::exchange(nodes_[id], std::make_shared<node>(id, ++ids_ << 32U));
+    const auto old =
+        std::exchange(nodes_[id], std::make_shared<node>(id, ++ids_ << 32U, is_pinned_ ? 1 : 0));
     if (!old) return;
     old->is_up = false;
     for (const auto& [take, done] : std::exchange(old->takes, {})) {
@@ -187,7 +194,9 @@ class simulated_workers {
     auto handed = at->turns.take_output(now_ms_);
     auto relayed = at->workers.take_output(node_ids_, now_ms_);
     for (auto& [id, reply] : handed.takes) at->takes.extract(id).mapped()(std::move(reply));
-    for (auto& [id, reply] : relayed.replies) at->exchanges.extract(id).mapped()(reply.value());
+    for (auto& [id, reply] : relayed.replies) {
+      at->exchanges.extract(id).mapped()(reply ? *reply : exchange_reply{});
+    }
     for (const auto& sent : handed.requests) {
       send(sent, [this, at, id = sent.id](const result& r) {
         at->turns.completed(id, r, now_ms_);
@@ -227,6 +236,10 @@ class simulated_workers {
   // ---- workers ----
 
   void start_worker(worker& w) {
+    // Behind a proxy, the nodes do not see that a worker has died.
+    for (const auto& [id, one] : nodes_) {
+      if (below(2) == 0) one->workers.disconnect(w.name);
+    }
     w = {"w" + std::to_string(++ids_), w.app ? w.app : apps_[0], {}, 0};
     list_turns(w, w.name);
   }
@@ -274,7 +287,11 @@ class simulated_workers {
         break;
       }
       const auto line = item["params"]["line"].get<std::string>();
-      const auto added = line + ':' + std::to_string(random_());
+      auto added = line + ':' + std::to_string(random_());
+      if (state.contains("note")) {
+        added += '!';
+        state["note"] = state["note"].get<std::string>() + '!';
+      }
       state["lines"].push_back(added);
       json result{{"value", added}, {"state", state}};
       if (item["kind"] == "call") {
@@ -326,7 +343,17 @@ class simulated_workers {
     });
   }
 
+  /// It may reach only some shards.
+  void activate(std::size_t index) {
+    const activation_request by{"ann", "", true, index == 0 ? apps_[0]->encoded_schema : ""};
+    for (std::uint32_t i = 0; i < shard_count; ++i) {
+      const declare_command declare{apps_[1]->encoded_schema, {i, shard_count}, by};
+      send({0, i, false, encode(declare)}, [](const result& /*outcome*/) {});
+    }
+  }
+
   void inject_fault() {
+    if (is_pinned_) activate(below(2));
     auto& w = workers_.at(below(workers_.size()));
     switch (below(rolls_back_ ? 6 : 4)) {
       case 0:
@@ -378,9 +405,17 @@ class simulated_workers {
     std::multiset<std::string> handled;
     std::set<std::string> lines;
     for (std::uint64_t i = 0; i < 5; ++i) {
-      for (const auto& line : group_of(key_of(i)).main.lines(key_of(i))) {
+      const auto& shard = group_of(key_of(i)).main;
+      std::string note;
+      for (const auto& line : shard.lines(key_of(i))) {
         handled.insert(line.substr(0, line.find(':')));
         lines.insert(line);
+        if (line.ends_with('!')) note += '!';
+      }
+      const auto state = shard.read<inspect_reply>(inspect_query{{"Log", key_of(i)}}).state;
+      if (static_cast<std::size_t>(std::ranges::count(state, '!')) < 2 * note.size() ||
+          (!note.empty() && !state.ends_with(note))) {
+        broken_.insert("no version loses another's field");
       }
     }
     for (const auto& [number, line] : results_) {
@@ -394,6 +429,7 @@ class simulated_workers {
 
   std::mt19937_64 random_;
   const bool rolls_back_;
+  const bool is_pinned_;
   const planted_bug bug_;
   const std::vector<std::uint64_t> node_ids_{1, 2, 3};
   const std::vector<registration_ptr> apps_{registered(described_app(1, shard_count)),

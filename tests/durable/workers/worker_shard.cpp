@@ -74,8 +74,9 @@ reply worker_shard::apply_bytes(std::string bytes) {
   set_stamp(bytes, stamp);
   summary = {};
   persistence::memory_batch batch(state);
-  auto response = processor_->apply(
-      {raft::log_index{index++}, raft::term{term}, raft::bytes(std::move(bytes))}, batch);
+  command entry{raft::log_index{index++}, raft::term{term}, raft::bytes(std::move(bytes))};
+  entry.level = level;
+  auto response = processor_->apply(entry, batch);
   if (response.success) state.apply(batch.take_changes());
   processor_->committed();
   return response;

@@ -67,6 +67,7 @@ class worker_shard {
   leader_stamp stamp{1'000'000, 7};
   std::uint64_t index = 1;
   std::uint64_t term = 1;
+  codec::group_level level = codec::newest_group_level;
 
   persistence::memory_space state;
   commit_summary summary;  ///< of the last entry; empty if that wrote nothing

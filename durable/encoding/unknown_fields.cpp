@@ -1,0 +1,259 @@
+#include "durable/encoding/unknown_fields.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <stdexcept>
+#include <vector>
+
+#include "durable/encoding/value_reader.hpp"
+#include "durable/encoding/value_writer.hpp"
+
+namespace troupe::durable {
+namespace {
+
+using encoded_members = std::map<std::string_view, std::string>;
+using encoded_elements = std::vector<std::string>;
+
+encoded_members split_members(std::string_view bytes) {
+  value_reader in(bytes);
+  encoded_members all;
+  for (auto left = in.map({}); left > 0; --left) {
+    const auto name = in.text({});
+    all[name] = in.skip({});
+  }
+  return all;
+}
+
+encoded_elements split_elements(std::string_view bytes) {
+  value_reader in(bytes);
+  encoded_elements all(in.array({}));
+  for (auto& one : all) one = in.skip({});
+  return all;
+}
+
+std::string join_members(const encoded_members& all) {
+  value_writer head;
+  head.map(all.size());
+  auto bytes = std::move(head).take();
+  for (const auto& [name, value] : all) {
+    value_writer key;
+    key.text(name);
+    bytes.append(std::move(key).take()).append(value);
+  }
+  return bytes;
+}
+
+std::string join_elements(const encoded_elements& all) {
+  value_writer head;
+  head.array(all.size());
+  auto bytes = std::move(head).take();
+  for (const auto& one : all) bytes += one;
+  return bytes;
+}
+
+bool is_nil(std::string_view bytes) {
+  return value_reader(bytes).take_nil();
+}
+
+std::string without_unknown(const schema& earlier, const schema_type& type, std::string_view bytes,
+                            known_part& found) {
+  if (type.kind == type_kind::optional && !is_nil(bytes)) {
+    return without_unknown(earlier, type.element.front(), bytes, found);
+  }
+  if (type.kind == type_kind::list) {
+    auto all = split_elements(bytes);
+    for (auto& one : all) one = without_unknown(earlier, type.element.front(), one, found);
+    return join_elements(all);
+  }
+  if (type.kind == type_kind::map) {
+    auto all = split_members(bytes);
+    for (auto& [key, one] : all) one = without_unknown(earlier, type.element.front(), one, found);
+    return join_members(all);
+  }
+  if (type.kind == type_kind::structure) {
+    const auto& fields = earlier.structs.at(type.name);
+    encoded_members known;
+    for (const auto& [name, value] : split_members(bytes)) {
+      const auto field = fields.find(name);
+      found.has_unknown_field = found.has_unknown_field || field == fields.end();
+      if (field == fields.end() || field->second.is_retired) continue;
+      auto kept = without_unknown(earlier, field->second.type, value, found);
+      if (kept != field->second.default_value.view()) known[name] = std::move(kept);
+    }
+    return join_members(known);
+  }
+  if (!type.names.empty()) {
+    const auto value = value_reader(bytes).integer({}, true, type.bits);
+    found.has_unknown_name =
+        found.has_unknown_name || !type.names.contains(static_cast<std::int64_t>(value.bits));
+  }
+  return std::string(bytes);
+}
+
+/// Finds the old element from which each element of a changed list has come. Elements have no
+/// identity, so it works like a diff: equal ones first, then the others between the same neighbours.
+class element_origins {
+ public:
+  static constexpr std::size_t none = SIZE_MAX;
+
+  element_origins(const encoded_elements& before, const encoded_elements& after, bool has_members)
+      : before_(before),
+        after_(after),
+        has_members_(has_members),
+        origins_(after.size(), none),
+        is_taken_(before.size()) {
+    pair_equal_elements();
+    for (std::size_t begin = 0, end = 0; begin < after.size(); begin = end + 1) {
+      for (end = begin; end < after.size() && origins_[end] == none;) ++end;
+      if (end > begin) pair_changed_elements(begin, end);
+    }
+  }
+
+  [[nodiscard]] std::size_t of(std::size_t index) const { return origins_[index]; }
+
+ private:
+  static constexpr std::size_t candidates_max = 16;
+
+  void pair(std::size_t old_index, std::size_t new_index) {
+    origins_[new_index] = old_index;
+    is_taken_[old_index] = true;
+  }
+
+  void pair_equal_elements() {
+    // Of several equal elements, one that has kept its place is itself.
+    const auto in_place = before_.size() == after_.size() ? after_.size() : 0;
+    for (std::size_t i = 0; i < in_place; ++i) {
+      if (before_[i] == after_[i]) pair(i, i);
+    }
+    std::map<std::string_view, std::deque<std::size_t>> unpaired;
+    for (std::size_t i = 0; i < before_.size(); ++i) {
+      if (!is_taken_[i]) unpaired[before_[i]].push_back(i);
+    }
+    for (std::size_t i = 0; i < after_.size(); ++i) {
+      const auto equal = unpaired.find(after_[i]);
+      if (origins_[i] != none || equal == unpaired.end() || equal->second.empty()) continue;
+      pair(equal->second.front(), i);
+      equal->second.pop_front();
+    }
+  }
+
+  /// For the new elements from `begin` to `end`, and the old ones that follow the same element.
+  void pair_changed_elements(std::size_t begin, std::size_t end) {
+    auto old_begin = begin == 0 ? 0 : origins_[begin - 1] + 1;
+    auto old_end = old_begin;
+    while (old_end < before_.size() && !is_taken_[old_end]) ++old_end;
+    while (begin < end && old_begin < old_end) {
+      const auto added = end - begin - std::min(end - begin, old_end - old_begin);
+      const auto removed = old_end - old_begin - std::min(end - begin, old_end - old_begin);
+      std::size_t best = 0;
+      std::size_t most = 0;
+      for (std::size_t skip = 0; added + removed > 0 && skip <= added + removed; ++skip) {
+        if (skip == candidates_max) break;
+        const auto count = added > 0 ? equal_members(old_begin, begin + skip)
+                                     : equal_members(old_begin + skip, begin);
+        if (count > most) best = skip;
+        most = std::max(most, count);
+      }
+      (added > 0 ? begin : old_begin) += best;
+      if (most > 0 || removed == 0) pair(old_begin++, begin);
+      ++begin;
+    }
+  }
+
+  [[nodiscard]] std::size_t equal_members(std::size_t old_index, std::size_t new_index) const {
+    if (!has_members_) return 0;
+    const auto others = split_members(after_[new_index]);
+    return static_cast<std::size_t>(
+        std::ranges::count_if(split_members(before_[old_index]), [&](const auto& member) {
+          const auto other = others.find(member.first);
+          return other != others.end() && other->second == member.second;
+        }));
+  }
+
+  const encoded_elements& before_;
+  const encoded_elements& after_;
+  const bool has_members_;
+  std::vector<std::size_t> origins_;
+  std::vector<bool> is_taken_;
+};
+
+std::string with_unknown(const schema& earlier, const schema_type& type, std::string_view stored,
+                         std::string_view changed);
+
+std::string list_with_unknown(const schema& earlier, const schema_type& element,
+                              std::string_view stored, std::string_view known,
+                              std::string_view changed) {
+  const auto whole = split_elements(stored);
+  const auto before = split_elements(known);
+  const auto after = split_elements(changed);
+  const element_origins origins(before, after, element.kind == type_kind::structure);
+  auto all = after;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (origins.of(i) == element_origins::none) continue;
+    all[i] = with_unknown(earlier, element, whole[origins.of(i)], after[i]);
+  }
+  return join_elements(all);
+}
+
+std::string struct_with_unknown(const schema& earlier, const by_name<schema_field>& fields,
+                                std::string_view stored, std::string_view changed) {
+  auto all = split_members(changed);
+  for (auto& [name, value] : split_members(stored)) {
+    const auto field = fields.find(name);
+    if (field == fields.end()) {
+      all[name] = std::move(value);
+    } else if (!field->second.is_retired) {
+      const auto unset = field->second.default_value.view();
+      auto& own = all.try_emplace(name, unset).first->second;
+      own = with_unknown(earlier, field->second.type, value, own);
+      if (own == unset) all.erase(name);
+    }
+  }
+  return join_members(all);
+}
+
+std::string with_unknown(const schema& earlier, const schema_type& type, std::string_view stored,
+                         std::string_view changed) {
+  known_part found;
+  const auto known = without_unknown(earlier, type, stored, found);
+  if (!found.has_unknown_field || is_nil(changed)) return std::string(changed);
+  if (known == changed) return std::string(stored);
+  if (type.kind == type_kind::structure) {
+    return struct_with_unknown(earlier, earlier.structs.at(type.name), stored, changed);
+  }
+  const auto& element = type.element.front();
+  if (type.kind == type_kind::optional) return with_unknown(earlier, element, stored, changed);
+  if (type.kind == type_kind::list) {
+    return list_with_unknown(earlier, element, stored, known, changed);
+  }
+  auto all = split_members(changed);
+  for (const auto& [key, value] : split_members(stored)) {
+    const auto own = all.find(key);
+    if (own != all.end()) own->second = with_unknown(earlier, element, value, own->second);
+  }
+  return join_members(all);
+}
+
+}  // namespace
+
+known_part known_part_of(const schema& earlier, const schema_type& type, std::string_view bytes) {
+  try {
+    known_part found;
+    found.bytes = without_unknown(earlier, type, bytes, found);
+    return found;
+  } catch (const bad_value& bad) {
+    throw std::runtime_error("a stored value is corrupt: " + bad.message);
+  }
+}
+
+std::string keep_unknown_fields(const schema& earlier, const schema_type& type,
+                                std::string_view stored, std::string_view changed) {
+  try {
+    return with_unknown(earlier, type, stored, changed);
+  } catch (const bad_value& bad) {
+    throw std::runtime_error("a stored value is corrupt: " + bad.message);
+  }
+}
+
+}  // namespace troupe::durable

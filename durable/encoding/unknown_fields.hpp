@@ -1,0 +1,29 @@
+// unknown_fields: lets an earlier version of a worker app use values that a later one has stored.
+// Deterministic. Independent of shards and of JSON.
+//
+// `earlier` is a worker's schema, and the values are valid in a schema that extends it.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "durable/encoding/schema.hpp"
+
+namespace troupe::durable {
+
+struct known_part {
+  std::string bytes{};  ///< the value without the fields that the schema does not have
+  bool has_unknown_field = false;
+  bool has_unknown_name = false;  ///< of an enum, in `bytes`
+};
+
+/// Throws std::runtime_error if the value is corrupt.
+known_part known_part_of(const schema& earlier, const schema_type& type, std::string_view bytes);
+
+/// `changed` is what a handler has made of the known part of `stored`. Returns it with the unknown
+/// fields of `stored`. Those in a map stay with their key, and those in a list with their element.
+/// Throws like known_part_of().
+std::string keep_unknown_fields(const schema& earlier, const schema_type& type,
+                                std::string_view stored, std::string_view changed);
+
+}  // namespace troupe::durable

@@ -1,0 +1,144 @@
+// The parts of worker_host with which an operator chooses the active version.
+#include <algorithm>
+#include <set>
+
+#include "actors/gather.hpp"
+#include "actors/logging.hpp"
+#include "durable/encoding/value_reader.hpp"
+#include "durable/host/worker_host.hpp"
+
+namespace troupe::durable {
+
+std::uint32_t worker_host::pin_of(std::uint32_t shard) const {
+  const auto entry = node_.entry_of(group_of(shard));
+  return entry ? entry->monitor()->facts().version.pinned : 0;
+}
+
+void worker_host::versions(std::function<void(raft::expected<versions_reply, error>)> done) const {
+  const bool has_history = has_level_4();
+  const auto query = has_history ? shard_query(versions_query{}) : schema_query{};
+  node_.query(group_of(0), raft::bytes(encode(query)), {},
+              [has_history, done = std::move(done)](const result& r) {
+                if (!r) return done(raft::unexpected(r.error()));
+                const auto bytes = r->data.view();
+                if (has_history) return done(decode_reply<versions_reply>(bytes));
+                if (bytes.empty()) return done(versions_reply{});
+                const auto stored = decode_schema(bytes);
+                if (!stored) return done(raft::unexpected(stored.error()));
+                done(versions_reply{stored->version, {{stored->version, std::string(bytes)}}});
+              });
+}
+
+/// Finds the version's schema, stores it in shard 0 and then in the others, and moves the pin.
+class worker_host::pending_activation : public std::enable_shared_from_this<pending_activation> {
+ public:
+  pending_activation(std::shared_ptr<worker_host> host, std::uint32_t version, std::string account,
+                     activation_callback done)
+      : host_(std::move(host)),
+        version_(version),
+        by_{std::move(account), {}, true},
+        done_(std::move(done)) {}
+
+  void start() {
+    if (!host_->has_level_4()) {
+      return refuse("activating a version needs feature level 4. Upgrade every node, then run "
+                    "troupectl finish-upgrade");
+    }
+    host_->versions([self = shared_from_this()](raft::expected<versions_reply, error> all) {
+      if (!all) return self->fail(all.error());
+      if (all->schemas.empty()) return self->refuse("no worker has registered the app yet");
+      self->stored_ = *std::move(all);
+      self->host_->survey([self](const turns_report& report) { self->find_schema(report); });
+    });
+  }
+
+ private:
+  void fail(error why) const { done_(raft::unexpected(std::move(why))); }
+  void refuse(std::string why) const { fail({error_code::refused, std::move(why), {}}); }
+  [[nodiscard]] std::string name() const {
+    return "version " + std::to_string(version_) + " of app " + host_->app_;
+  }
+
+  void find_schema(const turns_report& report) {
+    if (report.shards.size() < host_->shard_count_) {
+      return fail({error_code::no_leader, "a shard has no leader, or the app is stopped", {}});
+    }
+    outcome_.previous = stored_.active;
+    outcome_.is_pinned =
+        std::ranges::any_of(report.shards, [](const shard_turns& one) { return one.pinned != 0; });
+    std::set<std::uint64_t> schemas;
+    for (const auto& worker : report.workers) {
+      if (worker.version != version_) continue;
+      if (outcome_.workers++ == 0) by_.worker = worker.name;
+      schemas.insert(worker.schema_hash);
+    }
+    if (const auto known = stored_.schemas.find(version_); known != stored_.schemas.end()) {
+      return declare(known->second);
+    }
+    if (schemas.empty()) {
+      return refuse("no worker of " + name() + " is connected, and its schema is not stored; " +
+                    (outcome_.is_pinned ? "" : "pin the active version, ") + "start one first");
+    }
+    if (schemas.size() > 1) {
+      return refuse("the workers of " + name() + " have different schemas; stop the wrong ones");
+    }
+    host_->fetch(hex_of_number(*schemas.begin()), [self = shared_from_this()](const auto& json) {
+      const auto found = parse_registration(self->host_->app_, json);
+      if (found) return self->declare(found->encoded_schema);
+      self->fail({error_code::unreachable, "no node has the workers' registration", {}});
+    });
+  }
+
+  void declare(const std::string& schema) {
+    const auto& [newest, newest_schema] = *stored_.schemas.rbegin();
+    schema_ = version_ < newest ? newest_schema : schema;
+    if (version_ < newest) by_.earlier_schema = schema;
+    propose(0, [self = shared_from_this()](const result& r) {
+      r ? self->complete() : self->fail(r.error());
+    });
+  }
+
+  void propose(std::uint32_t shard, completion done) const {
+    const declare_command command{schema_, {shard, host_->shard_count_}, by_};
+    host_->send({0, shard, false, encode(command)}, std::move(done));
+  }
+
+  void complete() {
+    actors::log_info("app {}: version {} is activated by an operator{}", host_->app_, version_,
+                     by_.account.empty() ? "" : ", " + printable(by_.account));
+    const actors::gather<error> all([self = shared_from_this()](const error& why) {
+      if (why.code == error_code::ok) return self->done_(self->outcome_);
+      self->fail({error_code::outcome_unknown,
+                  self->name() + " is active in some shards, but: " + why.message +
+                      ". Repeat the command",
+                  {}});
+    });
+    const auto note = [](error& first, const result& r) {
+      if (!r && first.code == error_code::ok) first = r.error();
+    };
+    for (std::uint32_t shard = 0; shard < host_->shard_count_; ++shard) {
+      if (shard != 0) propose(shard, all.callback(note));
+      if (!outcome_.is_pinned) continue;
+      const completion pinned = all.callback(note);
+      if (const auto backend = host_->node_.backend_for(pinned)) {
+        backend->control(host_->group_of(shard), {codec::control_kind::pin, version_}, pinned);
+      }
+    }
+  }
+
+  const std::shared_ptr<worker_host> host_;
+  const std::uint32_t version_;
+  activation_request by_;
+  const activation_callback done_;
+  versions_reply stored_;
+  std::string schema_;  ///< the newest
+  activation_outcome outcome_;
+};
+
+void worker_host::activate(std::uint32_t version, std::string account, activation_callback done) {
+  std::make_shared<pending_activation>(shared_from_this(), version, std::move(account),
+                                       std::move(done))
+      ->start();
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,79 @@
+// What a relay does when its node is cut off, and behind a proxy.
+#include "durable/workers/relay.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "tests/durable/workers/worker_shard.hpp"
+
+namespace troupe::durable::worker_test {
+namespace {
+
+/// Node 1 of 2, for an app with two shards.
+struct relaying_node {
+  /// Sends an exchange, lets a second pass, and returns its error code.
+  error_code poll(std::uint32_t shards_in_reach) {
+    workers.exchange(1, {.worker = "w", .app = app, .capacity = 1, .wait_ms = 1000}, now_ms);
+    auto first = workers.take_output({1, 2}, now_ms);
+    now_ms += 1000;
+    for (const auto& sent : first.takes) {
+      raft::expected<take_reply, error> reply = take_reply{};
+      if (sent.node == 2) reply = take_reply{.newest_version = 1, .shards = shards_in_reach};
+      if (sent.node == 2 && shards_in_reach == 0) {
+        reply = raft::unexpected(error{error_code::unreachable, "cut off", {}});
+      }
+      workers.taken(sent.id, reply, now_ms);
+    }
+    const auto second = workers.take_output({1, 2}, now_ms);
+    const auto& reply = (first.replies.empty() ? second : first).replies.at(0).second;
+    return reply ? error_code::ok : reply.error().code;
+  }
+  int rejections(int polls, std::uint32_t shards_in_reach) {
+    int count = 0;
+    for (int i = 0; i < polls; ++i) count += poll(shards_in_reach) == error_code::no_leader ? 1 : 0;
+    return count;
+  }
+
+  registration_ptr app = registered(described_app(1, 2));
+  relay workers{2};
+  std::uint64_t now_ms = 10'000;
+};
+
+}  // namespace
+
+TEST_CASE("a node that reaches no leader rejects exchanges, but not during an election") {
+  relaying_node n;
+  CHECK(n.rejections(10, 2) == 0);
+  CHECK(n.rejections(2, 0) + n.rejections(10, 2) == 0);
+  CHECK(n.rejections(14, 0) == 10);
+  CHECK(n.rejections(10, 2) == 1);
+}
+
+TEST_CASE("a node that reaches only some leaders sends a worker on, and serves it if it returns") {
+  relaying_node n;
+  CHECK(n.rejections(23, 1) == 2);
+}
+
+TEST_CASE("an exchange ends when a take through another node replaces its own") {
+  relaying_node n;
+  n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .wait_ms = 5000}, 0);
+  const auto is_replaced = GENERATE(false, true);
+  const auto now_ms = is_replaced ? 20 : take_wait_ms;
+  n.workers.taken(n.workers.take_output({1}, 0).takes.at(0).id, take_reply{}, now_ms);
+  const auto out = n.workers.take_output({1}, now_ms);
+  CHECK(out.replies.size() == (is_replaced ? 1 : 0));
+  CHECK(out.takes.size() == (is_replaced ? 0 : 1));
+}
+
+TEST_CASE("below feature level 4 a relay sends nothing that a released node would reject") {
+  relaying_node n;
+  const auto is_new = GENERATE(false, true);
+  n.workers.set_level(is_new ? codec::group_level::level_4 : codec::group_level::level_3);
+  n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .held_bytes_max = 4096}, 0);
+  const auto sent = n.workers.take_output({1}, 0).takes.at(0);
+  CHECK((sent.request.held_bytes_max != 0) == is_new);
+  n.workers.taken(sent.id, take_reply{.is_behind = true}, 0);
+  const auto declared = decode_command(n.workers.take_output({1}, 0).proposals.at(0).bytes);
+  CHECK((level_of(declared.value().command) == codec::group_level::level_4) == is_new);
+}
+
+}  // namespace troupe::durable::worker_test
