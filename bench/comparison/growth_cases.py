@@ -27,6 +27,7 @@ NOT_TIMED = {
     r"troupectl workflow ": "timed as troupectl actor list and actor call",
     r"troupectl node can-stop": "timed as its route",
     r"troupectl app workers": "timed as troupectl app list",
+    r"/(versions|activate)$|troupectl app (versions|activate)": "reads one bounded row of shard 0",
     r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
