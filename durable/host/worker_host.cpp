@@ -145,11 +145,11 @@ std::shared_ptr<worker_presence> worker_host::presence_of(const std::string& wor
 worker_presence::~worker_presence() {
   const auto host = host_.lock();
   if (!host) return;
-  host->update([&](std::uint64_t /*now_ms*/) {
+  host->update([&](std::uint64_t now_ms) {
     const auto known = host->presences_.find(worker_);
     if (known == host->presences_.end() || !known->second.expired()) return;  // it has returned
     host->presences_.erase(known);
-    if (!is_proxied_) host->relay_.disconnect(worker_);
+    if (!is_proxied_) host->relay_.disconnect(worker_, now_ms);
   });
 }
 

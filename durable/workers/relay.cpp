@@ -10,6 +10,8 @@ namespace {
 /// A turn waits this long for its worker's next exchange, and then goes back for other workers.
 constexpr std::uint64_t spare_turn_ms = 50;
 constexpr std::uint64_t renewal_ms = 250;
+/// A worker may open a connection for each request.
+constexpr std::uint64_t reconnect_ms = renewal_ms + 150;
 constexpr std::uint64_t link_pause_ms = 100;
 constexpr std::uint64_t leaving_ms = 5'000;
 constexpr std::uint64_t session_ms = 15'000;
@@ -50,6 +52,7 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   own.app = std::move(request.app);
   own.seen_ms = now_ms;
   own.is_gone = false;
+  own.gone_ms = never_ms;
   own.account = std::move(request.account);
   own.held_bytes_max = request.held_bytes_max;
   if ((own.blocked.ms == 0) != (request.blocked.ms == 0)) {
@@ -100,9 +103,9 @@ void relay::count_reachable_shards(const std::vector<std::uint64_t>& nodes, std:
   incomplete_since_ms_ = is_incomplete ? std::min(incomplete_since_ms_, now_ms) : never_ms;
 }
 
-void relay::disconnect(const std::string& worker) {
+void relay::disconnect(const std::string& worker, std::uint64_t now_ms) {
   const auto at = sessions_.find(worker);
-  if (at != sessions_.end() && !at->second.is_gone) leave(at->second);
+  if (at != sessions_.end()) at->second.gone_ms = now_ms + reconnect_ms;
 }
 
 void relay::abandon(std::uint64_t id, const std::string& worker) {
@@ -294,6 +297,11 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
 }
 
 void relay::serve(session& own, std::uint64_t now_ms) {
+  if (own.gone_ms <= now_ms) {
+    own.gone_ms = never_ms;
+    if (!own.is_gone && !own.waiting) leave(own);
+  }
+  wake_at(own.gone_ms);
   std::erase_if(own.spare, [&](const spare_turn& one) {
     if (one.until_ms > now_ms && own.superseded_by == 0) return false;
     news_for(own, one.read.node).returned.push_back(one.read.lease);

@@ -90,7 +90,7 @@ class relay {
   /// The worker no longer waits for this exchange.
   void abandon(std::uint64_t id, const std::string& worker);
   /// The worker has closed all its connections to this node.
-  void disconnect(const std::string& worker);
+  void disconnect(const std::string& worker, std::uint64_t now_ms);
   void abandon_all();
   void taken(std::uint64_t id, raft::expected<take_reply, error> outcome, std::uint64_t now_ms);
   void completed(std::uint64_t proposal_id, const result& outcome, std::uint64_t now_ms);
@@ -134,6 +134,7 @@ class relay {
     std::uint32_t superseded_by = 0;
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;
+    std::uint64_t gone_ms = never_ms;  ///< unless it connects again before
     bool has_news = false;  ///< for the worker
     bool is_gone = false;
     std::size_t committing = 0;  ///< proposals

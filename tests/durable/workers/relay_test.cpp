@@ -64,6 +64,17 @@ TEST_CASE("an exchange ends when a take through another node replaces its own") 
   CHECK(out.takes.size() == (is_replaced ? 0 : 1));
 }
 
+TEST_CASE("a worker that has closed its connections is gone, unless it opens another in time") {
+  relaying_node n;
+  const auto returns = GENERATE(false, true);
+  n.workers.exchange(1, {.worker = "w", .app = n.app}, 0);
+  n.workers.disconnect("w", 0);
+  CHECK(n.workers.take_output({1}, 0).wake_ms < 500);
+  if (returns) n.workers.exchange(2, {.worker = "w", .app = n.app}, 260);
+  const auto takes = n.workers.take_output({1}, 500).takes;
+  CHECK((!takes.empty() && takes[0].request.is_gone) == !returns);
+}
+
 TEST_CASE("below feature level 4 a relay sends nothing that a released node would reject") {
   relaying_node n;
   const auto is_new = GENERATE(false, true);

@@ -238,7 +238,7 @@ class simulated_workers {
   void start_worker(worker& w) {
     // Behind a proxy, the nodes do not see that a worker has died.
     for (const auto& [id, one] : nodes_) {
-      if (below(2) == 0) one->workers.disconnect(w.name);
+      if (below(2) == 0) one->workers.disconnect(w.name, now_ms_);
     }
     w = {"w" + std::to_string(++ids_), w.app ? w.app : apps_[0], {}, 0};
     list_turns(w, w.name);
