@@ -39,7 +39,8 @@ class app_check {
     for (const auto& [group, shard] : app.shards) {
       // A replica with a problem is behind, and check_processors() explains why.
       const auto* replica = lookup(node.replicas, group);
-      if (replica != nullptr && !replica->problems.empty()) {
+      if (replica != nullptr &&
+          std::ranges::any_of(replica->problems, &replica_problem::impairs_replica)) {
         has_faulty_replica = true;
         continue;
       }

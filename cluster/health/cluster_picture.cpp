@@ -302,7 +302,7 @@ service cluster_picture::service_of(const node_report& node, const std::string& 
         has_problem(*replica, "conflict")) {
       return service::none;
     }
-    const auto is_fault = [](const auto& problem) { return problem.kind != "replies_differ"; };
+    const auto is_fault = [](const auto& problem) { return problem.impairs_replica(); };
     if (std::ranges::any_of(replica->problems, is_fault)) return service::votes;
   }
   return is_unready(node, group) ? service::votes : service::works;

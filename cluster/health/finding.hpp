@@ -65,6 +65,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"stuck", "stuck", severity::critical},
     {"unsupported_version", "unsupported_version", severity::critical},
     {"unregistered", "unregistered"},
+    {"faulty_query", "faulty_query"},
     {"replica_fault", "replica fault", severity::critical},
 
     {"app_stopped", "app"},

@@ -26,6 +26,11 @@ struct replica_problem {
   std::string message;
   raft::log_index index{};
   raft::term term{};
+
+  /// See troupe::impairs_replica().
+  [[nodiscard]] bool impairs_replica() const {
+    return kind != "replies_differ" && kind != "faulty_query";
+  }
 };
 
 /// A member of a group, as the leader sees it.

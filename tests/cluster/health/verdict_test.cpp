@@ -281,6 +281,7 @@ TEST_CASE("each kind of problem is reported once per group, with its remedy") {
       {"no_majority", "troupectl group keep c --node 1; or: troupectl group keep c --node 2"},
       {"replies_differ", "deterministic"},
       {"suspended", "troupectl group skip c --index 7 --term 2"},
+      {"faulty_query", "with a fixed program"},
       {"stuck", "restart nodes 1, 2"},
       {"unsupported_version", "active version on nodes 1, 2"},
       {"unregistered", "troupectl group remove c"}};
