@@ -249,12 +249,22 @@ void log_skip(const caller_state& state, const raft::entry& e) {
 /// For a processor that sees skipped commands. The skip is recorded in the same batch.
 apply_batch take_skipped(caller_state& state) {
   const auto e = state.queued.front();
-  log_skip(state, *e);
+  auto prefix = state.options.skipped_prefix;
+  if (const auto spared = state.gate->actors_to_set_aside(*e); spared.empty()) {
+    log_skip(state, *e);
+  } else {
+    prefix += state.options.skipped_prefix;
+    for (const auto& actor : spared) {
+      log_warning("group {}: pausing actor {} at entry {} of term {}, at an operator's request",
+                  state.options.group, actor, to_string(e->index), to_string(e->term));
+      prefix += actor + ' ';
+    }
+    prefix += '\n';
+  }
   state.one_by_one_to = std::max(state.one_by_one_to, e->index);
   state.data->record_skip_with(e->index);
   auto batch = take_batch(state);
-  batch.commands.front().data =
-      raft::bytes(state.options.skipped_prefix + std::string(e->data.view()));
+  batch.commands.front().data = raft::bytes(prefix + std::string(e->data.view()));
   return batch;
 }
 
@@ -338,6 +348,21 @@ void apply_next(self_pointer self) {
           [=](const caf::error& why) { self->quit(why); });
 }
 
+/// After a handler was abandoned, the batch in progress never returns. A replica that is suspended
+/// by this must read on to find the operator's decision; any other starts again.
+void resume(self_pointer self) {
+  auto& state = self->state;
+  state.is_resting = false;
+  if (state.gate->has_lost_processor()) {
+    if (state.data->monitor().facts().halted.state != codec::replica_state::suspended) {
+      return self->quit(caf::exit_reason::user_shutdown);
+    }
+    state.queued.insert(state.queued.begin(), state.applying.begin(), state.applying.end());
+    state.applying.clear();
+  }
+  apply_next(self);
+}
+
 void sweep_later(self_pointer self) {
   auto& state = self->state;
   if (state.next_sweep.is_set() || (state.proposals.empty() && state.queries.empty())) return;
@@ -402,10 +427,7 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
         announce_election(state);
       },
       [=](woken) { expire(self); },
-      [=](flush) {
-        self->state.is_resting = false;
-        apply_next(self);
-      },
+      [=](flush) { resume(self); },
   };
 }
 

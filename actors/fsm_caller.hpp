@@ -8,6 +8,8 @@
 //            leadership       passed on to the processor; an election only once an entry of its
 //                             term is applied
 //            woken            from the ticker
+//            flush            from itself after a pause; from the member after a handler was
+//                             abandoned
 //   sends    apply_batch (one at a time), query_job, leadership to the processor
 //            applied to the member
 //   blocks   no; a processor that is slow or whose store stalls delays only this member
@@ -42,6 +44,7 @@ struct fsm_caller_options {
   std::string group = {};  ///< its name, for the log
   std::shared_ptr<apply_hold> hold = std::make_shared<apply_hold>();
   /// If not empty, the processor gets a skipped command with this before it, to clean up after it.
+  /// To set actors aside it is doubled, and followed by each actor and a space, then a newline.
   std::string skipped_prefix = {};
 };
 

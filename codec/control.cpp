@@ -4,13 +4,34 @@
 
 namespace troupe::codec {
 
+constexpr std::size_t control_handlers_max = 256;
+
+void fields(auto& f, is<handler_name> auto& m) {
+  constexpr std::size_t bytes_max = 1024;
+  f.tuple("handler", 2);
+  f("handler.actor", m.actor, as::text{bytes_max});
+  f("handler.name", m.handler, as::text{bytes_max});
+  const auto is_encoded = [](char c) { return c > ' ' && c <= '~'; };
+  f.require(std::ranges::all_of(m.actor + m.handler, is_encoded), "handler: is not encoded");
+}
+
+void fields(auto& f, is<halt_reply> auto& m) {
+  f.tuple("halt reply", 2);
+  f("halt reply.outcome", m.outcome,
+    as::at_most{static_cast<std::uint64_t>(halt_outcome::applied_but_faulty)});
+  f("halt reply.handler", m.handler);
+}
+
 void fields(auto& f, is<control> auto& m) {
   f.tuple("control", 3);
-  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(control_kind::keep)});
+  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(control_kind::reject_queries)});
   f.require(m.kind >= control_kind::activate, "control.kind: must not be 0");
   const bool is_version = m.kind == control_kind::activate || m.kind == control_kind::pin;
   f("control.number", m.number, as::at_most{is_version ? UINT32_MAX : UINT64_MAX});
   f("control.term", m.term);
+  if (m.kind < control_kind::set_aside) return;
+  f("control.handlers", m.handlers, as::list{control_handlers_max, "handler"});
+  f("control.is_forced", m.is_forced);
 }
 
 void fields(auto& f, is<group_control> auto& m) {
@@ -39,6 +60,17 @@ std::string encode_group_control(const group_control& c) {
 raft::expected<group_control, decode_error> decode_group_control(std::string_view record) {
   field_reader in(record);
   return in.finish(in.read<group_control>());
+}
+
+std::string encode_halt_reply(const halt_reply& r) {
+  field_writer out;
+  fields(out, r);
+  return std::move(out).take();
+}
+
+raft::expected<halt_reply, decode_error> decode_halt_reply(std::string_view record) {
+  field_reader in(record);
+  return in.finish(in.read<halt_reply>());
 }
 
 }  // namespace troupe::codec

@@ -17,20 +17,29 @@ enum class problem_kind : std::uint8_t {
   diverged,             ///< this replica's data differs from the majority's; it will be rebuilt
   no_majority,          ///< replicas differ and no majority agrees; the group has stopped
   replies_differ,       ///< replicas store the same data but return different responses
-  suspended,            ///< applying the entry at `index` crashed the process repeatedly
+  suspended,            ///< applying the entry at `index` crashed the process repeatedly, or hung
   stuck,                ///< the processor does not return or reply
   unsupported_version,  ///< the processor does not support the group's active version
   unregistered,         ///< the node stores the group, but the program has no processor for it
+  faulty_query,         ///< an actor's query crashed or hung, so the node rejects its queries
 };
 
 /// In the order of problem_kind. They appear in JSON and as metric labels: never rename.
-inline constexpr std::array<std::string_view, 9> problem_names{
+inline constexpr std::array<std::string_view, 10> problem_names{
     "not_founded", "conflict", "diverged",            "no_majority", "replies_differ",
-    "suspended",   "stuck",    "unsupported_version", "unregistered"};
+    "suspended",   "stuck",    "unsupported_version", "unregistered", "faulty_query"};
 
 constexpr std::string_view name_of(problem_kind kind) {
   return problem_names.at(static_cast<std::size_t>(kind));
 }
+
+/// False if the replica serves as usual.
+constexpr bool impairs_replica(problem_kind kind) {
+  return kind != problem_kind::replies_differ && kind != problem_kind::faulty_query;
+}
+
+/// The first sentence of a problem's message has this if the cause is a handler of an actor.
+inline constexpr std::string_view handler_mark = " in handler ";
 
 struct group_problem {
   problem_kind kind = problem_kind::conflict;

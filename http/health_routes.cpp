@@ -25,6 +25,8 @@ std::string_view public_summary(problem_kind kind) {
       return "the processor does not respond";
     case problem_kind::unsupported_version:
       return "the processor does not support the active version";
+    case problem_kind::faulty_query:
+      return "an actor's query crashed or hung";
     case problem_kind::unregistered:
       break;
   }

@@ -15,10 +15,13 @@ apply_gate::apply_gate(std::shared_ptr<monitored_state> state) : state_(std::mov
   supported_ = facts.supported;
   version_ = facts.version.active;
   level_ = facts.level;
-  to_skip_ = facts.to_skip;
+  decided_ = facts.to_skip;
+  for (const auto& [at, actors] : facts.to_set_aside) decided_.insert(at);
+  abandoned_calls_ = monitor.abandoned_calls();
   for (const auto& [at, count] : monitor.crashes()) {
     if (at.index <= facts.applied) continue;
     crashed_.insert(at);
+    if (count == 0) continue;
     log_warning("group {}: the process crashed in apply at entry {} of term {} in {} earlier run{}",
                 monitor.name(), to_string(at.index), to_string(at.term), count,
                 count == 1 ? "" : "s");
@@ -36,8 +39,12 @@ void apply_gate::read_ahead(const raft::entries& committed) {
   for (const auto& e : committed) {
     const auto skipped = skipped_by(*e);
     if (!skipped) continue;
-    to_skip_.insert(*skipped);
-    state_->update([&](replica_facts& f) { f.to_skip.insert(*skipped); });
+    decided_.insert(*skipped);
+    const auto decided = codec::decode_control(e->data.view()).value();
+    state_->update([&](replica_facts& f) {
+      if (decided.kind == codec::control_kind::skip) f.to_skip.insert(*skipped);
+      for (const auto& in : decided.handlers) f.to_set_aside[*skipped].insert(in.actor);
+    });
   }
 }
 
@@ -49,10 +56,31 @@ apply_gate::decision apply_gate::decide(const raft::entry& next) {
   const entry_id id{next.index, next.term};
   // First, because skipping may involve the processor.
   if (!supported_.contains(version_)) return halt(replica_state::unsupported_version, next);
-  if (to_skip_.contains(id)) return decision::skip;
-  if (!state_->monitor().suspends(id)) return decision::apply;
-  suspended_at_ = id;
+  const auto& monitor = state_->monitor();
+  const auto in = monitor.handler_at(id);
+  if (monitor.facts().spares(id, in)) return decision::skip;
+  if (!monitor.suspends(id)) return decided_.contains(id) ? decision::skip : decision::apply;
+  state_->update([&](replica_facts& f) { f.halted_in = in; });
   return halt(replica_state::suspended, next);
+}
+
+std::set<std::string> apply_gate::actors_to_set_aside(const raft::entry& e) const {
+  auto facts = state_->monitor().facts();
+  const entry_id id{e.index, e.term};
+  return facts.to_skip.contains(id) ? std::set<std::string>{} : std::move(facts.to_set_aside[id]);
+}
+
+bool apply_gate::has_lost_processor() {
+  const auto now = state_->monitor().abandoned_calls();
+  if (std::exchange(abandoned_calls_, now) == now) return false;
+  is_halted_ = true;
+  return true;
+}
+
+bool apply_gate::may_resume() const {
+  const auto facts = state_->monitor().facts();
+  return facts.fault().state == replica_state::suspended &&
+         facts.spares(facts.halted.at, facts.halted_in);
 }
 
 apply_gate::decision apply_gate::halt(replica_state why, const raft::entry& at) {

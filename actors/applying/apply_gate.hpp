@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <set>
+#include <string>
 
 #include "actors/applying/monitored_state.hpp"
 #include "raft/entry.hpp"
@@ -34,14 +35,19 @@ class apply_gate {
   /// `next` is the entry after the last applied one.
   decision decide(const raft::entry& next);
 
-  /// The entry at which the replica is suspended is to be skipped: it should start again.
-  [[nodiscard]] bool may_resume() const { return to_skip_.contains(suspended_at_); }
+  /// For an entry that is skipped: the actors to set aside, or none if it is skipped as a whole.
+  [[nodiscard]] std::set<std::string> actors_to_set_aside(const raft::entry& e) const;
+
+  /// Whether a handler was abandoned since the last call. Nothing is applied after that.
+  bool has_lost_processor();
+  /// The entry at which the replica is suspended can now be passed: it should start again.
+  [[nodiscard]] bool may_resume() const;
   [[nodiscard]] std::uint32_t version() const { return version_; }
   [[nodiscard]] codec::group_level level() const { return level_; }
 
  private:
   [[nodiscard]] bool is_marked(const raft::entry& e) const {
-    return to_skip_.contains({e.index, e.term}) || crashed_.contains({e.index, e.term});
+    return decided_.contains({e.index, e.term}) || crashed_.contains({e.index, e.term});
   }
   decision halt(codec::replica_state why, const raft::entry& at);
   [[nodiscard]] bool comes_too_late(const raft::entry& e) const;
@@ -50,9 +56,9 @@ class apply_gate {
   version_range supported_;
   std::uint32_t version_ = 1;
   codec::group_level level_ = codec::group_level::level_0;
-  std::set<entry_id> to_skip_;
+  std::set<entry_id> decided_;  ///< to be skipped, or applied with actors set aside
   std::set<entry_id> crashed_;  ///< in earlier runs of this program
-  entry_id suspended_at_;
+  std::uint32_t abandoned_calls_ = 0;
   bool is_halted_ = false;
 };
 

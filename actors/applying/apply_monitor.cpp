@@ -1,7 +1,10 @@
 #include "actors/applying/apply_monitor.hpp"
 
+#include <sys/resource.h>
+
 #include <utility>
 
+#include "actors/applying/handler_call.hpp"
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
 
@@ -12,7 +15,10 @@ using codec::replica_state;
 replica_fault replica_facts::fault() const {
   if (is_loading) return {replica_state::loading, {}};
   // A snapshot must neither roll the state back nor end before the entry that halted it.
-  if (difference.state == replica_state::diverged) return {difference.state, {applied, {}}};
+  if (difference.state == replica_state::diverged) {
+    const bool is_suspended = halted.state == replica_state::suspended;
+    return {difference.state, {is_suspended ? halted.at.index : applied, {}}};
+  }
   if (halted.state != replica_state::healthy) return halted;
   if (difference.state != replica_state::healthy) return {difference.state, {applied, {}}};
   if (!supported.contains(version.active)) {
@@ -20,6 +26,11 @@ replica_fault replica_facts::fault() const {
   }
   if (stuck_in == activity::none) return {};
   return {replica_state::stuck, {stuck_in == activity::apply ? next(applied) : applied, {}}};
+}
+
+bool replica_facts::spares(entry_id at, const handler_name& in) const {
+  const auto found = to_set_aside.find(at);
+  return to_skip.contains(at) || (found != to_set_aside.end() && found->second.contains(in.actor));
 }
 
 // ---- apply_monitors ----------------------------------------------------------------------------
@@ -62,6 +73,7 @@ std::uint64_t apply_monitor::begin(const std::shared_ptr<apply_monitors>& node) 
     f.supported = node->declared(group_);
     f.checkpoints = {};
     f.halted = {};
+    f.halted_in = {};
   });
   return start;
 }
@@ -158,8 +170,84 @@ bool apply_monitor::suspends(entry_id at) const {
   return node != nullptr && node->faults().suspends(group_, at);
 }
 
-void apply_monitor::record_crash(entry_id at) const noexcept {
-  if (auto* node = node_.load()) node->faults().record_crash(group_, at);
+handler_name apply_monitor::handler_at(entry_id at) const {
+  auto* node = node_.load();
+  return node == nullptr ? handler_name{} : node->faults().handler_at(group_, at);
+}
+
+void apply_monitor::record_crash(activity what, entry_id at,
+                                 const handler_site* in) const noexcept {
+  auto* node = node_.load();
+  if (node == nullptr) return;
+  if (what == activity::apply) {
+    node->faults().record_crash(group_, at, in);
+  } else if (in != nullptr) {
+    node->faults().record_query_crash(group_, entered_, *in);
+  }
+}
+
+// ---- handlers of durable actors ----------------------------------------------------------------
+
+bool apply_monitor::leave_handler(handler_call& call) {
+  const std::scoped_lock lock(handler_guard_);
+  if (handler_.load(std::memory_order_relaxed) == &call) {
+    handler_.store(nullptr, std::memory_order_relaxed);
+  }
+  return !call.is_abandoned_;
+}
+
+std::optional<running_handler> apply_monitor::current_handler() const {
+  const std::scoped_lock lock(handler_guard_);
+  const auto* call = handler_.load();
+  if (call == nullptr) return std::nullopt;
+  return running_handler{call->call_->at(), call->site_.name()};
+}
+
+std::optional<handler_name> apply_monitor::abandon(entry_id at) {
+  std::unique_lock lock(handler_guard_);
+  auto* call = handler_.load();
+  if (call == nullptr || call->call_->at() != at) return std::nullopt;
+  call->is_abandoned_ = true;
+  handler_ = nullptr;
+  auto name = call->site_.name();
+  // A loop now gets only the CPU time that nothing else needs.
+  constexpr int lowest_priority = 19;
+  ::setpriority(PRIO_PROCESS, static_cast<id_t>(call->thread_), lowest_priority);
+  lock.unlock();
+
+  ++abandoned_calls_;
+  inside_ = activity::none;
+  is_awaited_ = false;
+  has_requested_ = false;
+  log_warning("group {}: abandoned {}; its thread remains until this node restarts", name_,
+              handler_phrase(name_, name.actor, name.handler).text());
+  if (at.index.is_none()) {
+    reject_queries(name);
+  } else if (auto* node = node_.load()) {
+    node->faults().record_hang(group_, at, name);
+  }
+  update([&](replica_facts& f) {
+    f.stuck_in = activity::none;
+    f.stuck_handler.reset();
+    // A snapshot may have replaced the state meanwhile.
+    if (at.index <= f.applied) return;
+    f.halted = {replica_state::suspended, at};
+    f.halted_in = name;
+  });
+  return name;
+}
+
+void apply_monitor::reject_queries(const handler_name& in) {
+  if (auto* node = node_.load()) node->faults().reject_queries(group_, facts().applied, in);
+}
+
+std::vector<handler_name> apply_monitor::rejected_queries() const {
+  auto* node = node_.load();
+  return node == nullptr ? std::vector<handler_name>{} : node->faults().rejected_queries(group_);
+}
+
+void apply_monitor::allow_queries(const std::string& actor, raft::log_index index) {
+  if (auto* node = node_.load()) node->faults().allow_queries(group_, actor, index);
 }
 
 // ---- proposals from apply ----------------------------------------------------------------------

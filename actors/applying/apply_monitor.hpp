@@ -26,6 +26,8 @@
 
 namespace troupe::actors {
 
+class handler_call;
+
 /// 0 to 0: the program has no processor for the group, and the replica only stores its log.
 struct version_range {
   std::uint32_t lowest = 1;
@@ -40,7 +42,13 @@ struct peer_advice {
   std::uint32_t version_to_activate = 0;  ///< 0: none
   std::set<entry_id> suspended{};         ///< entries at which some replica is suspended
   std::set<raft::node_id> out_of_service{};  ///< peers; filled only for a faulty replica
+  std::set<raft::log_index> skipped{};       ///< each healthy peer's last skip; likewise
   friend bool operator==(const peer_advice&, const peer_advice&) = default;
+};
+
+struct running_handler {
+  entry_id at{};  ///< none in a query
+  handler_name name{};
 };
 
 struct replica_facts {
@@ -56,17 +64,22 @@ struct replica_facts {
 
   /// Why entries are not applied: suspended, unsupported_version or applied_skipped.
   replica_fault halted{};
+  handler_name halted_in{};    ///< of a suspended replica
   replica_fault difference{};  ///< diverged or no_majority
   activity stuck_in = activity::none;
+  std::optional<running_handler> stuck_handler{};
   bool waits_for_request = false;  ///< the stuck call has made a request to a group
   raft::log_index replies_differ_at{};
   raft::log_index kept_at{};     ///< see codec::replica_report
   raft::log_index rebuilt_at{};  ///< see codec::replica_report
   std::set<entry_id> to_skip{};  ///< found by reading ahead in the committed log
+  std::map<entry_id, std::set<std::string>> to_set_aside{};  ///< likewise; handler_name::actor
   peer_advice advice{};
 
   /// The most serious fault, and the index that another replica needs to take this one's place.
   [[nodiscard]] replica_fault fault() const;
+  /// Whether a decision that the replica has read keeps this handler from running at this entry.
+  [[nodiscard]] bool spares(entry_id at, const handler_name& in) const;
 };
 
 /// A sample of what the processor is doing. Two equal busy samples mean no progress between them.
@@ -151,7 +164,7 @@ class apply_monitor {
   /// A message to the processor would now wait for a call that may never return.
   [[nodiscard]] bool is_blocked() const;
   [[nodiscard]] bool is_inside_processor() const {
-    return inside_ != activity::none || pooled_queries_ > 0;
+    return inside_ != activity::none || pooled_queries_ > 0 || abandoned_calls_ > 0;
   }
   [[nodiscard]] bool has_requested() const { return has_requested_.load(); }
 
@@ -162,6 +175,20 @@ class apply_monitor {
   /// The entries at which this program crashed in earlier runs.
   [[nodiscard]] std::map<entry_id, std::uint32_t> crashes() const;
   [[nodiscard]] bool suspends(entry_id at) const;
+  [[nodiscard]] handler_name handler_at(entry_id at) const;
+
+  // ---- handlers of durable actors ---------------------------------------------------------------
+  [[nodiscard]] std::optional<running_handler> current_handler() const;
+  /// Gives up the handler that is running for this entry, or for a query if `at` is none, and
+  /// returns it. Its thread never returns to the processor. Unless the entry is applied, the
+  /// replica is suspended there. Call it from the group actor, and send the FSM caller a flush.
+  std::optional<handler_name> abandon(entry_id at);
+  /// In this process. A host of the processor that began before the last one is lost with it.
+  [[nodiscard]] std::uint32_t abandoned_calls() const { return abandoned_calls_.load(); }
+  /// See fault_log.
+  void reject_queries(const handler_name& in);
+  [[nodiscard]] std::vector<handler_name> rejected_queries() const;
+  void allow_queries(const std::string& actor, raft::log_index index);
 
   // ---- proposals from apply ---------------------------------------------------------------------
   /// From level 2 on: before that, a node of an older release would apply the entry differently.
@@ -170,14 +197,18 @@ class apply_monitor {
   void expire_deferred(clock::time_point now);
 
  private:
+  friend class handler_call;
   friend class processor_call;
+  void enter_handler(handler_call& call) { handler_.store(&call, std::memory_order_release); }
+  /// False if the call was abandoned.
+  bool leave_handler(handler_call& call);
   void enter(activity what, raft::log_index index);
   void leave(activity what);
   void note_request() { has_requested_ = true; }
   bool note_proposal_from_apply();
   void defer(deferred_proposal proposal);
   void release_requests();
-  void record_crash(entry_id at) const noexcept;
+  void record_crash(activity what, entry_id at, const handler_site* in) const noexcept;
 
   const std::string name_;
   const raft::group_id group_;
@@ -188,6 +219,10 @@ class apply_monitor {
   mutable std::mutex guard_;
   replica_facts facts_;
   std::vector<deferred_proposal> deferred_;  ///< of one call of apply
+
+  mutable std::mutex handler_guard_;  ///< keeps the call that handler_ points to from ending
+  std::atomic<handler_call*> handler_{nullptr};
+  std::atomic<std::uint32_t> abandoned_calls_{0};
 
   std::atomic<codec::replica_state> state_{codec::replica_state::loading};
   std::atomic<bool> has_version_to_activate_{false};

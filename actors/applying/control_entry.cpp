@@ -11,7 +11,10 @@ namespace troupe::actors {
 std::optional<entry_id> skipped_by(const raft::entry& e) {
   if (e.type != raft::entry_type::control) return std::nullopt;
   const auto decided = codec::decode_control(e.data.view());
-  if (!decided || decided->kind != codec::control_kind::skip) return std::nullopt;
+  if (!decided || (decided->kind != codec::control_kind::skip &&
+                   decided->kind != codec::control_kind::set_aside)) {
+    return std::nullopt;
+  }
   return entry_id{raft::log_index{decided->number}, decided->term};
 }
 
@@ -44,9 +47,13 @@ reply apply_control(persistence::state_batch& own, const raft::entry& e) {
       persistence::put_version(own, version);
       break;
     case codec::control_kind::skip:
+    case codec::control_kind::set_aside:
       record_skip(own, raft::log_index{decided->number});
       break;
     case codec::control_kind::keep:
+    case codec::control_kind::halt:
+    case codec::control_kind::rebuild:
+    case codec::control_kind::reject_queries:
       break;
   }
   return reply::ok();

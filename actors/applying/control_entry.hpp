@@ -11,7 +11,7 @@
 
 namespace troupe::actors {
 
-/// The entry that `e` orders every replica to skip; none if `e` is not a skip.
+/// The entry that `e` orders every replica to skip, or to apply with actors set aside.
 std::optional<entry_id> skipped_by(const raft::entry& e);
 
 /// Records that the command at `index` was not applied. Digests from before no longer compare.

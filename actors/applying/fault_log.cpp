@@ -22,13 +22,17 @@ namespace {
 constexpr std::string_view crash_word = "crash";
 constexpr std::string_view suspended_word = "suspended";
 constexpr std::string_view data_word = "data";
+constexpr std::string_view hang_word = "hang";
+constexpr std::string_view query_word = "query";
 
 signal_safe_line fault_line(std::string_view word, raft::group_id group, entry_id at,
-                            std::uint64_t detail) noexcept {
+                            std::uint64_t detail, std::string_view actor = {},
+                            std::string_view handler = {}) noexcept {
   signal_safe_line line;
   line << word << " " << group.value() << " " << at.index.value() << " " << at.term.value() << " "
-       << detail << "\n";
-  return line;
+       << detail;
+  if (!actor.empty()) line << " " << actor << " " << handler;
+  return line << "\n";
 }
 
 bool append_line(const std::string& path, const signal_safe_line& line) noexcept {
@@ -120,9 +124,17 @@ void fault_log::read_line(const std::string& line) {
   const entry_id at{raft::log_index{numbers[1]}, raft::term{numbers[2]}};
   const auto detail = numbers[3];
   const auto is = [detail](codec::replica_state s) { return detail == static_cast<unsigned>(s); };
-  if (word == crash_word && detail == identity_.program) {
+  handler_name in;
+  fields >> in.actor >> in.handler;
+  if ((word == crash_word || word == hang_word) && detail == identity_.program) {
     auto& record = crashes_[group][at];
-    record = {std::min(record.count + 1, crashes_to_suspend), std::nullopt};
+    const bool is_hang = word == hang_word;
+    record = {std::min(record.count + (is_hang ? 0 : 1), crashes_to_suspend), std::nullopt,
+              std::move(in), is_hang};
+  } else if (word == query_word && detail == identity_.program) {
+    auto& record = queries_[group][in.actor];
+    record = {std::min(record.count + 1, crashes_to_suspend), at.index, std::move(in.handler)};
+    has_queries_ = true;
   } else if (word == suspended_word && crashes_.contains(group) && crashes_[group].contains(at)) {
     crashes_[group][at].suspended_with = detail;
   } else if (word == data_word && is(codec::replica_state::diverged)) {
@@ -139,12 +151,23 @@ void fault_log::rewrite() const {
   std::string text;
   for (const auto& [group, entries] : crashes_) {
     for (const auto& [at, record] : entries) {
+      const auto& [actor, handler] = record.in;
       for (std::uint32_t i = 0; i < record.count; ++i) {
-        text += fault_line(crash_word, group, at, identity_.program).text();
+        text += fault_line(crash_word, group, at, identity_.program, actor, handler).text();
+      }
+      if (record.has_hung) {
+        text += fault_line(hang_word, group, at, identity_.program, actor, handler).text();
       }
       if (record.suspended_with) {
         text += fault_line(suspended_word, group, at, *record.suspended_with).text();
       }
+    }
+  }
+  for (const auto& [group, by_actor] : queries_) {
+    for (const auto& [actor, record] : by_actor) {
+      const auto line =
+          fault_line(query_word, group, {record.applied}, identity_.program, actor, record.handler);
+      for (std::uint32_t i = 0; i < record.count; ++i) text += line.text();
     }
   }
   for (const auto& [group, fault] : differences_) {
@@ -157,8 +180,27 @@ void fault_log::rewrite() const {
   }
 }
 
-void fault_log::record_crash(raft::group_id group, entry_id at) const noexcept {
-  append_line(path_, fault_line(crash_word, group, at, identity_.program));
+void fault_log::record_crash(raft::group_id group, entry_id at,
+                             const handler_site* in) const noexcept {
+  append_line(path_, in == nullptr
+                         ? fault_line(crash_word, group, at, identity_.program)
+                         : fault_line(crash_word, group, at, identity_.program,
+                                      in->actor_text().text(), in->handler_text().text()));
+}
+
+void fault_log::record_hang(raft::group_id group, entry_id at, const handler_name& in) {
+  const std::scoped_lock lock(guard_);
+  auto& record = crashes_[group][at];
+  record = {record.count, identity_.settings, in, true};
+  append_or_warn(path_, fault_line(hang_word, group, at, identity_.program, in.actor, in.handler));
+  append_or_warn(path_, fault_line(suspended_word, group, at, identity_.settings));
+}
+
+handler_name fault_log::handler_at(raft::group_id group, entry_id at) const {
+  const std::scoped_lock lock(guard_);
+  const auto entries = crashes_.find(group);
+  const bool is_known = entries != crashes_.end() && entries->second.contains(at);
+  return is_known ? entries->second.at(at).in : handler_name{};
 }
 
 std::map<entry_id, std::uint32_t> fault_log::crashes(raft::group_id group) const {
@@ -175,12 +217,51 @@ bool fault_log::suspends(raft::group_id group, entry_id at) {
   const auto entries = crashes_.find(group);
   if (entries == crashes_.end() || !entries->second.contains(at)) return false;
   auto& record = entries->second.at(at);
-  if (record.count < crashes_to_suspend) return false;
+  if (record.count < crashes_to_suspend && !record.has_hung) return false;
   if (!record.suspended_with) {
     record.suspended_with = identity_.settings;
     append_or_warn(path_, fault_line(suspended_word, group, at, identity_.settings));
   }
   return record.suspended_with == identity_.settings;
+}
+
+void fault_log::record_query_crash(raft::group_id group, raft::log_index applied,
+                                   const handler_site& in) const noexcept {
+  append_line(path_, fault_line(query_word, group, {applied}, identity_.program,
+                                in.actor_text().text(), in.handler_text().text()));
+}
+
+void fault_log::reject_queries(raft::group_id group, raft::log_index applied,
+                               const handler_name& in) {
+  const std::scoped_lock lock(guard_);
+  auto& record = queries_[group][in.actor];
+  const auto line =
+      fault_line(query_word, group, {applied}, identity_.program, in.actor, in.handler);
+  for (auto count = record.count; count < crashes_to_suspend; ++count) append_or_warn(path_, line);
+  record = {crashes_to_suspend, applied, in.handler};
+  has_queries_ = true;
+}
+
+std::vector<handler_name> fault_log::rejected_queries(raft::group_id group) const {
+  std::vector<handler_name> rejected;
+  if (!has_queries_) return rejected;
+  const std::scoped_lock lock(guard_);
+  if (const auto found = queries_.find(group); found != queries_.end()) {
+    for (const auto& [actor, record] : found->second) {
+      if (record.count == crashes_to_suspend) rejected.push_back({actor, record.handler});
+    }
+  }
+  return rejected;
+}
+
+void fault_log::allow_queries(raft::group_id group, const std::string& actor,
+                              raft::log_index index) {
+  const std::scoped_lock lock(guard_);
+  const auto found = queries_.find(group);
+  if (found == queries_.end() || !found->second.contains(actor)) return;
+  if (index <= found->second.at(actor).applied) return;
+  found->second.erase(actor);
+  rewrite();
 }
 
 void fault_log::record_difference(raft::group_id group, const replica_fault& fault) {
@@ -201,7 +282,7 @@ replica_fault fault_log::difference(raft::group_id group) const {
 
 void fault_log::forget(raft::group_id group) {
   const std::scoped_lock lock(guard_);
-  if (crashes_.erase(group) + differences_.erase(group) > 0) rewrite();
+  if (crashes_.erase(group) + differences_.erase(group) + queries_.erase(group) > 0) rewrite();
 }
 
 }  // namespace troupe::actors

@@ -101,8 +101,14 @@ void processor_call::report_crash() const noexcept {
   line << "group " << monitor_.name() << ": the process crashed in " << name_of(what_);
   if (what_ == activity::apply) {
     line << " at entry " << at_.index.value() << " of term " << at_.term.value();
-    monitor_.record_crash(at_);
   }
+  if (handler_ != nullptr) {
+    line << ", in "
+         << handler_phrase(monitor_.name(), handler_->actor_text().text(),
+                           handler_->handler_text().text())
+                .text();
+  }
+  monitor_.record_crash(what_, at_, handler_);
   line << "\n";
   static_cast<void>(line.write_to(STDERR_FILENO));
 }

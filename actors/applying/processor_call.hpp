@@ -32,6 +32,11 @@ class processor_call {
   /// The call that this thread is in; null outside a processor.
   static processor_call* current();
 
+  [[nodiscard]] apply_monitor& monitor() const { return monitor_; }
+  [[nodiscard]] entry_id at() const { return at_; }
+  /// For handler_call; null when the handler has returned.
+  void set_handler(const handler_site* running) { handler_ = running; }
+
   /// The processor sends a query, or a proposal that needs no special handling.
   void note_request();
   /// True if a proposal made now must go through defer(). Logs a warning for the first proposal
@@ -41,7 +46,7 @@ class processor_call {
   /// result, which no replica can be allowed to depend on: then `fail` is called instead.
   void defer(clock::time_point deadline, std::function<void()> send, completion fail);
 
-  /// Async-signal-safe: names the group on standard error and records a crash inside apply.
+  /// Async-signal-safe: names the group and the handler on standard error, and records the crash.
   void report_crash() const noexcept;
 
  private:
@@ -49,6 +54,7 @@ class processor_call {
   activity what_;
   entry_id at_;
   processor_call* outer_;
+  const handler_site* handler_ = nullptr;
   bool has_requested_ = false;
 };
 

@@ -29,7 +29,7 @@ class signal_safe_line {
   }
 
  private:
-  std::array<char, 256> bytes_{};
+  std::array<char, 2048> bytes_{};  ///< an actor's key takes up to 768
   std::size_t size_ = 0;
 };
 

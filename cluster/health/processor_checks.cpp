@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "cluster/health/checks.hpp"
+#include "groups/group_problem.hpp"
 
 namespace troupe::health {
 namespace {
@@ -40,6 +41,30 @@ remedy& start_first(remedy& fix, const node_set& ids) {
                    action::start_node, ids);
 }
 
+/// The rest of a node's message is advice, given without knowing the other nodes' state.
+std::string condition_of(const replica_problem& p) {
+  return p.message.substr(0, std::min(p.message.find(". "), p.message.find("; ")));
+}
+
+bool is_in_handler(const replica_problem& p) {
+  return condition_of(p).find(handler_mark) != std::string::npos;
+}
+
+/// Precedes a command that gives up data, so that it is never the only one.
+remedy& inspect_first(remedy& fix, std::string_view words, const std::string& group) {
+  return fix.say(words).say(command_of({action::show_group, {}, group}));
+}
+
+/// The command is safe whatever the other replicas have done, because it asks them first.
+remedy remedy_for_handler(const shared_problem& p) {
+  remedy fix;
+  fix.offer(p.index.is_none() ? "reject that actor's queries, and resume the shard: "
+                              : "set that actor's work aside, and resume the shard: ",
+            {action::set_aside, {}, p.group, {}, p.index, p.term});
+  return fix.offer("; or restart " + node_names(p.nodes) + " with a fixed program",
+                   action::fix_program, p.nodes, p.group);
+}
+
 /// Skipping an entry that some replica has applied may undo an acknowledged write.
 remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& cluster) {
   remedy fix;
@@ -54,8 +79,9 @@ remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& clus
   if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
     return start_first(fix.say("; before skipping the entry, "), unknown);
   }
-  return fix.offer("; or, at level 2, drop that command on every replica: ",
-                   {action::skip_entry, {}, p.group, {}, p.index, p.term});
+  return inspect_first(fix, "; or check the replicas: ", p.group)
+      .offer("; then, at level 2, drop that command on every replica: ",
+             {action::skip_entry, {}, p.group, {}, p.index, p.term});
 }
 
 remedy remedy_for_conflict(const shared_problem& p, const cluster_picture& cluster) {
@@ -65,8 +91,10 @@ remedy remedy_for_conflict(const shared_problem& p, const cluster_picture& clust
         "keep every data directory: each side may have writes that the other is missing. Compare "
         "the nodes' logs, then see docs/how-to/recover.md");
   }
-  return remedy("the other nodes keep working, but " + node_name(id) +
-                " may have writes that they are missing: ")
+  remedy fix("the other nodes keep working, but " + node_name(id) +
+             " may have writes that they are missing");
+  return inspect_first(fix, "; compare the replicas: ", p.group)
+      .say("; to give those writes up, ")
       .offer(restart_empty, {action::restart_empty, id})
       .then(", then: ", {action::replace_member, id});
 }
@@ -76,9 +104,10 @@ remedy remedy_for_no_majority(const shared_problem& p, const cluster_picture& cl
   if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
     return start_first(fix, unknown).say(": another replica may make a majority");
   }
-  fix.say(
-      "fix the processor, and copy each node's data directory: the other replicas are "
-      "overwritten by the one that you keep");
+  inspect_first(fix, "fix the processor, and compare the replicas: ", p.group)
+      .say(
+          "; then copy each node's data directory: the other replicas are overwritten by the one "
+          "that you keep");
   for (const auto id : p.nodes) {
     fix.offer(fix.options.empty() ? ": " : "; or: ", {action::keep_replica, id, p.group});
   }
@@ -104,13 +133,24 @@ remedy remedy_for_unregistered(const shared_problem& p, const cluster_picture& c
   }
   fix.offer("add " + what + " again; or, if it was removed on purpose, ", action::fix_program,
             p.nodes, name);
-  if (!p.app.empty()) return fix.offer("delete its data: ", {action::remove_app, {}, name});
+  if (!p.app.empty()) {
+    return fix.say("check what is stored: troupectl group list")
+        .offer("; then delete its data: ", {action::remove_app, {}, name});
+  }
   return fix.offer("save the data: ", {action::back_up, {}, name + ".backup"})
       .then("; then: ", {action::remove_group, {}, name});
 }
 
 remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
   const auto nodes = node_names(p.nodes);
+  if (p.kind == "faulty_query") {
+    return remedy()
+        .offer("restart " + nodes + " with a fixed program", action::fix_program, p.nodes, p.group)
+        .say(", or resume the actor to try again; see docs/how-to/repair-a-processor.md");
+  }
+  const auto has_level_4 = [](const node_report* node) { return node->level >= 4; };
+  if (is_in_handler(p) && std::ranges::any_of(cluster.nodes(), has_level_4))
+    return remedy_for_handler(p);
   if (p.kind == "not_founded") {
     const auto missing = nodes_with(cluster, p.group, false);
     if (missing.empty()) {
@@ -148,8 +188,9 @@ void check_problems(const cluster_picture& cluster, findings& out) {
       for (const auto& [name, replica] : *replicas) {
         for (const auto& problem : replica.problems) {
           const bool is_whole_app = problem.kind == "unregistered" && !replica.app.empty();
-          // Each suspended entry needs a command of its own.
-          const auto entry = problem.kind == "suspended" ? problem.index : raft::log_index{};
+          // Each of these entries needs a command of its own.
+          const bool has_command = problem.kind == "suspended" || is_in_handler(problem);
+          const auto entry = has_command ? problem.index : raft::log_index{};
           const auto at = merged.try_emplace(
               {is_whole_app ? replica.app : name, problem.kind, entry},
               shared_problem{problem, is_whole_app ? std::string() : name, replica.app});
@@ -160,13 +201,10 @@ void check_problems(const cluster_picture& cluster, findings& out) {
   }
   for (const auto& [key, p] : merged) {
     const auto on = " on " + node_names(p.nodes) + ": ";
-    // The rest of a node's message is advice, given without knowing the other nodes' state.
-    const auto condition =
-        p.message.substr(0, std::min(p.message.find(". "), p.message.find("; ")));
     const auto* kind = find_kind(p.kind);
     out.push_back({kind == nullptr ? kind_named("replica_fault") : *kind,
                    p.group.empty() ? "app " + p.app + on + "the program does not add it"
-                                   : ("group " + p.group).append(on).append(condition),
+                                   : ("group " + p.group).append(on).append(condition_of(p)),
                    remedy_for(p, cluster), *p.nodes.begin(), p.group, p.app});
   }
 }

@@ -69,7 +69,7 @@ placement::node_list caught_up_members(const raft::core_status& leader,
 
 void add_replica(placement::report_message& report, const group_entry& entry,
                  const group_status& status, std::uint64_t bytes) {
-  const auto is_fault = [](const auto& p) { return p.kind != problem_kind::replies_differ; };
+  const auto is_fault = [](const auto& p) { return impairs_replica(p.kind); };
   if (!status.available || entry.is_stand_in() || !held_up(entry).empty() ||
       std::ranges::any_of(status.problems, is_fault)) {
     report.node.unfit_to_lead.push_back(entry.id());

@@ -121,7 +121,8 @@ readiness_scope scope_of_readiness(const node_parts& node,
 bool is_leaderless_shard(const node_facts& facts, const group_entry& entry,
                          const group_status& status) {
   const auto patience = facts.tick * facts.election_timeout_ticks * timeouts_to_find_leader;
-  return entry.is_shard() && status.available && status.problems.empty() &&
+  return entry.is_shard() && status.available &&
+         std::ranges::none_of(status.problems, impairs_replica, &group_problem::kind) &&
          status.core.soft.leader.is_none() && clock::now() - entry.added_at() > patience;
 }
 

@@ -58,6 +58,7 @@ void entry_run::begin_writing() {
   has_written_ = true;
   if (is_new_epoch_) begin_epoch(w_, codec::checksum64(entry_id_));
   adopt(active_);  // a schema from level 2
+  for (const auto& actor : set_aside_) set_pause(w_, actor, pause_reason::by_operator);
 }
 
 void entry_run::adopt(const schema& stored) {
@@ -91,6 +92,12 @@ reply entry_run::operator()(const call_command& call) {
   if (!target) return failed_reply(std::move(target).error());
 
   begin_writing();
+  if (std::ranges::count(set_aside_, call.actor) > 0) {
+    // Not a failed reply, which would undo the pause. Not recorded either, so a retry can run it.
+    finish_writing();
+    return reply::ok(encode_reply(
+        call_reply{.failure = {error_code::refused, "an operator set the actor aside", {}}}));
+  }
   const auto called =
       w_.has_workers ? work_.queue_call(call, record.row()) : work_.run_call(call, *target);
   if (!called) return failed_reply(called.error());

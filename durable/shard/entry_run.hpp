@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "durable/shard/work_run.hpp"
 
@@ -15,6 +17,9 @@ class entry_run {
   /// The arguments must outlive it. If `is_skipped`, each handler fails without running.
   entry_run(const app_definition& app, std::string_view group, const schema& active, shard_write& w,
             const command& entry, const leader_stamp& stamp, bool is_skipped);
+
+  /// Pauses these actors before any handler runs, as an operator's control_command would.
+  void set_aside(std::vector<actor_address> actors) { set_aside_ = std::move(actors); }
 
   reply operator()(const call_command& call);
   /// The caller has checked the schema.
@@ -58,6 +63,7 @@ class entry_run {
   const std::string entry_id_;
   const run_scope scope_;
   work_run work_;
+  std::vector<actor_address> set_aside_;
   bool is_new_epoch_;
   bool has_written_ = false;
 };

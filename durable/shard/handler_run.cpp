@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/applying/handler_call.hpp"
 #include "codec/checksum.hpp"
 #include "codec/utf8.hpp"
 #include "durable/encoding/value_reader.hpp"
@@ -61,6 +62,7 @@ handler_run::handler_run(const run_scope& scope, const actor_address& actor,
 
 run_result handler_run::invoke(const actor_definition& type, const handler_definition& handler,
                                handler_input input) {
+  const actors::handler_call running({actor_.type, actor_.key, handler.name});
   auto result = run_or_fail(type, handler, std::move(input));
   tables_.hold_back_on_conflict();
   return result;

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/applying/handler_call.hpp"
 #include "durable/shard/admission.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/entry_run.hpp"
@@ -31,6 +32,7 @@ reply entry_run::operator()(const control_command& control) {
       set_pause(w_, actor, pause_reason::by_operator);
       break;
     case actor_action::resume:
+      actors::allow_queries(actor.type, actor.key);
       forgive(w_, actor);
       end_pause(w_, actor);
       break;
@@ -38,6 +40,7 @@ reply entry_run::operator()(const control_command& control) {
       done.count = purge_inbox(w_, actor, false);
       break;
     case actor_action::erase:
+      actors::allow_queries(actor.type, actor.key);
       work_.delete_actor(actor);
       done.count = purge_inbox(w_, actor, true);
       forgive(w_, actor);

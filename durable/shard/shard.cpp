@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <iterator>
 #include <stdexcept>
+#include <vector>
 
+#include "actors/applying/handler_call.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/cached_batch.hpp"
 #include "durable/shard/decoded_actors.hpp"
@@ -114,7 +116,44 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
   return declared;
 }
 
+/// An entry's data, and what an operator has decided about it.
+struct marked_entry {
+  std::string_view command;
+  bool is_skipped = false;
+  std::vector<actor_address> set_aside{};
+};
+
+/// See actors::fsm_caller_options::skipped_prefix.
+marked_entry read_marks(const command& entry) {
+  auto data = entry.data.view();
+  if (!data.starts_with(skipped_mark)) return {data};
+  data.remove_prefix(1);
+  const auto end = data.find('\n');
+  if (!data.starts_with(skipped_mark) || end == std::string_view::npos) return {data, true};
+  marked_entry marked{data.substr(end + 1)};
+  // Without inboxes, work can only be set aside as dead letters.
+  marked.is_skipped = entry.level < codec::group_level::level_3;
+  for (auto rest = data.substr(1, end - 1); !rest.empty() && !marked.is_skipped;) {
+    const auto word = rest.substr(0, rest.find(' '));
+    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+    const auto actor = actors::percent_decoded(word);
+    const auto slash = actor.find('/');
+    marked.set_aside.push_back({actor.substr(0, slash), actor.substr(slash + 1)});
+  }
+  return marked;
+}
+
 }  // namespace
+
+struct shard::entry_memory {
+  entry_memory(const shard_limits& limits, std::uint32_t shard_count)
+      : cache(limits.cache_bytes_max / shard_count, shard_count > 1),
+        decoded(limits.decoded_bytes_max / shard_count) {}
+
+  shard_cache cache;
+  decoded_actors decoded;
+  unrecorded_row_types unrecorded;
+};
 
 shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
              std::uint32_t index)
@@ -123,18 +162,16 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
       limits_(limits),
       place_{index, app_->shard_count},
       group_(codec::shard_group_name(app_->name, index, app_->shard_count)),
-      cache_(std::make_unique<shard_cache>(limits.cache_bytes_max / app_->shard_count,
-                                           app_->shard_count > 1)),
-      decoded_(std::make_unique<decoded_actors>(limits.decoded_bytes_max / app_->shard_count)),
-      unrecorded_(std::make_unique<unrecorded_row_types>()),
+      memory_(std::make_shared<entry_memory>(limits, app_->shard_count)),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
 
 shard::~shard() = default;
 
 reply shard::apply(const command& entry, state_batch& rows) {
-  const bool is_skipped = entry.data.view().starts_with(skipped_mark);
-  auto sent = decode_command(entry.data.view().substr(is_skipped ? 1 : 0));
+  auto marked = read_marks(entry);
+  const bool is_skipped = marked.is_skipped;
+  auto sent = decode_command(marked.command);
   if (!sent) return failed_reply(std::move(sent).error());
   if (const auto needs = level_of(sent->command);
       needs > std::max(entry.level, codec::group_level::level_2)) {
@@ -145,10 +182,11 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");
   }
-  cached_batch batch(rows, *cache_, entry.index);
+  const auto memory = memory_;  // see entry_memory
+  cached_batch batch(rows, memory->cache, entry.index);
   shard_write w{batch, limits_, batch.shard()};
-  w.unrecorded = unrecorded_.get();
-  w.decoded = decoded_.get();
+  w.unrecorded = &memory->unrecorded;
+  w.decoded = &memory->decoded;
   w.handler_clock = handler_clock_;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   // Before the conflict, which a restore may be meant to end.
@@ -181,7 +219,9 @@ reply shard::apply(const command& entry, state_batch& rows) {
   }
 
   w.earlier = applied_->earlier.get();
-  entry_run current(*app_, group_, *applied_->active, w, entry, sent->stamp, is_skipped);
+  const auto active = applied_->active;  // an abandoned handler may outlive applied_
+  entry_run current(*app_, group_, *active, w, entry, sent->stamp, is_skipped);
+  current.set_aside(std::move(marked.set_aside));
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
@@ -208,6 +248,12 @@ reply shard::apply(const command& entry, state_batch& rows) {
 reply shard::query(std::string_view request, const state_view& view) const {
   auto sent = decode_query(request);
   if (!sent) return failed_reply(std::move(sent).error());
+  const auto* const asked = std::get_if<actor_query>(&*sent);
+  if (asked != nullptr && actors::rejects_queries(asked->actor.type, asked->actor.key)) {
+    return reply::refused(
+        "a query of this actor crashed or hung, so its queries are rejected until the program "
+        "changes or an operator resumes the actor");
+  }
   auto record = load_record(view);
   if (record.status.restore.is_unfinished && acts_on_state(*sent)) {
     return failed_reply(unfinished_restore(app_->name));
@@ -239,8 +285,8 @@ bool shard::query_may_scan(std::string_view request) const {
 }
 
 void shard::loaded(const state_view& view) {
-  cache_->is_valid = false;  // a repaired replica may have other actors under the same shard row
-  unrecorded_->clear();
+  // Also because a repaired replica may have other actors under the same shard row.
+  memory_ = std::make_shared<entry_memory>(limits_, app_->shard_count);
   const auto record = load_record(view);
   uncommitted_ = {.status = record.status, .is_reloaded = true};
   has_written_ = true;
@@ -257,7 +303,7 @@ void shard::committed() {
   summary.version = applied_->earlier
                         ? served_version{applied_->earlier->version, applied_->earlier_hash, newest}
                         : served_version{newest, applied_->hash, newest};
-  summary.status.unrecorded = unrecorded_->first();
+  summary.status.unrecorded = memory_->unrecorded.first();
   // The next batch is likely to be as large.
   uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
   if (on_commit_) on_commit_(summary);

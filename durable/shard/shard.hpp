@@ -18,10 +18,7 @@
 
 namespace troupe::durable {
 
-class decoded_actors;
-struct shard_cache;
 struct shard_record;
-class unrecorded_row_types;
 
 /// A subclass may add the leadership hooks, which this class does not use.
 class shard : public processor {
@@ -70,6 +67,10 @@ class shard : public processor {
     [[nodiscard]] bool is_of(const shard_record& record) const;
   };
 
+  /// What entries keep in memory. loaded() replaces it, because a handler that was abandoned
+  /// (actors/applying/handler_call.hpp) may still use the old one.
+  struct entry_memory;
+
   [[nodiscard]] std::shared_ptr<const checked_schema> schema_of(const shard_record& record,
                                                                 const state_view& view) const;
   [[nodiscard]] shard_record load_record(const state_view& view) const;
@@ -84,9 +85,7 @@ class shard : public processor {
   const std::string group_;
   std::function<std::uint64_t()> query_clock_;
   std::uint64_t (*handler_clock_)() = nullptr;
-  const std::unique_ptr<shard_cache> cache_;
-  const std::unique_ptr<decoded_actors> decoded_;
-  const std::unique_ptr<unrecorded_row_types> unrecorded_;
+  std::shared_ptr<entry_memory> memory_;
   commit_summary uncommitted_;
   bool has_written_ = false;                       ///< since the last commit
   std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry

@@ -43,7 +43,6 @@ class unrecorded_row_types {
  public:
   void add(row_type_command unrecorded);
   void remove(const row_type_command& recorded);
-  void clear() { waiting_.clear(); }
   /// Null if there is none.
   [[nodiscard]] std::shared_ptr<const row_type_command> first() const;
 

@@ -75,6 +75,7 @@ void member::tend_processor(clock::time_point now) {
       state != codec::replica_state::healthy && state != codec::replica_state::loading;
   if (!is_faulty && !monitor_->has_version_to_activate()) return;
   const auto facts = monitor_->facts();
+  control_->leave_spared_handler(facts);
   if (core_->soft().role == raft::role::leader && control_->lead(facts, is_faulty, now)) {
     story_->hands_over(true);
   }

@@ -1,11 +1,13 @@
 #include "groups/member/processor_control.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/replica_watch.hpp"
+#include "groups/replicas/set_aside.hpp"
 #include "groups/replicas/watched_replica.hpp"
 #include "groups/tables/neighbours.hpp"
 
@@ -48,7 +50,51 @@ raft::expected<raft::proposed, raft::refusal> processor_control::propose(const c
   return of_.core.propose(entry, std::nullopt, raft::entry_type::control);
 }
 
+void processor_control::leave_spared_handler(const actors::replica_facts& facts) {
+  if (!facts.stuck_handler || facts.stuck_handler->at.index.is_none()) return;
+  const auto& [at, name] = *facts.stuck_handler;
+  // A stuck replica reads only so far ahead, so the decision may be out of its reach.
+  const bool is_known_to_peers =
+      !facts.to_set_aside.contains(at) && facts.advice.skipped.contains(at.index);
+  if (facts.spares(at, name) || is_known_to_peers || at.index <= facts.applied) {
+    halt({control_kind::halt, at.index.value(), at.term});
+  }
+}
+
+codec::halt_reply processor_control::halt(const codec::control& at) {
+  const auto abandoned = of_.monitor.abandoned_calls();
+  auto reply = halt_replica(of_.monitor, at);
+  if (of_.monitor.abandoned_calls() != abandoned) actors::send(of_.fsm_caller, actors::flush{});
+  return reply;
+}
+
+void processor_control::set_aside(control_request&& r) {
+  const auto entry = of_.node.groups->find(of_.spec.id);
+  // A shard that was stuck during an upgrade has not applied the new level.
+  const auto level = std::max(of_.level.level(), of_.node.facts->nodes->agreed());
+  if (!entry || !of_.spec.gate || of_.spec.gate->skipped_prefix().empty()) {
+    return r.done->fail(error_code::refused, "group '" + of_.spec.name + "' has no actors");
+  }
+  if (level < codec::group_level::level_4) {
+    return r.done->fail(error_code::refused,
+                        "group '" + of_.spec.name +
+                            "': this needs level 4. Upgrade every node, then run troupectl "
+                            "finish-upgrade");
+  }
+  const actors::entry_id at{raft::log_index{r.wanted.number}, r.wanted.term};
+  halt_round round{r.wanted, of_.node.facts->self, of_.core.soft().term,
+                   of_.monitor.facts().to_set_aside.contains(at)};
+  for (const auto node : of_.core.peers().members()) round.replies[node] = std::nullopt;
+  round.replies[round.leader] = halt(r.wanted);
+  run_set_aside(std::move(round), entry, of_.node.links,
+                [done = std::move(r.done)](result outcome) { done->answer(std::move(outcome)); });
+}
+
 bool processor_control::carry_out(control_request&& r) {
+  if (r.wanted.kind == control_kind::halt) {
+    r.done->answer(response{raft::bytes(codec::encode_halt_reply(halt(r.wanted))), {}, {}});
+    return false;
+  }
   const bool is_keep = r.wanted.kind == control_kind::keep;
   const auto target = is_keep ? raft::node_id{r.wanted.number} : of_.core.soft().leader;
   const auto& group = of_.spec.name;
@@ -57,7 +103,8 @@ bool processor_control::carry_out(control_request&& r) {
                  "node " + to_string(target) + " is not a member of group '" + group + "'");
   } else if (target == of_.node.facts->self) {
     if (is_keep) return keep_replica(*r.done);
-    commit(std::move(r));
+    const bool is_undecided = r.wanted.kind == control_kind::set_aside && r.wanted.handlers.empty();
+    is_undecided ? set_aside(std::move(r)) : commit(std::move(r));
   } else if (target.is_none() || !r.may_forward) {
     r.done->fail(error_code::no_leader, "group '" + group + "' has no leader");
   } else {

@@ -27,6 +27,9 @@ class processor_control {
 
   /// For the leader, after every input. True if it has begun to transfer leadership.
   bool lead(const actors::replica_facts& facts, bool is_faulty, clock::time_point now);
+  /// For a replica that is stuck: abandons a handler that an operator has already set aside, as
+  /// happens if the replica reaches the entry before it reads the decision.
+  void leave_spared_handler(const actors::replica_facts& facts);
   /// True: the member has to start again.
   bool carry_out(control_request&& r);
 
@@ -34,6 +37,8 @@ class processor_control {
   void activate_version(std::uint32_t version);
   raft::expected<raft::proposed, raft::refusal> propose(const codec::control& c);
   void commit(control_request&& r);
+  codec::halt_reply halt(const codec::control& at);
+  void set_aside(control_request&& r);
   bool keep_replica(actors::promise& done);
 
   replica of_;

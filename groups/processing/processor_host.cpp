@@ -42,7 +42,21 @@ struct served_processor {
   std::timed_mutex busy;
   std::atomic<std::uint64_t> newest_host{0};  ///< the only one that still has something to say
   bool was_leader = false;
+  std::uint32_t abandoned_calls = 0;  ///< the monitor's count when this was made
 };
+
+/// The thread of an abandoned handler holds `busy` forever, so later hosts share another object.
+void replace_if_abandoned(std::shared_ptr<served_processor>& served,
+                          const persistence::group_state& data) {
+  const auto* monitored = dynamic_cast<const actors::monitored_state*>(&data);
+  const auto abandoned = monitored == nullptr ? 0 : monitored->monitor().abandoned_calls();
+  if (abandoned == served->abandoned_calls) return;
+  auto next = std::make_shared<served_processor>(served->object);
+  next->abandoned_calls = abandoned;
+  next->was_leader = served->was_leader;
+  ++served->newest_host;
+  served = std::move(next);
+}
 
 /// The processor for one of its hosts, and nobody else meanwhile. False when a newer host has it,
 /// which may keep it for long while it loads.
@@ -357,9 +371,13 @@ host_actor::behavior_type make_host(self_pointer self, std::shared_ptr<served_pr
 }  // namespace
 
 processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_pool> pool) {
-  const auto served = std::make_shared<served_processor>(std::move(p));
-  return [served, pool](caf::actor_system& system,
-                        const std::shared_ptr<persistence::group_state>& data) {
+  // Shared by the copies of the function. A group's members start one after another.
+  const auto current = std::make_shared<std::shared_ptr<served_processor>>(
+      std::make_shared<served_processor>(std::move(p)));
+  return [current, pool](caf::actor_system& system,
+                         const std::shared_ptr<persistence::group_state>& data) {
+    replace_if_abandoned(*current, *data);
+    const auto served = *current;
     const actors::spawns_processors apart(dynamic_cast<const never_blocks*>(served->object.get()) ==
                                           nullptr);
     return served->object->may_block()

@@ -168,6 +168,9 @@ actors::peer_advice advise(const replica_set& all, std::uint32_t pinned) {
   if (all.own().state == replica_state::healthy) return advice;
   for (const auto& [node, report] : all.replicas) {
     if (is_out_of_service(report->state)) advice.out_of_service.insert(node);
+    if (report->state == replica_state::healthy && !report->last_skipped.is_none()) {
+      advice.skipped.insert(report->last_skipped);
+    }
   }
   able.insert(able.end(), all.unreported.begin(), all.unreported.end());
   advice.is_majority_healthy = is_majority(able, all.members);

@@ -27,17 +27,35 @@ std::string_view summary_of(replica_state state) {
   return {};
 }
 
-std::string keep_command(const std::string& group) {
-  return "troupectl group keep " + group + " --node N";
+constexpr const char* rebuild_advice =
+    ". It serves again once it is rebuilt from a healthy replica. If there is none, choose the "
+    "replica to keep; see troupectl doctor";
+
+/// Starts with handler_mark.
+std::string in_handler(const std::string& group, const actors::handler_name& name) {
+  return " in " + std::string(actors::handler_phrase(group, name.actor, name.handler).text());
 }
 
-std::string rebuild_advice(const std::string& group) {
-  return ". It serves again once it is rebuilt from a healthy replica. If there is none, choose "
-         "the replica to keep: " +
-         keep_command(group);
+/// `at` is none for a query.
+group_problem handler_problem(problem_kind kind, std::string_view condition,
+                              const std::string& group, actors::entry_id at,
+                              const actors::handler_name& name) {
+  const auto index = to_string(at.index);
+  const auto term = to_string(at.term);
+  const bool is_query = at.index.is_none();
+  return {kind,
+          std::string(condition) + in_handler(group, name) +
+              (is_query ? ", in a query" : ", at entry " + index + " of term " + term) +
+              ". Deploy a fixed program, or set the actor aside: troupectl group set-aside " +
+              group + (is_query ? "" : " --index " + index + " --term " + term),
+          at.index, at.term};
 }
 
-group_problem stuck_problem(const actors::replica_facts& facts) {
+group_problem stuck_problem(const std::string& group, const actors::replica_facts& facts) {
+  if (const auto& handler = facts.stuck_handler) {
+    return handler_problem(problem_kind::stuck, "the processor is stuck", group, handler->at,
+                           handler->name);
+  }
   const bool is_apply = facts.stuck_in == actors::activity::apply;
   std::string text = "the processor is stuck in " + std::string(name_of(facts.stuck_in));
   if (is_apply) text += " after entry " + to_string(facts.applied);
@@ -49,6 +67,11 @@ group_problem stuck_problem(const actors::replica_facts& facts) {
 
 group_problem suspended_problem(const std::string& group, const actors::replica_facts& facts) {
   const auto at = facts.halted.at;
+  if (!facts.halted_in.actor.empty()) {
+    return handler_problem(problem_kind::suspended,
+                           "the replica is suspended because the process crashed or hung", group,
+                           at, facts.halted_in);
+  }
   const auto index = to_string(at.index);
   const auto term = to_string(at.term);
   const auto* fix = facts.advice.successor.is_none()
@@ -86,7 +109,7 @@ std::optional<group_problem> fault_of(const std::string& group,
   const auto differs_at = facts.difference.at.index;
   switch (facts.fault().state) {
     case replica_state::stuck:
-      return stuck_problem(facts);
+      return stuck_problem(group, facts);
     case replica_state::suspended:
       return suspended_problem(group, facts);
     case replica_state::unsupported_version:
@@ -94,12 +117,14 @@ std::optional<group_problem> fault_of(const std::string& group,
     case replica_state::applied_skipped:
       return group_problem{problem_kind::diverged,
                            "this replica has applied an entry that entry " +
-                               to_string(facts.halted.at.index) + " skips" + rebuild_advice(group),
+                               to_string(facts.halted.at.index) + " skips" + rebuild_advice,
                            facts.halted.at.index};
     case replica_state::diverged:
       return group_problem{problem_kind::diverged,
-                           "this replica holds different data than the others at entry " +
-                               to_string(differs_at) + rebuild_advice(group),
+                           (facts.difference.at == facts.halted.at && !differs_at.is_none()
+                                ? "unlike another replica, this one could not apply entry "
+                                : "this replica holds different data than the others at entry ") +
+                               to_string(differs_at) + rebuild_advice,
                            differs_at};
     case replica_state::no_majority:
       return group_problem{
@@ -107,8 +132,7 @@ std::optional<group_problem> fault_of(const std::string& group,
           "the replicas hold different data" +
               (differs_at.is_none() ? "" : " at entry " + to_string(differs_at)) +
               " and no majority agrees, so the group has stopped. Start the nodes that are down, "
-              "or make apply deterministic and choose the replica to keep: " +
-              keep_command(group),
+              "or make apply deterministic and choose the replica to keep; see troupectl doctor",
           differs_at};
     case replica_state::healthy:
     case replica_state::loading:
@@ -124,6 +148,15 @@ void describe_processor(const actors::apply_monitor& monitor, group_status& stat
   status.processor_exceptions = monitor.exceptions();
   if (auto fault = fault_of(monitor.name(), facts)) status.problems.push_back(*std::move(fault));
   if (facts.difference.state != replica_state::healthy) status.replicas_differ = true;
+  if (const auto rejected = monitor.rejected_queries(); !rejected.empty()) {
+    const auto others = rejected.size() - 1;
+    status.problems.push_back(
+        {problem_kind::faulty_query,
+         "a query crashed or hung" + in_handler(monitor.name(), rejected.front()) +
+             ", so that actor's queries are rejected" +
+             (others == 0 ? "" : ", as are those of " + std::to_string(others) + " more") +
+             ". Deploy a fixed program"});
+  }
   if (!facts.replies_differ_at.is_none()) {
     status.problems.push_back({problem_kind::replies_differ,
                                "the replicas store the same data but returned different responses "

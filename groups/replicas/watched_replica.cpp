@@ -124,7 +124,9 @@ bool watched_replica::check_progress(clock::time_point now) {
   }
   const bool is_hook = progress_.busy_with == actors::activity::hook;
   const bool is_stuck = stalled_for_ >= (is_hook ? hook_stuck_after_ : stuck_after_);
+  const auto handler = is_stuck ? monitor_.current_handler() : std::nullopt;
   monitor_.record([&](actors::replica_facts& f) {
+    f.stuck_handler = handler;
     f.stuck_in = is_stuck ? progress_.busy_with : actors::activity::none;
     f.waits_for_request = is_stuck && monitor_.has_requested();
   });

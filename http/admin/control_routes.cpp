@@ -46,9 +46,24 @@ std::optional<codec::control> control_in(std::string_view body, const control_ro
                         raft::term{needs_term ? read["term"].get<std::uint64_t>() : 0}};
 }
 
-void send_control(const exchange_ptr& call, node& running, const std::string& group,
-                  const codec::control& wanted) {
-  control_group(running, group, wanted, [call](const error& e) {
+/// Without an index and a term it is for a query.
+std::optional<codec::control> set_aside_in(std::string_view body) {
+  auto read = parse_json(body);
+  if (!read.is_object()) return std::nullopt;
+  const auto force = read.value("force", decltype(read)(false));
+  read.erase("force");
+  constexpr control_route route{"", codec::control_kind::skip, "index", 1, UINT64_MAX, ""};
+  auto wanted = read.empty() ? codec::control{} : control_in(read.dump(), route);
+  if (!wanted || !force.is_boolean()) return std::nullopt;
+  wanted->kind = codec::control_kind::set_aside;
+  wanted->is_forced = force.get<bool>();
+  return wanted;
+}
+
+void pass_on_control(const exchange_ptr& call, node& running, const std::string& group,
+                     const std::optional<codec::control>& wanted, const char* form) {
+  if (!wanted) return call->respond(invalid_argument(std::string("body: must be ") + form));
+  control_group(running, group, *wanted, [call](const error& e) {
     call->respond(e.code == error_code::ok ? json_answer({{"accepted", true}}) : answer_of(e));
   });
 }
@@ -59,7 +74,7 @@ void pin_group(const exchange_ptr& call, const std::shared_ptr<node>& running,
   const auto name = group.substr(0, group.find(':'));
   const auto app = durable::find_app(*running, name);
   const auto workers = app && wanted.number != 0 ? app->workers() : nullptr;
-  if (!workers) return send_control(call, *running, group, wanted);
+  if (!workers) return pass_on_control(call, *running, group, wanted, "");
   workers->versions([call, weak = std::weak_ptr(running), name, group, wanted](const auto& all) {
     if (!all) return call->respond(answer_of(all.error()));
     if (all->active > wanted.number) {
@@ -70,7 +85,7 @@ void pin_group(const exchange_ptr& call, const std::shared_ptr<node>& running,
            {}}));
     }
     call->post([call, weak, group, wanted] {
-      if (const auto alive = weak.lock()) send_control(call, *alive, group, wanted);
+      if (const auto alive = weak.lock()) pass_on_control(call, *alive, group, wanted, "");
     });
   });
 }
@@ -96,18 +111,20 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
     raise_level(call, *running);
   });
   for (const auto& route : control_route_table) {
-    routes.add(
-        "POST", route.path, [running, &route](const exchange_ptr& call, const std::string& group) {
-          const auto wanted = control_in(call->request().body, route);
-          if (!wanted) {
-            return call->respond(invalid_argument(std::string("body: must be ") + route.form));
-          }
-          if (route.kind == codec::control_kind::pin) {
-            return pin_group(call, running, group, *wanted);
-          }
-          send_control(call, *running, group, *wanted);
-        });
+    routes.add("POST", route.path,
+               [running, &route](const exchange_ptr& call, const std::string& group) {
+                 const auto wanted = control_in(call->request().body, route);
+                 if (wanted && route.kind == codec::control_kind::pin) {
+                   return pin_group(call, running, group, *wanted);
+                 }
+                 pass_on_control(call, *running, group, wanted, route.form);
+               });
   }
+  routes.add("POST", "/admin/v1/groups/{group}/set-aside",
+             [running](const exchange_ptr& call, const std::string& group) {
+               pass_on_control(call, *running, group, set_aside_in(call->request().body),
+                               R"({"index":N,"term":N} or {}, optionally with "force":true)");
+             });
 }
 
 }  // namespace troupe::http

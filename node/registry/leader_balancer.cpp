@@ -26,7 +26,7 @@ using balancer_self = actors::woken_actor::stateful_pointer<balancer_state>;
 /// Led by another node, though we should lead it and, as far as we know, hold its log.
 bool should_come_here(const group_status& s, raft::group_id group) {
   const auto& c = s.core;
-  const auto is_fault = [](const auto& p) { return p.kind != problem_kind::replies_differ; };
+  const auto is_fault = [](const auto& p) { return impairs_replica(p.kind); };
   if (std::any_of(s.problems.begin(), s.problems.end(), is_fault)) return false;
   return !c.soft.leader.is_none() && c.soft.leader != c.self && c.peers.is_voter(c.self) &&
          !c.peers.is_joint() && c.applied == c.last && leading_rank(group, c.peers, c.self) == 0;

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "actors/apply_command.hpp"
+#include "actors/applying/apply_gate.hpp"
 #include "actors/applying/control_entry.hpp"
 #include "actors/applying/monitored_state.hpp"
 #include "actors/applying/processor_threads.hpp"
@@ -163,6 +164,67 @@ TEST_CASE("other settings get one more attempt at a suspended entry") {
   CHECK_FALSE(file.suspends({1, 2}, poison));
   file.crash({1, 2}, poison);
   CHECK(file.suspends({1, 3}, poison));
+}
+
+TEST_CASE("the handler of a crash or a hang outlives the process, whatever its key holds") {
+  const fault_file file;
+  const std::string key = std::string("a b\n%41\xff/") + std::string(247, '"');
+  const actors::handler_site site{"type", key, "add"};
+  CHECK(actors::percent_decoded(site.name().actor) == "type/" + key);
+  const bool hangs = GENERATE(true, false);
+  if (hangs) {
+    actors::fault_log(file.path, {1, 1}).record_hang(file.group, poison, site.name());
+  } else {
+    actors::fault_log(file.path, {1, 1}).record_crash(file.group, poison, &site);
+  }
+  CHECK(file.suspends({1, 1}, poison) == hangs);
+  CHECK(actors::fault_log(file.path, {1, 1}).handler_at(file.group, poison) == site.name());
+  CHECK_FALSE(file.suspends({2, 1}, poison));
+}
+
+TEST_CASE("two crashes in an actor's queries reject them until a later entry allows them") {
+  const fault_file file;
+  const actors::handler_site site{"type", "key", "read"};
+  const auto reopened = [&file] { return actors::fault_log(file.path, {1, 1}); };
+  reopened().record_query_crash(file.group, log_index{5}, site);
+  CHECK(reopened().rejected_queries(file.group).empty());
+  reopened().record_query_crash(file.group, log_index{5}, site);
+  reopened().allow_queries(file.group, "type/key", log_index{5});
+  CHECK(reopened().rejected_queries(file.group) == std::vector{site.name()});
+  reopened().allow_queries(file.group, "type/key", log_index{6});
+  CHECK(reopened().rejected_queries(file.group).empty());
+}
+
+TEST_CASE("a suspended replica resumes only when the actor of its own fault is set aside") {
+  const auto node = std::make_shared<actors::apply_monitors>();
+  const raft::group_id group{7};
+  const auto monitor = std::make_shared<actors::apply_monitor>("app", group);
+  const auto started = [&] {
+    return actors::apply_gate(actors::monitored_state::open(
+        std::make_shared<persistence::memory_state>(), monitor, node));
+  };
+  const auto set_aside = [](const char* actor) {
+    auto decision = std::make_shared<raft::entry>();
+    decision->type = raft::entry_type::control;
+    decision->data = raft::bytes(codec::encode_control(
+        {codec::control_kind::set_aside, poison.index.value(), poison.term, {{actor, "add"}}}));
+    return raft::entries{decision};
+  };
+  raft::entry bad;
+  bad.index = poison.index;
+  bad.term = poison.term;
+  bad.type = raft::entry_type::data;
+  node->faults().record_hang(group, poison, {"t/second", "add"});
+
+  auto gate = started();
+  gate.read_ahead(set_aside("t/first"));
+  CHECK(gate.decide(bad) == actors::apply_gate::decision::halt);
+  CHECK_FALSE(gate.may_resume());
+  gate.read_ahead(set_aside("t/second"));
+  CHECK(gate.may_resume());
+  gate = started();
+  CHECK(gate.decide(bad) == actors::apply_gate::decision::skip);
+  CHECK(gate.actors_to_set_aside(bad) == std::set<std::string>{"t/first", "t/second"});
 }
 
 TEST_CASE("a difference outlives the process, and lines that cannot be read are ignored") {

@@ -20,9 +20,20 @@ TEST_CASE("a control has fixed bytes, and an unknown kind or an oversized versio
   CHECK_FALSE(codec::decode_control(whole + '\1'));
   CHECK_FALSE(codec::decode_control(whole.substr(0, 3)));
   CHECK_FALSE(codec::decode_control(std::string("\x93\x00\x07\x02", 4)));
-  CHECK_FALSE(codec::decode_control("\x93\x05\x07\x02"));
+  CHECK_FALSE(codec::decode_control("\x93\x09\x07\x02\x90\xc2"));
   CHECK_FALSE(
       codec::decode_control(codec::encode_control({codec::control_kind::pin, 1ULL << 32U})));
+}
+
+TEST_CASE("a decision to set an actor aside has fixed bytes, and only encoded names") {
+  codec::control aside{codec::control_kind::set_aside, 7, raft::term{2}, {{"t/k", "h"}}, true};
+  CHECK(samples::to_hex(codec::encode_control(aside)) == "930507029192a3742f6ba168c3");
+  CHECK(*codec::decode_control(codec::encode_control(aside)) == aside);
+  const codec::halt_reply halted{codec::halt_outcome::halted, aside.handlers[0]};
+  CHECK(samples::to_hex(codec::encode_halt_reply(halted)) == "920192a3742f6ba168");
+  CHECK(*codec::decode_halt_reply(codec::encode_halt_reply(halted)) == halted);
+  aside.handlers[0].actor = "t/k t/l";
+  CHECK_FALSE(codec::decode_control(codec::encode_control(aside)));
 }
 
 TEST_CASE("a batch of reports has fixed bytes, and its checkpoints must ascend") {

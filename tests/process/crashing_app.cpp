@@ -1,14 +1,18 @@
-// A server with two apps of one actor type, whose handlers can crash the process or hang. With the
-// environment variable APP_IS_FIXED it stands for the program after a fix.
+// A server with two apps whose handlers can crash the process or hang. With the environment
+// variable APP_IS_FIXED it stands for the program after a fix. APP_IS_SHARDED gives the second app
+// two shards.
 //
 // `crashing_app whoami ADDRESS USER PASSWORD KEY` is a native client that prints its caller().
 #include <unistd.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
+#include <thread>
 #include <troupe/actor.hpp>
 #include <troupe/client.hpp>
 #include <troupe/server.hpp>
+#include <troupe/workflow.hpp>
 
 namespace {
 
@@ -28,10 +32,41 @@ struct whoami {
   TROUPE_FIELDS(whoami)
 };
 
+// NOLINTNEXTLINE(misc-no-recursion): it overflows the stack on purpose
+int recurse(const volatile int* outer) {
+  const volatile int depth = *outer + 1;
+  return depth == 0 ? 0 : recurse(&depth) + depth;
+}
+
+/// `fault` is empty, "overflow", or a folder in which to wait for a file named after this process.
+void commit_fault(const std::string& fault) {
+  if (is_fixed || fault.empty()) return;
+  if (const int depth = 0; fault == "overflow") std::cerr << recurse(&depth);
+  while (!std::filesystem::exists(fault + '/' + std::to_string(::getpid()))) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
+  }
+}
+
+struct risky_add {
+  std::string fault;
+  TROUPE_FIELDS(risky_add, fault)
+};
+
+struct risky_read {
+  std::string fault;
+  TROUPE_FIELDS(risky_read, fault)
+};
+
+/// Adds to three actors in one entry, with the fault in the second.
+struct spread {
+  std::string fault;
+  TROUPE_FIELDS(spread, fault)
+};
+
 struct counter {
   int total = 0;
   TROUPE_FIELDS(counter, total)
-  using api = troupe::list<add, hang, whoami>;
+  using api = troupe::list<add, hang, whoami, risky_add, risky_read, spread>;
 
   int on(troupe::context& c, add m) {
     if (m.in_timer) {
@@ -43,6 +78,53 @@ struct counter {
   }
   void on(troupe::context& c, hang m) { c.effect(m); }
   std::string on(troupe::context& c, whoami /*m*/) { return c.caller(); }
+  int on(troupe::context& /*c*/, const risky_add& m) {
+    commit_fault(m.fault);
+    return ++total;
+  }
+  int on(const troupe::context& /*c*/, const risky_read& m) const {
+    commit_fault(m.fault);
+    return total;
+  }
+  void on(troupe::context& c, const spread& m) {
+    c.send<counter>("before", risky_add{});
+    c.send<counter>("bad; $(key)", risky_add{m.fault});
+    c.send<counter>("after", risky_add{});
+  }
+};
+
+struct job {
+  bool waits_in_destructor = false;
+  TROUPE_FIELDS(job, waits_in_destructor)
+};
+
+struct work {
+  TROUPE_FIELDS(work)
+};
+
+/// Both mistakes are made when the result of the first step arrives.
+struct task {
+  TROUPE_FIELDS(task)
+
+  struct guard {
+    troupe::workflow& w;
+    ~guard() { w.effect(work{}).get(); }  // NOLINT(bugprone-exception-escape): the mistake
+  };
+
+  static void run(troupe::workflow& w, const job& given) {
+    w.effect(work{}).get();
+    if (given.waits_in_destructor) {
+      const guard held{w};
+      return w.effect(work{}).get();
+    }
+    for (;;) {
+      try {
+        return w.effect(work{}).get();
+      } catch (...) {
+        w.log("trying again");
+      }
+    }
+  }
 };
 
 troupe::app counters(const char* name) {
@@ -70,6 +152,9 @@ int main(int argc, char** argv) {
   if (argc == 6 && std::string(argv[1]) == "whoami") return print_caller(argv + 2);
   return troupe::server{troupe::without_nacos}
       .add(counters("first"))
-      .add(counters("second"))
+      .add(counters("second")
+               .shards(std::getenv("APP_IS_SHARDED") != nullptr ? 2 : 1)
+               .workflows<task>()
+               .effect<work>([](work, const troupe::attempt&) {}))
       .run(argc, argv);
 }

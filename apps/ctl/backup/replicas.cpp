@@ -121,8 +121,9 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
 
 bool is_impaired(const json& replica) {
   const auto problems = problems_in(replica);
-  return std::any_of(problems.begin(), problems.end(),
-                     [](const auto& problem) { return problem.kind != "replies_differ"; });
+  return std::any_of(problems.begin(), problems.end(), [](const auto& problem) {
+    return problem.kind != "replies_differ" && problem.kind != "faulty_query";
+  });
 }
 
 std::map<std::string, planned_group> plan_groups(const std::vector<group_listing>& listings) {

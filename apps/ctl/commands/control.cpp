@@ -1,4 +1,4 @@
-// troupectl group pin, unpin, skip and keep: docs/how-to/upgrade-a-processor.md.
+// troupectl group pin, unpin, skip, set-aside and keep: docs/how-to/repair-a-processor.md.
 #include <cstdint>
 #include <string>
 
@@ -14,6 +14,7 @@ struct control_arguments {
   std::uint64_t index = 0;
   std::uint64_t term = 0;
   std::uint64_t node = 0;
+  bool is_forced = false;
 };
 
 raft::expected<nlohmann::json, failure> send_control(session& s, const std::string& group,
@@ -62,6 +63,20 @@ outcome skip_entry(session& s, const control_arguments& a) {
                           " is skipped; replicas that have applied it are rebuilt");
 }
 
+outcome set_aside(session& s, const control_arguments& a) {
+  nlohmann::json body{{"force", a.is_forced}};
+  if (a.index == 0) {
+    return post_control(s, a.group, "set-aside", body,
+                        "the actor's queries are rejected until it is resumed");
+  }
+  body.update({{"index", a.index}, {"term", a.term}});
+  return post_control(s, a.group, "set-aside", body,
+                      "continues past entry " + std::to_string(a.index) +
+                          "\nunless a replica had applied it, the actor is paused; see: troupectl "
+                          "app paused " +
+                          a.group.substr(0, a.group.find(':')));
+}
+
 outcome keep_replica(session& s, const control_arguments& a) {
   return post_control(s, a.group, "keep", {{"node", a.node}},
                       "the other replicas are rebuilt from node " + std::to_string(a.node));
@@ -89,6 +104,17 @@ void add_control_commands(CLI::App& group, command& selected) {
   skip->add_option("--index", skipped->index, "log index of the entry, as shown by doctor")
       ->required();
   skip->add_option("--term", skipped->term, "term of the entry, as shown by doctor")->required();
+
+  const auto [aside, at] =
+      add("set-aside", "pause the actor whose handler hangs or crashes, and resume its shard",
+          set_aside);
+  auto* index = aside->add_option("--index", at->index,
+                                  "log index of the entry, as shown by doctor; none for a query");
+  auto* term = aside->add_option("--term", at->term, "term of the entry, as shown by doctor");
+  index->check(CLI::PositiveNumber)->needs(term);
+  term->needs(index);
+  aside->add_flag("--force", at->is_forced,
+                  "do not wait for a lost node; this may undo writes that it acknowledged");
 
   const auto [keep, kept] =
       add("keep", "resolve diverged replicas: keep one and discard the others", keep_replica);

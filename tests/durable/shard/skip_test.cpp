@@ -1,4 +1,5 @@
-// Entries that an operator has skipped, because one of their handlers crashed the process.
+// Entries that an operator has skipped, or applied with an actor set aside, because one of their
+// handlers crashed the process or hung.
 #include <catch2/catch.hpp>
 
 #include "tests/durable/shard/test_shard.hpp"
@@ -15,7 +16,60 @@ reply apply_skipped(test_shard& s, const shard_command& command) {
   return s.apply_bytes(skipped_mark + bytes);
 }
 
+reply apply_without(test_shard& s, const std::string& key, const shard_command& command) {
+  auto bytes = encode(command);
+  set_stamp(bytes, s.stamp);
+  const auto type = test_shard::call_of(key, {}).actor.type;
+  return s.apply_bytes(std::string(2, skipped_mark) + type + '/' + key + " \n" + bytes);
+}
+
+void resume_actor(test_shard& s, const std::string& key) {
+  s.apply(control_command{actor_action::resume, test_shard::call_of(key, {}).actor});
+  s.drain();
+}
+
 }  // namespace
+
+TEST_CASE("a call to an actor that is set aside pauses it, and can be retried after a resume") {
+  test_shard s;
+  auto call = test_shard::call_of("a", {{verb::note, "once"}});
+  call.idempotency_key = "k";
+  REQUIRE(apply_without(s, "a", call).success);
+  CHECK(s.apply(call).code == error_code::overloaded);
+  CHECK(s.notes("a").empty());
+  resume_actor(s, "a");
+  CHECK(s.call(call).failure.code == error_code::ok);
+  CHECK(s.notes("a") == "once");
+}
+
+TEST_CASE("the work of an actor that is set aside waits, and the rest of its entry runs") {
+  test_shard s;
+  const std::vector<step> noting{{verb::note, "x"}};
+  std::string expected = "x";
+  SECTION("a message") {
+    const std::vector<step> sending{{verb::send, "a", 0, noting}, {verb::send, "b", 0, noting}};
+    REQUIRE(apply_without(s, "a", test_shard::call_of("c", sending)).success);
+    CHECK(s.notes("b") == "x");
+  }
+  SECTION("a timer") {
+    for (const auto* key : {"a", "b"}) s.call(key, {{verb::set_timer, "t", 5, noting}});
+    s.stamp.time_ms += 5;
+    REQUIRE(apply_without(s, "a", tick_command{}).success);
+    CHECK(s.notes("b") == "x");
+  }
+  SECTION("an effect's result") {
+    s.call("a", {{verb::effect, "x"}});
+    const auto effect = s.effects().at(0);
+    const effect_done_command done{effect.id, effect.effect_key, {}, encode_value(expected)};
+    REQUIRE(apply_without(s, "a", done).success);
+    expected = "1=x";
+  }
+  s.drain();
+  CHECK(s.notes("a").empty());
+  CHECK(s.dead_letters().empty());
+  resume_actor(s, "a");
+  CHECK(s.notes("a") == expected);
+}
 
 TEST_CASE("a skipped call fails, and so do its retries") {
   test_shard s;

@@ -1,0 +1,48 @@
+// set_aside: how a leader ends the fault of one actor's handler. It asks every replica to halt at
+// the entry, and decides from their replies. Independent of actors' data.
+//
+// A replica that has halted cannot complete the entry later, so no write can be acknowledged
+// between the replies and the decision. Reports could not guarantee that, because they may be old.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "actors/result.hpp"
+#include "codec/control.hpp"
+
+namespace troupe::actors {
+class apply_monitor;
+class peer_links;
+}  // namespace troupe::actors
+
+namespace troupe::groups {
+
+class group_entry;
+
+struct halt_round {
+  codec::control wanted;  ///< of kind set_aside, without actors
+  raft::node_id leader;
+  raft::term term;           ///< the leader's
+  bool is_repeated = false;  ///< an actor has already been set aside at this entry
+  /// For every member; nullopt if it did not respond.
+  std::map<raft::node_id, std::optional<codec::halt_reply>> replies{};
+};
+
+/// A control of kind set_aside, rebuild or reject_queries. Error: refused.
+raft::expected<codec::control, error> decide_set_aside(const halt_round& round);
+
+/// Asks the members that have no reply in `round` yet, and carries out the decision.
+void run_set_aside(halt_round round, std::shared_ptr<group_entry> entry,
+                   std::shared_ptr<actors::peer_links> links, completion done);
+
+/// Abandons the handler that the replica runs for this entry, or for a query that is stuck if the
+/// index is 0. Call it from the group actor, which must then send its FSM caller a flush.
+codec::halt_reply halt_replica(actors::apply_monitor& monitor, const codec::control& at);
+
+/// Carries out a control of kind rebuild or reject_queries. Thread-safe.
+void follow_decision(actors::apply_monitor& monitor, const codec::control& decided);
+
+}  // namespace troupe::groups
