@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <random>
 #include <thread>
 #include <utility>
@@ -390,6 +391,7 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
   }
   const std::lock_guard lock(guard_);
   wanted_ = std::move(placed->groups);
+  if (placed_) placed_->set_groups(wanted_);
   resharded_ = std::move(resharded);
   progress_ = {restore_state::receiving, wanted.backup, wanted_.size(), 0, {}, placed->left_out};
   return progress_;
@@ -560,6 +562,9 @@ bool restorer::load_plan() {
   actors::log_info("restoring a backup of {} groups", plan->groups.size());
   plan_ = *std::move(plan);
   phase_ = phase::marking;
+  std::vector<std::string> names;
+  std::ranges::transform(plan_->groups, std::back_inserter(names), &restored_group::name);
+  if (placed_) placed_->set_groups(names);
   const std::lock_guard lock(guard_);
   progress_.backup = plan_->backup;
   progress_.groups = plan_->groups.size();

@@ -274,6 +274,34 @@ void check_app_versions(const cluster_picture& cluster, findings& out) {
   }
 }
 
+/// Such a node is ready, so that an app can be removed by a rollout, but it fails the app's HTTP
+/// requests. One that stores replicas of the app reports them as unregistered instead.
+void check_app_hosts(const cluster_picture& cluster, findings& out) {
+  for (const auto& [name, app] : cluster.placement().apps) {
+    node_set without;
+    for (const auto* node : cluster.nodes()) {
+      const auto* placed = lookup(cluster.placement().nodes, node->id);
+      const auto is_of_app = [&app = name](const auto& each) { return each.second.app == app; };
+      const bool has_app = std::ranges::count(app.hosts, node->id) > 0 || node->apps.contains(name);
+      if (placed != nullptr && placed->is_registered && !has_app &&
+          std::ranges::none_of(node->unregistered, is_of_app)) {
+        without.insert(node->id);
+      }
+    }
+    if (without.empty() || app.hosts.empty()) continue;
+    const auto nodes = node_names(without);
+    out.push_back({kind_named("version"),
+                   ("app " + name + " is missing from the program of ").append(nodes) +
+                       ", where its HTTP requests fail",
+                   remedy().offer("restart " + nodes + " with the program that " +
+                                      node_name(app.hosts.front()) + " runs",
+                                  action::fix_program, without, name),
+                   *without.begin(),
+                   {},
+                   name});
+  }
+}
+
 void check_unknown_replicas(const cluster_picture& cluster, findings& out) {
   for (const auto* node : cluster.nodes()) {
     if (node->unaccounted.empty()) continue;
@@ -295,6 +323,7 @@ void check_placement(const cluster_picture& cluster, findings& out) {
   check_leaders(cluster, out);
   if (!placement.is_current) return check_directory_quorum(cluster, out);
   check_app_versions(cluster, out);
+  check_app_hosts(cluster, out);
   check_unknown_replicas(cluster, out);
   check_zone_layout(placement, out);
   if (!placement.is_enabled) return;

@@ -353,8 +353,7 @@ class restore_run {
     }
     for (const auto& app : apps_) {
       if (left_out.contains(app.name) || has_shard_of(check.new_shards, app.name)) continue;
-      // A single shard keeps running if it replaces the app that it was saved from.
-      const auto stopped = stopped_text(app.name, app.shard_count > 1);
+      const auto stopped = stopped_text(app.name);
       if (!stopped.empty()) summary.append("; ").append(app.name).append(stopped);
     }
     report_new_shards(check.new_shards, summary, more);
@@ -362,17 +361,19 @@ class restore_run {
     return check.verified;
   }
 
-  /// Follows the app's name. Empty if the app has been started since an earlier restore.
-  [[nodiscard]] std::string stopped_text(const std::string& app, bool is_stopped_by_restore) const {
+  /// Follows the app's name. Empty if the app runs: it may have been started meanwhile, and a
+  /// single shard keeps running if it replaces the app that it was saved from.
+  [[nodiscard]] std::string stopped_text(const std::string& app) {
     const auto until = " stopped until: troupectl app start " + app;
-    if (!is_repeated_) return (is_stopped_by_restore ? " is" : " may be") + until;
-    if (const auto listed = ask("GET", "/admin/v1/apps", {})) {
-      for (const auto& each : listed->value("apps", json::array())) {
-        if (each.value("name", "") != app) continue;
-        if (each.value("stopped", false)) return " is" + until;
-        // With a problem, such as a shard without a leader, the report may be outdated.
-        if (each.value("problem", json()).is_null()) return {};
-      }
+    if (!listed_apps_) {
+      const auto listed = ask("GET", "/admin/v1/apps", {});
+      listed_apps_ = listed ? listed->value("apps", json::array()) : json::array();
+    }
+    for (const auto& each : *listed_apps_) {
+      if (each.value("name", "") != app) continue;
+      if (each.value("stopped", false)) return " is" + until;
+      // With a problem, such as a shard without a leader, the report may be outdated.
+      if (each.value("problem", json()).is_null()) return {};
     }
     return " may be" + until;
   }
@@ -387,7 +388,7 @@ class restore_run {
       });
       summary += "; the shard count of " + app + " changed from " + std::to_string(saved_count) +
                  " to " + std::to_string(count);
-      const auto stopped = stopped_text(app, true);
+      const auto stopped = stopped_text(app);
       if (!stopped.empty()) summary += ", and it" + stopped;
       more["resharded"].push_back({{"app", app}, {"from", saved_count}, {"to", count}});
     }
@@ -430,6 +431,7 @@ class restore_run {
   std::vector<std::string> optional_;  ///< groups that the cluster need not have
   std::vector<std::string> left_out_;  ///< those of them that it does not have
   bool is_repeated_ = false;           ///< an earlier command has restored this backup
+  std::optional<json> listed_apps_;    ///< after the restore
   progress_line line_;
 };
 

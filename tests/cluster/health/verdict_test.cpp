@@ -478,6 +478,22 @@ TEST_CASE("each fault of placement is reported with its remedy") {
     placement.apps["shop"].blocked_by = {two};
     expected = "app shop: version 2 is not supported by node 2";
   }
+  SECTION("a node that has neither an app nor replicas of it") {
+    placement.apps["mail"].hosts = {one, two};
+    expected = "version: app mail is missing from the program of node 3";
+  }
+  SECTION("an app that a node has just added, or that no node has, is missing nowhere") {
+    placement.apps["mail"].hosts = {one, two};
+    seen.nodes[2].apps["mail"] = {};
+    placement.apps["old"] = {};
+    CHECK(lines_of(seen).empty());
+    return;
+  }
+  SECTION("a node that stores an app's replicas without the app is reported once") {
+    placement.apps["shop"].hosts = {one, two};
+    unregister(seen.nodes[2], "shop:0");
+    expected = "unregistered: app shop on node 3";
+  }
   SECTION("a replica that the directory does not know") {
     seen.nodes[1].unaccounted = {"old:1"};
     expected = "node 2 keeps replicas that the directory does not place there: old:1";
