@@ -125,8 +125,9 @@ std::string read_groups(codec::backup_reader& reader, std::map<std::string, save
 
 /// Empty, or why it failed.
 std::string write_shards(const codec::backup_app& app, const saved_shards& saved,
-                         const placement::directory& cluster, scratch_states& scratch,
-                         backup_output& out, std::vector<new_shard>& written) {
+                         codec::group_level level, const placement::directory& cluster,
+                         scratch_states& scratch, backup_output& out,
+                         std::vector<new_shard>& written) {
   const auto saved_count = static_cast<std::uint32_t>(saved.by_name.size());
   std::vector<const state_view*> from;
   persistence::version_record version;
@@ -147,7 +148,7 @@ std::string write_shards(const codec::backup_app& app, const saved_shards& saved
 
   std::vector<state_batch*> to(app.shard_count);
   for (auto& state : to) state = &scratch.add();
-  const auto why = durable::reshard(from, to, app.has_workers, durable::backup_origin);
+  const auto why = durable::reshard(from, to, app.has_workers, durable::backup_origin, level);
   if (why.code != error_code::ok) return why.message;
   for (std::uint32_t i = 0; i < app.shard_count; ++i) {
     const auto name = codec::shard_group_name(app.name, i, app.shard_count);
@@ -174,10 +175,13 @@ raft::expected<std::vector<new_shard>, std::string> reshard_backup(
   std::map<std::string, saved_shards> saved;
   for (const auto& app : apps) saved.try_emplace(app.name);
   auto why = read_groups(reader, saved, scratch, out);
+  // A backup of a level that this release does not know is rejected later.
+  const auto level = static_cast<codec::group_level>(
+      std::min(head->level, static_cast<std::uint32_t>(codec::newest_group_level)));
   std::vector<new_shard> written;
   for (const auto& app : apps) {
     if (!why.empty()) break;
-    why = write_shards(app, saved.at(app.name), cluster, scratch, out, written);
+    why = write_shards(app, saved.at(app.name), level, cluster, scratch, out, written);
     if (!why.empty()) why.insert(0, "app " + app.name + " cannot change its shard count: ");
   }
   // First, because rows that could not be read look corrupt.

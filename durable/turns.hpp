@@ -30,7 +30,7 @@ struct turn_basis {
   std::uint64_t revision = 0;
   std::uint32_t version = 0;  ///< of the schema
   event_cursor cursor{};
-  /// Of the state and the last item's key. After a rollback, the numbers above can recur with other
+  /// Of the state and the items' keys. After a rollback, the numbers above can recur with other
   /// contents, and a cursor shows that only if events were lost.
   std::uint64_t digest = 0;
 };

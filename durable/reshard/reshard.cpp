@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "codec/checksum.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/channels.hpp"
+#include "durable/shard/item_keys.hpp"
 #include "durable/shard/table_types.hpp"
 #include "durable/shard/timer_table.hpp"
 #include "durable/shard/type_options.hpp"
@@ -116,21 +116,16 @@ shard_record first_record(const std::vector<old_shard>& from) {
 class resharding {
  public:
   resharding(std::vector<old_shard> from, std::span<state_batch* const> to, bool has_workers,
-             std::uint64_t origin)
+             std::uint64_t origin, codec::group_level level)
       : from_(std::move(from)), count_(static_cast<std::uint32_t>(to.size())) {
     auto first = first_record(from_);
     first.status.origin = origin;
+    first.status.level = std::max(first.status.level, level);
     first_id_ = (first.status.next_id + count_ - 1) / count_ * count_;
-    std::string histories;
-    for (const auto& shard : from_) histories += encode_fields(shard.record);
     for (std::uint32_t index = 0; index < count_; ++index) {
       first.status.place = {index, count_};
       first.status.next_id = first_id_ + index;
-      auto& w = to_.emplace_back(shard_write{*to[index], limits_, first});
-      w.has_workers = has_workers;
-      auto& entry_id = entry_ids_.emplace_back(encode_fields(first.status.place));
-      append_number(entry_id, codec::checksum64(histories));
-      w.entry_id = entry_id;
+      to_.emplace_back(shard_write{*to[index], limits_, first}).has_workers = has_workers;
     }
   }
 
@@ -191,7 +186,7 @@ class resharding {
         return deliver(decode_row<work_item>(value));
       case row_kind::timer:
       case row_kind::delayed:
-        return move_timer(key, value);
+        return move_timer(shard, key, decode_row<work_item>(value));
       case row_kind::timer_index: {
         auto& w = put_unique_row(codec::field_reader(value).read<actor_address>(), key, value);
         return lower(w.record.next_timer_ms, number_in(key));
@@ -394,17 +389,23 @@ class resharding {
       const auto received =
           load_channel(from_[peer].rows, shard.record.status.place.index).received;
       for_each_row(shard.rows, row_key(row_kind::outgoing, peer), [&](auto /*key*/, auto value) {
-        const auto message = decode_row<channel_message>(value);
-        if (message.sequence <= received || !message.item) return;
-        if (message.item->kind < work_kind::charge) deliver(*message.item);
+        auto message = decode_row<channel_message>(value);
+        auto& item = message.item;
+        if (message.sequence <= received || !item || item->kind >= work_kind::charge) return;
+        if (to_.front().has_workers) item->effect_key = travelling_key(message);
+        deliver(*item);
       });
     }
   }
 
-  void move_timer(std::string_view key, std::string_view value) {
-    auto& w = put_row(owner_in(key), key, value);
+  void move_timer(const old_shard& shard, std::string_view key, work_item item) {
+    auto& w = shard_for(owner_in(key));
+    // The key of one from level 3 depends on the old shard.
+    if (w.has_workers && has_lasting_keys(w.record.status)) {
+      item.effect_key = scheduled_key(shard.rows, shard.record, item);
+    }
+    w.batch.put(key, encode_fields(item));
     ++w.record.status.timers;
-    const auto item = decode_row<work_item>(value);
     if (item.kind >= work_kind::response) return;  // only a delayed message is charged
     charge(w, item);
     settle(w);
@@ -474,8 +475,7 @@ class resharding {
   const shard_limits limits_{};
   const std::vector<old_shard> from_;
   const std::uint32_t count_;
-  std::uint64_t first_id_ = 0;         ///< above every ID of the old shards
-  std::deque<std::string> entry_ids_;  ///< for the keys of a worker app's items
+  std::uint64_t first_id_ = 0;  ///< above every ID of the old shards
   std::deque<shard_write> to_;
   // By row key.
   std::map<std::string, type_options> options_;
@@ -485,7 +485,7 @@ class resharding {
 }  // namespace
 
 error reshard(std::span<const state_view* const> from, std::span<state_batch* const> to,
-              bool has_workers, std::uint64_t origin) {
+              bool has_workers, std::uint64_t origin, codec::group_level level) {
   try {
     std::vector<old_shard> shards;
     shards.reserve(from.size());
@@ -502,7 +502,7 @@ error reshard(std::span<const state_view* const> from, std::span<state_batch* co
       if (std::ranges::all_of(shards, &old_shard::is_unused)) return {};
       throw std::runtime_error("the saved group of that name is not an app");
     }
-    resharding(std::move(shards), to, has_workers, origin).run();
+    resharding(std::move(shards), to, has_workers, origin, level).run();
     return {};
   } catch (const std::runtime_error& e) {
     return {error_code::refused, e.what(), {}};

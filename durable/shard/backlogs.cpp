@@ -4,8 +4,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "codec/checksum.hpp"
 #include "durable/shard/channels.hpp"
+#include "durable/shard/item_keys.hpp"
 #include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
@@ -196,10 +196,7 @@ bool may_have_turn(const backlog& of) {
 }
 
 std::string next_item_key(const shard_write& w) {
-  std::string input = "i";
-  append_number(input, w.record.status.backlogs.items_added);
-  return hex_of_number(codec::checksum64(w.entry_id, input)) +
-         hex_of_number(codec::checksum64(input, w.entry_id));
+  return new_item_key(w.entry_id, 'i', w.record.status.backlogs.items_added);
 }
 
 void add_to_inbox(shard_write& w, const work_item& item) {

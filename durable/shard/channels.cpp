@@ -6,6 +6,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/shard/backlogs.hpp"
+#include "durable/shard/item_keys.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -96,7 +97,7 @@ void update_oldest_outgoing(shard_write& w) {
 }
 
 outgoing_batch read_batch(const state_view& view, const shard_status& status,
-                          const shard_limits& limits, channel_position after) {
+                          const shard_limits& limits, channel_position after, bool gives_keys) {
   const auto row = load_channel(view, after.peer);
   receive_command batch{status.place, after.peer, status.version, row.received, row.queued.bytes};
   batch.restore = status.restore.number;
@@ -107,6 +108,9 @@ outgoing_batch read_batch(const state_view& view, const shard_status& status,
     if (!next) break;
     after.sequence = next->sequence;
     add_to(out.size, queued_size(*next));
+    if (gives_keys && next->item && next->item->kind < work_kind::charge) {
+      next->item->effect_key = travelling_key(*next);
+    }
     batch.messages.push_back(*std::move(next));
   }
   if (!batch.messages.empty()) out.command = encode(shard_command(std::move(batch)));
@@ -177,12 +181,15 @@ bool delete_received(shard_write& w, std::span<const channel_position> received)
 }
 
 batches_reply read_batches(const state_view& view, const shard_status& status,
-                           const shard_limits& limits, const batches_query& query) {
+                           const shard_limits& limits, const batches_query& query,
+                           bool has_workers) {
+  const bool gives_keys = has_workers && has_lasting_keys(status);
   batches_reply out{status.outgoing_added};
   std::uint64_t bytes = 0;
   for (const auto& after : query.after) {
     if (bytes > batches_bytes_max) break;
-    bytes += out.batches.emplace_back(read_batch(view, status, limits, after)).command.size();
+    out.batches.push_back(read_batch(view, status, limits, after, gives_keys));
+    bytes += out.batches.back().command.size();
   }
   return out;
 }

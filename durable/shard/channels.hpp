@@ -22,8 +22,10 @@ void resync_channel(shard_write& w, std::uint32_t to);
 /// Deletes the messages up to these positions. Returns false if the entry's budget left some.
 /// Queues an empty message for a receiver whose position is beyond all that were sent.
 bool delete_received(shard_write& w, std::span<const channel_position> received);
+/// In a worker app the items get their keys here, so that a channel need not store them.
 batches_reply read_batches(const state_view& view, const shard_status& status,
-                           const shard_limits& limits, const batches_query& query);
+                           const shard_limits& limits, const batches_query& query,
+                           bool has_workers);
 
 // The receiver.
 

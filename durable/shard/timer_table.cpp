@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "durable/shard/item_keys.hpp"
 #include "durable/shard/schedule.hpp"
 
 namespace troupe::durable {
@@ -75,6 +76,10 @@ work_item repeat_timer(shard_write& w, const work_item& timer) {
   auto next = timer;
   next.time_ms = *due_ms;
   next.effect_key.clear();
+  if (w.has_workers && has_lasting_keys(w.record.status)) {
+    next.effect_key =
+        key_of_later_run(scheduled_key(w.batch, w.record, timer), timer.time_ms, next.time_ms);
+  }
   next.trace.clear();  // or the trace would never end
   remove_timer(w, timer);
   add_timer(w, next);

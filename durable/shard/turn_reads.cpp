@@ -6,6 +6,7 @@
 #include "codec/checksum.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/held_items.hpp"
+#include "durable/shard/item_keys.hpp"
 #include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
@@ -69,7 +70,10 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
   }
   out.basis.first = own->first;
   out.basis.items = static_cast<std::uint32_t>(out.items.size());
-  out.basis.digest = digest_of(out.state, out.items.back().key);
+  std::string keys;
+  for (const auto& item : out.items) keys += item.key;
+  out.basis.digest =
+      digest_of(out.state, has_lasting_keys(scope.shard.status) ? keys : out.items.back().key);
   return out;
 }
 
@@ -116,8 +120,8 @@ found_turns actors_with_work(const run_scope& scope, const std::string& from) {
 
 }  // namespace
 
-std::uint64_t digest_of(std::string_view state, std::string_view last_key) {
-  return codec::checksum64(state, last_key);
+std::uint64_t digest_of(std::string_view state, std::string_view keys) {
+  return codec::checksum64(state, keys);
 }
 
 raft::expected<found_turns, error> read_turns(const run_scope& scope, const turn_search& search) {

@@ -6,19 +6,27 @@
 #include "codec/checksum.hpp"
 #include "durable/shard/admission.hpp"
 #include "durable/shard/backlogs.hpp"
+#include "durable/shard/item_keys.hpp"
 #include "durable/shard/timer_table.hpp"
 #include "durable/shard/type_options.hpp"
 
 namespace troupe::durable {
 namespace {
 
+/// Empty if the item needs no key, or gets one from its inbox.
+std::string key_when_due(const shard_write& w, const work_item& item) {
+  const bool is_lasting = w.has_workers && has_lasting_keys(w.record.status);
+  return is_lasting ? scheduled_key(w.batch, w.record, item) : std::string();
+}
+
 /// See is_place_of_timer().
-work_item place_of(const work_item& timer) {
+work_item place_of(const shard_write& w, const work_item& timer) {
   return {.kind = work_kind::timer,
           .id = timer.id,
           .time_ms = timer.time_ms,
           .actor = timer.actor,
-          .timer_name = timer.timer_name};
+          .timer_name = timer.timer_name,
+          .effect_key = key_when_due(w, timer)};
 }
 
 /// Nullopt if it has been cancelled or replaced.
@@ -335,6 +343,7 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   if (is_response) {
     auto lost = item;
     lost.payload.clear();
+    if (has_lasting_keys(w_.record.status)) lost.effect_key.clear();  // it is another item
     lost.failure = {error_code::outcome_unknown, "an operator purged the response", {}};
     return messages_.push(std::move(lost));
   }
@@ -396,6 +405,7 @@ void work_run::fire_delayed(const timer_ref& due) {
     remove_delayed(w_, *item);
     refund(w_, *item);
   }
+  item->effect_key = key_when_due(w_, *item);
   messages_.push(*std::move(item));
 }
 
@@ -413,7 +423,7 @@ void work_run::fire_timers() {
     if (!must_wait(w_, due.actor) && try_timer(*timer) == pause_reason::none) continue;
     written_bytes_ += size_of(*timer);
     unindex_timer(w_, *timer);
-    add_to_inbox(w_, place_of(*timer));
+    add_to_inbox(w_, place_of(w_, *timer));
   }
   update_next_timer(w_);
 }

@@ -9,6 +9,7 @@
 #include "durable/shard/call_record.hpp"
 #include "durable/shard/event_log.hpp"
 #include "durable/shard/held_items.hpp"
+#include "durable/shard/item_keys.hpp"
 #include "durable/shard/result_check.hpp"
 #include "durable/shard/turn_reads.hpp"
 #include "durable/shard/work_run.hpp"
@@ -37,6 +38,19 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
     charge(state.size());
   } catch (const handler_failure& e) {
     return {how::failed, as_final({e.code(), e.what(), {}})};
+  }
+  if (has_lasting_keys(scope_.shard.status)) {
+    // The others get their keys from this entry's inbox or channel.
+    const auto give_key = [this](work_item& scheduled) {
+      scheduled.effect_key = new_item_key(scope_.entry_id, 'd', scheduled.id);
+    };
+    for (auto& message : messages_) {
+      if (message.time_ms > scope_.shard.status.now_ms) give_key(message);
+    }
+    std::ranges::for_each(deadlines_, give_key);
+    for (auto& [name, change] : timers_) {
+      if (change.next) give_key(*change.next);
+    }
   }
   state_ = state.empty() ? std::string(encoded_defaults) : std::move(state);
   return {.response = given.value};
@@ -115,14 +129,22 @@ std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
     return std::nullopt;
   }
   const auto record = load_actor(w_.batch, w_.record, basis.actor);
+  if (record.revision != basis.revision ||
+      std::min(record.version, running.version) > basis.version) {
+    return std::nullopt;
+  }
   const auto offset =
       scope_.earlier != nullptr ? find_next_item(w_.batch, running, own, record.state).offset : 0U;
   if (!offset || (*offset > 0 && basis.items > 1)) return std::nullopt;
-  const auto last = item_in_inbox(w_.batch, own, *offset + basis.items - 1);
-  const bool holds = record.revision == basis.revision &&
-                     std::min(record.version, running.version) <= basis.version &&
-                     digest_of(record.state, last.effect_key) == basis.digest;
-  return holds ? offset : std::nullopt;
+  const auto last_key = item_in_inbox(w_.batch, own, *offset + basis.items - 1).effect_key;
+  // A turn of one item, or one that was read at level 3.
+  if (digest_of(record.state, last_key) == basis.digest) return offset;
+  if (!has_lasting_keys(w_.record.status)) return std::nullopt;
+  std::string keys;
+  for (std::uint32_t i = 0; i + 1 < basis.items; ++i) {
+    keys += item_in_inbox(w_.batch, own, i).effect_key;
+  }
+  return digest_of(record.state, keys + last_key) == basis.digest ? offset : std::nullopt;
 }
 
 void work_run::finish_turn(const finished_turn& done) {

@@ -46,8 +46,13 @@ std::shared_ptr<const app_definition> definition_of(const registration& app) {
   return defined;
 }
 
-worker_shard::worker_shard(registration_ptr first, std::uint32_t shard_index, shard_limits limits)
-    : app(std::move(first)), shard_index_(shard_index), limits_(limits) {
+worker_shard::worker_shard(registration_ptr first, std::uint32_t shard_index, shard_limits limits,
+                           codec::group_level first_level, std::uint64_t origin)
+    : app(std::move(first)),
+      stamp{1'000'000, origin},
+      level(first_level),
+      shard_index_(shard_index),
+      limits_(limits) {
   restart();
   const auto declared =
       apply(declare_command{app->encoded_schema, {shard_index, app->shard_count}});

@@ -30,7 +30,9 @@ class worker_shard {
  public:
   /// Declares the schema.
   explicit worker_shard(registration_ptr first = registered(described_app()),
-                        std::uint32_t shard_index = 0, shard_limits limits = {});
+                        std::uint32_t shard_index = 0, shard_limits limits = {},
+                        codec::group_level first_level = codec::newest_group_level,
+                        std::uint64_t origin = 7);
 
   /// Starts a new process on the same state.
   void restart();
@@ -64,7 +66,8 @@ class worker_shard {
 
   registration_ptr app;
   // Of the next entry.
-  leader_stamp stamp{1'000'000, 7};
+  leader_stamp stamp;
+  codec::group_level level;
   std::uint64_t index = 1;
   std::uint64_t term = 1;
   codec::group_level level = codec::newest_group_level;
