@@ -9,6 +9,7 @@
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/peers/next_book.hpp"
 #include "node/node_internals.hpp"
+#include "placement/wording.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -90,10 +91,15 @@ class node_change : public std::enable_shared_from_this<node_change> {
 
   void note(const placement::directory& state) {
     if (const auto* found = placement::lookup(state.nodes, id_)) record_ = *found;
+    const bool is_paused = state.mode == placement::placement_mode::paused;
     for (const auto& [id, group] : state.groups) {
       const bool needs_node =
           group.is_shard() ? group.counts_on(id_) : placement::has(group.possible_voters, id_);
       if (needs_node && groups_left_++ == 0) first_left_ = group.name;
+      // A move that has begun finishes during a pause.
+      const bool needs_move =
+          group.is_shard() ? group.desired.contains(id_) : group.desired.is_voter(id_);
+      waits_for_resume_ = waits_for_resume_ || (is_paused && needs_move);
     }
   }
 
@@ -114,6 +120,10 @@ class node_change : public std::enable_shared_from_this<node_change> {
   void remove_record() {
     if (groups_left_ == 0) {
       return propose(placement::remove_node{id_}, &node_change::report_leaving);
+    }
+    if (waits_for_resume_) {
+      const placement::wait paused{placement::wait_reason::placement_paused, {}, {}};
+      return fail(error_code::refused, "cannot leave its groups: " + placement::describe(paused));
     }
     if (record_ && record_->is_draining) return report_draining();
     propose(placement::set_draining{id_, true}, &node_change::report_draining);
@@ -160,6 +170,7 @@ class node_change : public std::enable_shared_from_this<node_change> {
   std::optional<placement::node_record> record_;
   std::size_t groups_left_ = 0;  ///< that cannot do without the node yet
   std::string first_left_;
+  bool waits_for_resume_ = false;
 };
 
 }  // namespace

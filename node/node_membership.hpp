@@ -4,6 +4,7 @@
 // Each call does what is possible now, stores no progress and never blocks. `done` is called once,
 // on any thread. Repeat the call after change_pending, whose message says what is awaited, and
 // after no_leader, read_timed_out or outcome_unknown. Other errors: invalid_argument, refused.
+// Removing or replacing a node is refused while that needs a move and placement is paused.
 #pragma once
 
 #include <functional>

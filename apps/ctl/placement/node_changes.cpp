@@ -80,11 +80,19 @@ void avoid_endpoints_of(session& s, std::uint64_t id) {
   }
 }
 
+/// What keeps a draining node in its groups, followed by a full stop; empty if nothing is known.
+std::string drain_obstacles(session& s, std::uint64_t id) {
+  const auto state = send_for_json(s, {"GET", node_target(id) + "/drain", {}, {}});
+  if (!state || state->at("draining") == false || state->at("done") == true) return {};
+  const auto summary = wait_summary(state->at("obstacles"));
+  return summary.empty() ? "" : "It waits because " + summary + ". ";
+}
+
 /// Repeats an idempotent step, for as long as what it waits for changes within the timeout.
-outcome complete_node_change(session& s, const char* method, const std::string& target,
+outcome complete_node_change(session& s, const char* method, std::uint64_t id, const char* action,
                              const std::string& address) {
   const http_request request{method,
-                             target,
+                             node_target(id) + action,
                              address.empty() ? "" : json{{"address", address}}.dump(),
                              {{"Content-Type", "application/json"}}};
   progress_lines progress(s);
@@ -101,7 +109,8 @@ outcome complete_node_change(session& s, const char* method, const std::string& 
     }
     if (clock::now() < progressed + s.client.timeout()) continue;
     failed.exit_code = has_begun ? exit_outcome_unknown : exit_unreachable;
-    failed.message += ". Run the same command again to resume";
+    failed.message += ". " + (failed.code == "change_pending" ? drain_obstacles(s, id) : "") +
+                      "Run the same command again to resume";
     return raft::unexpected(std::move(failed));
   }
 }
@@ -130,6 +139,14 @@ outcome report_node_change(const session& s, std::uint64_t id, const std::string
   return report(s, {{"node", id}, {"result", "done"}}, text);
 }
 
+/// What happens next to a node that has just been added.
+std::string outlook_for_new_node(session& s) {
+  const auto shown = send_for_json(s, {"GET", "/admin/v1/placement?consistency=local", {}, {}});
+  return shown && shown->at("mode") == "paused"
+             ? "; placement is paused, so nothing moves to it until: troupectl placement resume"
+             : "; to watch shards move to it: troupectl placement show";
+}
+
 }  // namespace
 
 std::string node_target(std::uint64_t id) {
@@ -151,11 +168,10 @@ raft::expected<json, failure> drain_node(session& s, std::uint64_t id, bool wait
 
 outcome add_placed_node(session& s, std::uint64_t id, const std::string& address, bool waits) {
   avoid_endpoints_of(s, id);
-  auto done = complete_node_change(s, "PUT", node_target(id), address);
+  auto done = complete_node_change(s, "PUT", id, "", address);
   if (done && waits) done = await_node(s, id);
   if (!done) return done;
-  return report_node_change(
-      s, id, "added " + node_text(id) + "; to watch shards move to it: troupectl placement show");
+  return report_node_change(s, id, "added " + node_text(id) + outlook_for_new_node(s));
 }
 
 outcome remove_placed_node(session& s, std::uint64_t id) {
@@ -163,18 +179,17 @@ outcome remove_placed_node(session& s, std::uint64_t id) {
   // An interrupted removal may have taken the node out of the directory already.
   const auto drained = drain_node(s, id, true);
   if (!drained && drained.error().code != "unknown_peer") return raft::unexpected(drained.error());
-  if (auto done = complete_node_change(s, "DELETE", node_target(id), {}); !done) return done;
+  if (auto done = complete_node_change(s, "DELETE", id, "", {}); !done) return done;
   await_removal(s, id);
   return report_node_change(s, id, "removed " + node_text(id));
 }
 
 outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address) {
   avoid_endpoints_of(s, id);
-  auto done = complete_node_change(s, "POST", node_target(id) + "/replace", address);
+  auto done = complete_node_change(s, "POST", id, "/replace", address);
   if (done) done = await_node(s, id);
   if (!done) return done;
-  return report_node_change(
-      s, id, node_text(id) + " is a member; to watch shards move to it: troupectl placement show");
+  return report_node_change(s, id, node_text(id) + " is a member" + outlook_for_new_node(s));
 }
 
 }  // namespace troupe::apps
