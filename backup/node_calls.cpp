@@ -87,6 +87,21 @@ std::vector<raft::node_id> node_calls::reached() const {
   return nodes_to_ask(*peers_, self_, asked_nodes::connected);
 }
 
+void call_connected(node& running, const std::string& part, const call_message& request,
+                    std::chrono::milliseconds timeout,
+                    std::function<void(std::map<raft::node_id, call_message>)> done) {
+  const auto& inside = running.inside();
+  ask_all(*inside.others, inside.facts->self, asked_nodes::connected, part, encode_call(request),
+          timeout, [done = std::move(done)](const node_replies& replies) {
+            std::map<raft::node_id, call_message> messages;
+            for (const auto& [id, reply] : replies) {
+              if (!reply) continue;
+              if (auto one = decode_call(reply->data.view())) messages[id] = *std::move(one);
+            }
+            done(std::move(messages));
+          });
+}
+
 nlohmann::json json_of(const std::vector<raft::node_id>& nodes) {
   auto list = nlohmann::json::array();
   for (const auto id : nodes) list.push_back(id.value());

@@ -76,6 +76,12 @@ class node_calls {
   std::shared_ptr<actors::blocking_work> work_ = std::make_shared<actors::blocking_work>(2, 64);
 };
 
+/// Like node_calls::call_all(), but never blocks. `done` is called once, on any thread, with the
+/// replies of the nodes that have responded. The timeout does not apply to this node.
+void call_connected(node& running, const std::string& part, const call_message& request,
+                    std::chrono::milliseconds timeout,
+                    std::function<void(std::map<raft::node_id, call_message>)> done);
+
 nlohmann::json json_of(const std::vector<raft::node_id>& nodes);
 /// Sorted and without duplicates. Throws unless `list` is an array of numbers.
 std::vector<raft::node_id> nodes_in(const nlohmann::json& list);

@@ -5,11 +5,14 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {
+
+constexpr const char* restore_part = "#restore";
 
 call_result reply_with(const error& why) {
   return why.code == error_code::ok ? call_result(call_message{}) : raft::unexpected(why);
@@ -23,19 +26,56 @@ error unreadable_backup(std::string why) {
   return {error_code::storage_failed, std::move(why), {}};
 }
 
+/// The node that restores the app, by the replies to `busy`.
+std::optional<raft::node_id> restorer_of(const std::string& app,
+                                         const std::map<raft::node_id, call_message>& replies) {
+  std::optional<raft::node_id> with_share;
+  bool has_coordinator = false;
+  for (const auto& [id, reply] : replies) {
+    const auto field = [&reply](const char* name) {
+      return reply.fields.value(name, nlohmann::json());
+    };
+    if (field("share") == true) with_share = id;
+    if (field("coordinating") != true) continue;
+    has_coordinator = true;
+    const auto names = field("names");  // an older release sends none
+    if (names.empty() || std::find(names.begin(), names.end(), app) != names.end()) return id;
+  }
+  return has_coordinator ? std::nullopt : with_share;
+}
+
 }  // namespace
+
+void check_not_being_restored(node& running, const std::string& app,
+                              std::function<void(error)> done) {
+  const auto judge = [app, done = std::move(done)](const auto& replies) {
+    const auto id = restorer_of(app, replies);
+    if (!id) return done({});
+    done({error_code::change_pending,
+          "node " + to_string(*id) + " is restoring a backup; start app " + app +
+              " when the restore has finished",
+          {}});
+  };
+  call_connected(running, restore_part, {{{"ask", "busy"}}}, std::chrono::seconds{1}, judge);
+}
 
 placed_restore::placed_restore(std::shared_ptr<node> running,
                                const std::shared_ptr<state_copies>& states)
     : node_(std::move(running)),
       directory_(node_->inside().cluster),
       own_share_(node_, states, states->lasting_directory() + "/share"),
-      calls_(*node_, "#restore", [this](const call_message& m) { return answer(m); }) {}
+      calls_(*node_, restore_part, [this](const call_message& m) { return answer(m); }) {}
 
 void placed_restore::stop() {
   stopping_ = true;
   calls_.stop();
   own_share_.stop();
+}
+
+void placed_restore::set_groups(const std::vector<std::string>& groups) {
+  const std::lock_guard lock(names_guard_);
+  names_.clear();
+  for (const auto& group : groups) names_.emplace(codec::app_of_shard(group));
 }
 
 std::shared_ptr<const placement::directory> placed_restore::directory() const {
@@ -193,8 +233,11 @@ call_result placed_restore::answer(const call_message& request) {
   }
   if (ask == "commit") return reply_with(own_share_.commit());
   if (ask == "busy") {
-    return call_message{
+    call_message reply{
         {{"coordinating", is_coordinating_.load()}, {"share", own_share_.progress().is_busy()}}};
+    const std::lock_guard lock(names_guard_);
+    reply.fields["names"] = names_;
+    return reply;
   }
   const auto groups = fields.value("groups", std::vector<std::string>{});
   if (ask == "check") {

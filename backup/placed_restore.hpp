@@ -6,8 +6,11 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +33,8 @@ class placed_restore {
   [[nodiscard]] error other_restore() const;
   /// Whether this node is checking or restoring a backup. Does not block.
   void set_coordinating(bool is_coordinating) { is_coordinating_ = is_coordinating; }
+  /// The groups of that backup. Until they are known, it may have any. Does not block.
+  void set_groups(const std::vector<std::string>& groups);
   /// Takes the next steps, and returns the groups that are restored on all their voters, with their
   /// indexes. The restore is complete when those are all. Keeps no state: call it again.
   raft::expected<std::vector<restored_group>, error> advance(const restore_plan& plan,
@@ -46,8 +51,17 @@ class placed_restore {
   std::shared_ptr<cluster_directory> directory_;
   std::atomic<bool> stopping_ = false;
   std::atomic<bool> is_coordinating_ = false;
+  std::mutex names_guard_;
+  std::set<std::string> names_;  ///< of those groups, with an app's name in place of its shards
   restorer own_share_;
   node_calls calls_;  ///< last: its handlers use the others
 };
+
+/// Error change_pending: a node that this one reaches is checking or restoring a backup of the app.
+/// Only a shard's own mark is proof against a race or a lost node, but a single shard has none, and
+/// it covers neither the start nor the end of a restore. Never blocks; `done` is called once, on
+/// any thread.
+void check_not_being_restored(node& running, const std::string& app,
+                              std::function<void(error)> done);
 
 }  // namespace troupe::groups

@@ -12,6 +12,7 @@
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
 #include "actors/system_clock.hpp"
+#include "backup/placed_restore.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "codec/address.hpp"
 #include "codec/release.hpp"
@@ -23,6 +24,7 @@
 #include "http/placement/placement_extension.hpp"
 #include "http/server.hpp"
 #include "http/workers/workers_extension.hpp"
+#include "node/missing_app.hpp"
 #include "node/node.hpp"
 #include "node/node_internals.hpp"
 #include "node/node_membership.hpp"
@@ -188,7 +190,13 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
   }
   const http::app_source apps{
       [running](const std::string& name) { return durable::find_app(*running, name); },
-      [running] { return durable::apps_of(*running); }};
+      [running] { return durable::apps_of(*running); },
+      [running](const std::string& name, auto done) {
+        groups::explain_missing_app(*running, name, std::move(done));
+      },
+      [running](const std::string& name, auto done) {
+        groups::check_not_being_restored(*running, name, std::move(done));
+      }};
   parts.extensions.push_back(http::actors_extension(apps));
   parts.extensions.push_back(
       http::activity_extension(running->inside().others, {options.node_id, parts.requests, apps}));

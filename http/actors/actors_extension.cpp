@@ -55,7 +55,7 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
     return call->respond(invalid_argument("key: needs '-' in place of the key in the path"));
   }
   const auto app = apps.find(path->app);
-  if (!app) return call->respond(unknown_app(path->app));
+  if (!app) return respond_without_app(apps, call, path->app);
   if (r.method == "POST") {
     auto* const counted = dynamic_cast<counts_twice*>(call.get());
     if (counted != nullptr) counted->also_count_in(apps.tallies->of(app));
@@ -69,6 +69,11 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
 }
 
 }  // namespace
+
+void respond_without_app(const app_source& apps, const exchange_ptr& call,
+                         const std::string& name) {
+  apps.explain_missing(name, [call](const error& why) { call->respond(answer_of(why)); });
+}
 
 extension actors_extension(const app_source& apps) {
   extension added;

@@ -15,11 +15,18 @@ namespace troupe::http {
 
 /// Called for each request, from any thread: apps are added after the routes.
 struct app_source {
-  /// Null if there is no such app.
+  /// Null if this node does not run the app.
   std::function<std::shared_ptr<durable::hosted_app>(const std::string& name)> find;
   std::function<std::vector<std::shared_ptr<durable::hosted_app>>()> all;
+  /// Calls `done` once, on any thread.
+  using check = std::function<void(const std::string& name, std::function<void(error)> done)>;
+  check explain_missing;  ///< why `find` has returned null
+  check check_start;      ///< why the app must not be started now, or code ok
   std::shared_ptr<app_tallies> tallies = std::make_shared<app_tallies>();
 };
+
+/// For an app that `find` has not found.
+void respond_without_app(const app_source& apps, const exchange_ptr& call, const std::string& name);
 
 extension actors_extension(const app_source& apps);
 

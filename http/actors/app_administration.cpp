@@ -212,6 +212,13 @@ void list_paused(const exchange_ptr& call, const app_ptr& app) {
                    respond_to_read<durable::paused_reply>(call, &describe_paused));
 }
 
+void start_app(const exchange_ptr& call, const app_ptr& app, const app_source::check& check) {
+  check(app->definition().name, [call, app](const error& why) {
+    if (why.code != error_code::ok) return call->respond(answer_of(why));
+    call->post([call, app] { command_all_shards(call, app, durable::start_command{}); });
+  });
+}
+
 }  // namespace
 
 void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
@@ -235,7 +242,7 @@ void add_app_routes(router& routes, const app_source& apps) {
     routes.add(method, "/admin/v1/apps/{app}/" + path,
                [apps, handle](const exchange_ptr& call, const std::string& name) {
                  const auto app = apps.find(name);
-                 app ? handle(call, app) : call->respond(unknown_app(name));
+                 app ? handle(call, app) : respond_without_app(apps, call, name);
                });
   };
   add("GET", "effects", list_effects);
@@ -257,7 +264,7 @@ void add_app_routes(router& routes, const app_source& apps) {
   post("cancel-timer", control_actor, durable::actor_action::cancel_timer);
   post("retry", resolve_dead_letters, true);
   post("drop", resolve_dead_letters, false);
-  post("start", command_all_shards, durable::start_command{});
+  post("start", start_app, apps.check_start);
   post("reset-time", command_all_shards, durable::reset_time_command{});
 }
 

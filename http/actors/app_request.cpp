@@ -12,11 +12,6 @@ response not_a_worker_app(const durable::hosted_app& app) {
                     {}});
 }
 
-response unknown_app(const std::string& name) {
-  return answer_of(
-      {error_code::unknown_group, "there is no app '" + name + "'; see troupectl app list", {}});
-}
-
 or_refusal<std::uint64_t> read_number(const query_string& query, const char* name,
                                       std::uint64_t min, std::uint64_t max,
                                       std::uint64_t otherwise) {

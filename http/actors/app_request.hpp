@@ -25,7 +25,6 @@ using app_ptr = std::shared_ptr<durable::hosted_app>;
 /// Longer JSON is read and written on a worker thread.
 inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
 
-response unknown_app(const std::string& name);
 response not_a_worker_app(const durable::hosted_app& app);
 
 /// The parameter `name`, or `otherwise` if it is absent.

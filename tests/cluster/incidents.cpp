@@ -143,9 +143,8 @@ void build_without_app(cluster& c) {
   faulty.apps.clear();
   require(!roll_out(c, faulty, 5 * timeout), "can-stop lets a build without the app take over");
   recover(c);
-  // A node that holds no shard may still have that build.
   for (const auto id : c.members) {
-    if (c.installed.at(id) != c.wanted) c.restart(id, c.wanted);
+    require(!c.installed.at(id).apps.empty(), "no finding names a node without the app");
   }
 }
 

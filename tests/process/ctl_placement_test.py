@@ -1,5 +1,6 @@
 """Grows, inspects, drains and shrinks a cluster with troupectl, as an operator does."""
 
+import contextlib
 import json
 import re
 import unittest
@@ -76,6 +77,7 @@ class CtlPlacementTest(unittest.TestCase):
         self.wait_findings("placement")
         new = cluster.join(zone="a")
         self.assertIn("waiting: placement is paused", cluster.ctl("placement", "plan"))
+        self.assertIn("placement resume", cluster.ctl("member", "add", new.id, new.peer_address))
         self.check_a_node_without_shards(new)
 
         self.assertIn("not a voter", self.rejected("group", "move", "bank:0", "--from=4", "--to=1"))
@@ -138,6 +140,10 @@ class CtlPlacementTest(unittest.TestCase):
         lost.lose_data()
         lost.start("--join")
         wait_until(lambda: lost.get_json("/health/live"), "the empty node")
+        cluster.ctl("placement", "pause", at=cluster.node(1).http_address)
+        self.assertIn("troupectl placement resume", self.rejected("member", "replace", 3))
+        self.assertFalse(any(node["draining"] for node in cluster.placement()["nodes"]))
+        cluster.ctl("placement", "resume", at=cluster.node(1).http_address)
         cluster.ctl("member", "replace", 3, at=f"{lost.http_address},{cluster.endpoints()}")
         cluster.wait_converged(lambda shown: all(group["voters"] == [1, 2, 3]
                                                  for group in shown["groups"]))
@@ -148,6 +154,24 @@ class CtlPlacementTest(unittest.TestCase):
         cluster.node(2).kill()
         wait_until(lambda: b"out of date" in cluster.try_ctl("placement", "show").stderr, "warning")
         self.wait_findings("not ready", "not examined", "directory")
+
+    def test_a_node_without_the_app_is_reported_and_sends_callers_elsewhere(self):
+        cluster = self.begin(1)
+        cluster.enable_placement()
+        first, new = cluster.node(1), cluster.add_node()
+        new.prefix.append("BANK_SHARDS=0")
+        cluster.admit(new)
+        with contextlib.closing(new.client()) as client:
+            for method, target in (("POST", "/actors/v1/bank/account/a/balance"),
+                                   ("GET", "/actors/v1/bank/openapi.json"),
+                                   ("GET", "/admin/v1/apps/bank/dead-letters")):
+                answer = client.request(method, target)
+                self.assertEqual((answer.status, answer.json()["retriable"]), (503, True), target)
+            self.assertEqual(client.request("GET", "/actors/v1/bnak/openapi.json").status, 404)
+        both = f"{new.http_address},{first.http_address}"
+        balance = cluster.ctl("actor", "call", "bank", "account", ACCOUNTS[0], "balance", at=both)
+        self.assertEqual(balance.strip(), "7")
+        self.assertIn("app bank is missing from the program of node 2", self.rejected("doctor"))
 
     def test_a_drain_can_be_cancelled_and_an_app_removed(self):
         cluster = self.begin(4)

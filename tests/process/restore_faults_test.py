@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import signal
 import subprocess
 import unittest
 
@@ -10,7 +11,7 @@ import file_gate
 from backup_test import restored
 from ctl import start_ctl
 from sharded_cluster import ShardedCluster
-from waiting import wait_until
+from waiting import PATIENCE_S, wait_until
 
 
 def levels(cluster):
@@ -71,6 +72,50 @@ class RestoreFaultsTest(unittest.TestCase):
         self.assertEqual(bank.audit(first)["balance"], total)
         down.kill()
         self.assert_rejected(cluster, "restore", "--replace", file, why="node 3 .* is down")
+
+    def test_an_app_is_not_started_while_another_node_restores_it(self):
+        # A single shard has no mark, and no shard has one while the file is being checked.
+        cluster, file = self.make(2, shards=1)
+        first, second = cluster.nodes
+        file_gate.prepare(first)
+        first.prefix.append("BANK_SHARDS=1")
+        cluster.start()
+        bank.open_accounts(first)
+        cluster.ctl("kv", "put", "key", "value")
+        cluster.ctl("backup", file)
+        for group, code in (("bank", 1), ("kv", 0)):
+            with file_gate.Gate(first, lambda one: "incoming/plan" in one.path) as gate:
+                run = self.enterContext(start_ctl(first.http_address, "restore", "--replace", file,
+                                                  "--group", group, stdout=subprocess.DEVNULL))
+                self.addCleanup(run.kill)
+                wait_until(lambda: not gate.waiting.empty(), "the plan")
+                started = cluster.try_ctl("app", "start", "bank", at=second.http_address)
+                self.assertEqual(started.returncode, code, started.stderr)
+            self.assertEqual(run.wait(PATIENCE_S), 0)
+            pathlib.Path(f"{first.data}.gate").unlink()
+            cluster.ctl("app", "start", "bank", at=second.http_address)
+
+    def test_a_restore_does_not_report_an_app_as_stopped_that_was_started_meanwhile(self):
+        cluster, file = self.make(1)
+        node, = cluster.nodes
+        file_gate.prepare(node)
+        node.prefix.append("BANK_SHARDS=2")
+        cluster.start()
+        bank.open_accounts(node)
+        cluster.ctl("backup", "--group", "bank", file)
+        with file_gate.Gate(node, lambda one: "restored-bank:1" in one.path) as gate:
+            run = self.enterContext(start_ctl(node.http_address, "restore", "--replace", file,
+                                              stdout=subprocess.PIPE))
+            self.addCleanup(run.kill)
+            wait_until(lambda: not gate.waiting.empty(), "the second shard")
+            self.assert_rejected(cluster, "app", "start", "bank", why="change_pending")
+            run.send_signal(signal.SIGSTOP)
+        wait_until(lambda: restored(node) == "done", "the end of the restore")
+        cluster.ctl("app", "start", "bank")
+        run.send_signal(signal.SIGCONT)
+        summary = run.communicate(timeout=PATIENCE_S)[0].decode()
+        self.assertIn("restored; every endpoint", summary)
+        self.assertNotIn("stopped", summary)
 
     def test_a_wrong_clock_on_the_restoring_node_expires_no_key_and_repeats_no_version(self):
         cluster, file = self.make(3)

@@ -70,7 +70,6 @@ class worker_shard {
   codec::group_level level;
   std::uint64_t index = 1;
   std::uint64_t term = 1;
-  codec::group_level level = codec::newest_group_level;
 
   persistence::memory_space state;
   commit_summary summary;  ///< of the last entry; empty if that wrote nothing

@@ -1,0 +1,54 @@
+#include "node/missing_app.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "codec/group_name.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/requests/level_check.hpp"
+#include "node/node_internals.hpp"
+
+namespace troupe::groups {
+namespace {
+
+error no_such_app(const std::string& name) {
+  return {error_code::unknown_group, "there is no app '" + name + "'; see troupectl app list", {}};
+}
+
+/// An app that other nodes declare is about to be created.
+error missing_app_in(const cluster_directory& cluster, raft::node_id self,
+                     const std::string& name) {
+  bool exists = false;
+  cluster.read([&](const placement::directory& state) {
+    exists = state.apps.contains(name) || std::ranges::any_of(state.nodes, [&](const auto& node) {
+               return node.second.description.shard_counts.contains(name);
+             });
+  });
+  if (!exists) return no_such_app(name);
+  return {error_code::no_leader,
+          "node " + to_string(self) + " does not run app '" + name +
+              "'; use another node. If this lasts, run: troupectl doctor",
+          {}};
+}
+
+}  // namespace
+
+void explain_missing_app(node& on, const std::string& name, std::function<void(error)> done) {
+  const auto cluster = on.inside().cluster;
+  const auto& facts = *on.inside().facts;
+  if (!cluster || !codec::is_valid_group_name(name) ||
+      below_level_2(facts, "an app").code == error_code::refused) {
+    return done(no_such_app(name));
+  }
+  auto known = missing_app_in(*cluster, facts.self, name);
+  if (known.code != error_code::unknown_group) return done(std::move(known));
+  // The node may be joining, or its replica of the directory behind.
+  cluster->catch_up([cluster, self = facts.self, name, done = std::move(done)](const error& why) {
+    if (why.code == error_code::ok) return done(missing_app_in(*cluster, self, name));
+    done({error_code::no_leader,
+          "this node knows no app '" + name + "', and cannot read the directory: " + why.message,
+          {}});
+  });
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,21 @@
+// missing_app: the error for a request to an app that this node does not run. Independent of the
+// request. Never blocks.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "troupe/error.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::groups {
+
+/// unknown_group only if the cluster has no such app, which may take a linearizable read of the
+/// directory. Otherwise no_leader, so that the caller tries another node. `done` is called once, on
+/// any thread.
+void explain_missing_app(node& on, const std::string& name, std::function<void(error)> done);
+
+}  // namespace troupe::groups
