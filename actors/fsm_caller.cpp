@@ -43,6 +43,8 @@ struct caller_state {
   clock::time_point handed_over;          ///< when `applying` was
   std::deque<waiting_at> proposals;       ///< ascending by index
   std::multimap<raft::log_index, waiting_query> queries;
+  /// Those that a shard's processor has, which may hang in one; see resume().
+  std::vector<std::weak_ptr<promise>> asked;
   alarm next_sweep;
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
@@ -102,6 +104,14 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   static const auto lost = std::make_shared<const error>(
       error{error_code::no_leader, "the processor exited before it replied to the query", {}});
   for (auto& query : queries) query.done->if_dropped(lost);
+  if (!state.options.skipped_prefix.empty()) {
+    // So the list stays within twice the queries that are pending.
+    if (state.asked.size() + queries.size() > state.asked.capacity()) {
+      std::erase_if(state.asked, [](const auto& one) { return one.expired(); });
+      state.asked.reserve(2 * (state.asked.size() + queries.size()));
+    }
+    for (const auto& query : queries) state.asked.emplace_back(query.done);
+  }
   for (auto next = queries.begin(); next != queries.end();) {
     const auto left = static_cast<std::size_t>(queries.end() - next);
     const auto end = next + static_cast<long>(std::min(left, job_queries_max));
@@ -250,6 +260,7 @@ void log_skip(const caller_state& state, const raft::entry& e) {
 apply_batch take_skipped(caller_state& state) {
   const auto e = state.queued.front();
   auto prefix = state.options.skipped_prefix;
+  std::string actors;
   if (const auto spared = state.gate->actors_to_set_aside(*e); spared.empty()) {
     log_skip(state, *e);
   } else {
@@ -257,12 +268,13 @@ apply_batch take_skipped(caller_state& state) {
     for (const auto& actor : spared) {
       log_warning("group {}: pausing actor {} at entry {} of term {}, at an operator's request",
                   state.options.group, actor, to_string(e->index), to_string(e->term));
-      prefix += actor + ' ';
+      actors += actor + ' ';
     }
-    prefix += '\n';
+    prefix += actors + '\n';
+    actors.insert(0, 1, ' ');
   }
   state.one_by_one_to = std::max(state.one_by_one_to, e->index);
-  state.data->record_skip_with(e->index);
+  state.data->record_skip_with(e->index, std::move(actors));
   auto batch = take_batch(state);
   batch.commands.front().data = raft::bytes(prefix + std::string(e->data.view()));
   return batch;
@@ -354,6 +366,9 @@ void resume(self_pointer self) {
   auto& state = self->state;
   state.is_resting = false;
   if (state.gate->has_lost_processor()) {
+    for (const auto& one : std::exchange(state.asked, {})) {
+      if (const auto done = one.lock()) done->fail(error_code::no_leader, "a handler has hung");
+    }
     if (state.data->monitor().facts().halted.state != codec::replica_state::suspended) {
       return self->quit(caf::exit_reason::user_shutdown);
     }

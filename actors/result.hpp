@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -39,7 +40,9 @@ class promise {
   /// What the caller hears if nobody answers; changes when a request becomes irrevocable.
   void if_dropped(shared_error e) { if_dropped_ = std::move(e); }
 
+  /// The first call counts, on any thread.
   void answer(result r) {
+    if (is_taken_.test_and_set()) return;
     if (const auto done = std::exchange(done_, nullptr)) call_back(done, std::move(r));
   }
   void fail(error_code code, std::string message, std::string leader = {}) {
@@ -49,6 +52,7 @@ class promise {
  private:
   completion done_;
   shared_error if_dropped_;
+  std::atomic_flag is_taken_;
 };
 
 using promise_ptr = std::shared_ptr<promise>;

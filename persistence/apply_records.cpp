@@ -70,8 +70,12 @@ bool was_skipped(const state_view& own, raft::log_index index) {
   return own.get(skipped_record_key(index)).has_value();
 }
 
-void put_skipped(state_batch& own, raft::log_index index) {
-  own.put(skipped_record_key(index), {});
+std::optional<std::string> skipped_actors(const state_view& own, raft::log_index index) {
+  return own.get(skipped_record_key(index));
+}
+
+void put_skipped(state_batch& own, raft::log_index index, std::string_view actors) {
+  own.put(skipped_record_key(index), actors);
 }
 
 bool refers_to_log(std::string_view own_key) {

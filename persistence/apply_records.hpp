@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "persistence/state.hpp"
@@ -33,7 +35,10 @@ digest_record digest_of(const state_view& own);
 void put_digest(state_batch& own, const digest_record& digest);
 
 bool was_skipped(const state_view& own, raft::log_index index);
-void put_skipped(state_batch& own, raft::log_index index);
+/// Nullopt unless it was skipped. Empty if all of it was, and otherwise the actors that were set
+/// aside, each between spaces.
+std::optional<std::string> skipped_actors(const state_view& own, raft::log_index index);
+void put_skipped(state_batch& own, raft::log_index index, std::string_view actors = {});
 
 /// True for the records that refer to this cluster's log, and so belong in no backup.
 bool refers_to_log(std::string_view own_key);

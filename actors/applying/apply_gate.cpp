@@ -1,5 +1,6 @@
 #include "actors/applying/apply_gate.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/applying/control_entry.hpp"
@@ -17,7 +18,7 @@ apply_gate::apply_gate(std::shared_ptr<monitored_state> state) : state_(std::mov
   level_ = facts.level;
   decided_ = facts.to_skip;
   for (const auto& [at, actors] : facts.to_set_aside) decided_.insert(at);
-  abandoned_calls_ = monitor.abandoned_calls();
+  abandoned_calls_ = state_->abandoned_at_start();
   for (const auto& [at, count] : monitor.crashes()) {
     if (at.index <= facts.applied) continue;
     crashed_.insert(at);
@@ -89,11 +90,18 @@ apply_gate::decision apply_gate::halt(replica_state why, const raft::entry& at) 
   return decision::halt;
 }
 
-/// `e` skips an entry that this replica has applied, and no operator has chosen to keep that.
+/// `e` skips a handler that this replica has run, and no operator has chosen to keep that.
 bool apply_gate::comes_too_late(const raft::entry& e) const {
   const auto skipped = skipped_by(e);
-  return skipped && !persistence::was_skipped(*state_->own_view(), skipped->index) &&
-         state_->monitor().facts().kept_at != previous(e.index);
+  if (!skipped || state_->monitor().facts().kept_at == previous(e.index)) return false;
+  const auto spared = persistence::skipped_actors(*state_->own_view(), skipped->index);
+  if (!spared || spared->empty()) return !spared;
+  const auto decided = codec::decode_control(e.data.view()).value();
+  const auto has_run = [&](const handler_name& in) {
+    return spared->find(' ' + in.actor + ' ') == std::string::npos;
+  };
+  return decided.kind == codec::control_kind::skip ||
+         std::ranges::any_of(decided.handlers, has_run);
 }
 
 }  // namespace troupe::actors

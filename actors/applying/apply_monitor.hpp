@@ -199,7 +199,11 @@ class apply_monitor {
  private:
   friend class handler_call;
   friend class processor_call;
-  void enter_handler(handler_call& call) { handler_.store(&call, std::memory_order_release); }
+  /// Each handler is progress, so an entry of many is not stuck.
+  void enter_handler(handler_call& call) {
+    note_step();
+    handler_.store(&call, std::memory_order_release);
+  }
   /// False if the call was abandoned.
   bool leave_handler(handler_call& call);
   void enter(activity what, raft::log_index index);

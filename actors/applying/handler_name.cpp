@@ -27,7 +27,10 @@ void append_percent_encoded(signal_safe_line& line, std::string_view text,
 signal_safe_line handler_site::actor_text() const noexcept {
   signal_safe_line line;
   append_percent_encoded(line, type);
-  append_percent_encoded(line << "/", key);
+  // A final dot would end the sentence that names the actor.
+  const bool ends_in_dot = key.ends_with('.');
+  append_percent_encoded(line << "/", key.substr(0, key.size() - (ends_in_dot ? 1 : 0)));
+  if (ends_in_dot) line << "%2E";
   return line;
 }
 

@@ -68,9 +68,10 @@ void monitored_state::reload() {
   });
 }
 
-void monitored_state::record_skip_with(raft::log_index index) {
+void monitored_state::record_skip_with(raft::log_index index, std::string actors) {
   const std::scoped_lock lock(guard_);
   digests_.skipping = index;
+  digests_.skipping_actors = std::move(actors);
 }
 
 std::unique_ptr<persistence::state_write> monitored_state::begin() {
@@ -130,7 +131,7 @@ void monitored_write::end_command(raft::log_index index, const reply& r) {
 persistence::status monitored_write::commit(const persistence::applied_change& at) {
   const bool is_skip = has_commands_ && at.index == digests_.skipping;
   if (is_skip) {
-    persistence::put_skipped(stored_->own(), at.index);
+    persistence::put_skipped(stored_->own(), at.index, digests_.skipping_actors);
     digests_.stored.last_skipped = std::max(digests_.stored.last_skipped, at.index);
   }
   if (has_commands_) persistence::put_digest(stored_->own(), digests_.stored);

@@ -46,8 +46,11 @@ class monitored_state final : public persistence::group_state,
       if (f.start == start_) change(f);
     });
   }
-  /// The batch that ends at `index` also records that this entry was skipped.
-  void record_skip_with(raft::log_index index);
+  /// The batch that ends at `index` also records that this entry was skipped. `actors` is as for
+  /// persistence::put_skipped().
+  void record_skip_with(raft::log_index index, std::string actors = {});
+  /// apply_monitor::abandoned_calls() when the replica started.
+  [[nodiscard]] std::uint32_t abandoned_at_start() const { return abandoned_at_start_; }
   /// Reads the level, version and digest again, after an entry that may have changed them.
   void reload();
   /// Not ok if that failed, here or in open(): nothing may be applied then.
@@ -60,6 +63,7 @@ class monitored_state final : public persistence::group_state,
     persistence::digest_record stored;
     std::uint64_t replies = 0;
     raft::log_index skipping{};
+    std::string skipping_actors{};
   };
 
   monitored_state(std::shared_ptr<group_state> stored, std::shared_ptr<apply_monitor> monitor,
@@ -69,6 +73,7 @@ class monitored_state final : public persistence::group_state,
   const std::shared_ptr<group_state> stored_;
   const std::shared_ptr<apply_monitor> monitor_;
   const std::uint64_t start_;
+  const std::uint32_t abandoned_at_start_ = monitor_->abandoned_calls();
   persistence::status reloaded_;
   std::mutex guard_;
   digests digests_;

@@ -81,13 +81,23 @@ void processor_control::set_aside(control_request&& r) {
                             "': this needs level 4. Upgrade every node, then run troupectl "
                             "finish-upgrade");
   }
+  // A decision lets replicas continue, so the replies of an overlapping round would be outdated.
+  if (!halt_round_.expired()) {
+    return r.done->fail(error_code::overloaded,
+                        "group '" + of_.spec.name + "': another set-aside is in progress");
+  }
+  auto term = std::make_shared<const raft::term>(of_.core.soft().term);
+  halt_round_ = term;
   const actors::entry_id at{raft::log_index{r.wanted.number}, r.wanted.term};
   halt_round round{r.wanted, of_.node.facts->self, of_.core.soft().term,
                    of_.monitor.facts().to_set_aside.contains(at)};
   for (const auto node : of_.core.peers().members()) round.replies[node] = std::nullopt;
   round.replies[round.leader] = halt(r.wanted);
   run_set_aside(std::move(round), entry, of_.node.links,
-                [done = std::move(r.done)](result outcome) { done->answer(std::move(outcome)); });
+                [done = std::move(r.done), term = std::move(term)](result outcome) mutable {
+                  term.reset();
+                  done->answer(std::move(outcome));
+                });
 }
 
 bool processor_control::carry_out(control_request&& r) {
@@ -143,6 +153,11 @@ void processor_control::commit(control_request&& r) {
                     to_string(entry.index) + " of term " + to_string(entry.term) +
                     "; a report takes up to a second. See troupectl doctor");
     }
+  }
+  if (const auto asked_in = halt_round_.lock();
+      wanted.kind == control_kind::set_aside && (!asked_in || *asked_in != of_.core.soft().term)) {
+    // Another leader may have acknowledged writes since the replicas replied.
+    return r.done->fail(error_code::no_leader, "group '" + of_.spec.name + "' had an election");
   }
   const auto at = propose(wanted);
   if (!at) return r.done->fail(error_code::no_leader, "group '" + of_.spec.name + "' is busy");

@@ -114,7 +114,8 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
     return reject("node " + to_string(node) +
                   (reply ? " has not stopped at " + entry : " does not respond") +
                   ", and may have acknowledged writes that depend on the handler. Repeat the "
-                  "command when it runs and has caught up. If it is permanently lost, add --force");
+                  "command when it runs and has caught up. If it is permanently lost, or is "
+                  "stopped at an earlier entry, add --force");
   }
   if (decided.handlers.empty()) {
     return reject(entry + " did not crash in an actor's handler. See troupectl doctor");
@@ -152,14 +153,21 @@ codec::halt_reply halt_replica(actors::apply_monitor& monitor, const codec::cont
     const auto query = is_stuck ? monitor.abandon({}) : std::nullopt;
     return query ? codec::halt_reply{halt_outcome::halted, *query} : codec::halt_reply{};
   }
-  monitor.abandon(entry);
+  // Another replica may be in a healthy handler of the same entry.
+  if (const auto stuck = monitor.facts().stuck_handler; stuck && stuck->at == entry) {
+    monitor.abandon(entry);
+  }
   const auto facts = monitor.facts();
   if (facts.halted == actors::replica_fault{codec::replica_state::suspended, entry}) {
     return {halt_outcome::halted, facts.halted_in};
   }
   if (facts.applied < entry.index) return {};
-  const bool is_healthy = facts.fault().state == codec::replica_state::healthy;
-  return {is_healthy ? halt_outcome::applied : halt_outcome::applied_but_faulty};
+  // A fault at a later entry leaves the state sound, and gets its own decision.
+  const auto state = facts.fault().state;
+  const bool is_sound = state == codec::replica_state::healthy ||
+                        state == codec::replica_state::stuck ||
+                        state == codec::replica_state::suspended;
+  return {is_sound ? halt_outcome::applied : halt_outcome::applied_but_faulty};
 }
 
 void follow_decision(actors::apply_monitor& monitor, const codec::control& decided) {

@@ -195,6 +195,21 @@ TEST_CASE("two crashes in an actor's queries reject them until a later entry all
   CHECK(reopened().rejected_queries(file.group).empty());
 }
 
+TEST_CASE("a replica that has run an actor which a second decision sets aside applies no more") {
+  const auto stored = std::make_shared<persistence::memory_state>();
+  const auto write = stored->begin();
+  persistence::put_skipped(write->own(), poison.index, " t/first ");
+  REQUIRE(write->commit({poison.index, poison.term, {}}).ok());
+  const auto* const actor = GENERATE(as<const char*>(), "t/first", "t/second");
+  raft::entry decision;
+  decision.index = next(poison.index);
+  decision.type = raft::entry_type::control;
+  decision.data = raft::bytes(codec::encode_control(
+      {codec::control_kind::set_aside, poison.index.value(), poison.term, {{actor, "add"}}}));
+  const auto decided = actors::apply_gate(actors::monitored_state::of(stored)).decide(decision);
+  CHECK((decided == actors::apply_gate::decision::halt) == (std::string(actor) == "t/second"));
+}
+
 TEST_CASE("a suspended replica resumes only when the actor of its own fault is set aside") {
   const auto node = std::make_shared<actors::apply_monitors>();
   const raft::group_id group{7};
