@@ -192,8 +192,9 @@ bool is_of_kubernetes(std::string_view name, std::string_view text) {
 std::vector<std::string> strange_variables(const program& p) {
   constexpr std::string_view prefix = "TROUPE_";
   // Used by troupectl and by the project's tests.
-  constexpr std::array others{"TROUPE_CONFIG", "TROUPE_ENDPOINTS", "TROUPE_TOKEN",
-                              "TROUPE_PASSWORD", "TROUPE_BUILD"};
+  constexpr std::array others{"TROUPE_CONFIG",     "TROUPE_ENDPOINTS", "TROUPE_TOKEN",
+                              "TROUPE_TOKEN_FILE", "TROUPE_PASSWORD",  "TROUPE_PASSWORD_FILE",
+                              "TROUPE_BUILD"};
   std::vector<std::string> strange;
   for (char** at = environ; at != nullptr && *at != nullptr; ++at) {
     const std::string_view entry = *at;

@@ -124,7 +124,7 @@ const setting settings[] = {
      [](auto&, auto& options, auto& text) {
        return store(parse_host_names(text), options.http_hosts);
      },
-     {.otherwise = "only localhost and this node's own names"}},
+     {.otherwise = "private names and this node's own"}},
     {addresses,
      "http-origins",
      "ORIGINS",
