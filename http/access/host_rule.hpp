@@ -12,7 +12,7 @@ namespace troupe::http {
 
 struct host_rule {
   std::uint16_t port = 0;          ///< the node's HTTP port; 0: every host is accepted
-  std::vector<std::string> names;  ///< besides IP addresses and localhost; "*" is any name
+  std::vector<std::string> names;  ///< besides IP addresses and private names; "*" is any name
 
   /// `host` is the value of the Host header. One with another port came through a proxy or tunnel,
   /// because a browser names the port to which it connects.

@@ -57,6 +57,8 @@ std::optional<std::string> context_path::resolve(std::string_view path) const {
   if (!rest) return std::nullopt;
   // The route /console redirects out of the base, whereas /nacos/ redirects within it.
   if (*rest == "/console") return "/nacos/";
+  // The SDKs append this to an endpoint, which behind a proxy ends with the base.
+  if (*rest == "/nacos/v1/auth/login") return std::string(*rest);
   if (is_own(*rest)) return std::string(rest->substr(rest->find_first_not_of('/') - 1));
   if (path.substr(0, path.size() - rest->size()) == nacos_base) return std::nullopt;
   return std::string(nacos_base).append(*rest);

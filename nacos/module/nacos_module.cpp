@@ -68,6 +68,13 @@ class nacos_module final : public server_module {
 
     auto& options = server.http_options;
     options.context_path = settings_.context_path;
+    if (!server.options.auth) {
+      actors::log_warning(
+          "authentication is off, so any client of a proxy that forwards {0}/ can also change all "
+          "data and act as a worker, through {0}/admin, {0}/kv, {0}/actors and {0}/workers; set "
+          "--auth, or forward only {0}/v1, {0}/v2 and {0}/v3",
+          settings_.context_path);
+    }
     options.config_history_days = settings_.config_history_days;
     options.shared.values["ephemeral-grace-ms"] = std::to_string(settings_.ephemeral_grace_ms);
     options.shared.values["config-history-days"] = std::to_string(settings_.config_history_days);

@@ -36,6 +36,8 @@ TEST_CASE("the console and the routes that it calls are served below the context
   CHECK(s.get("/nacos" + config).body == "text");
   CHECK(s.get("/" + base + "//v1/cs/configs/?group=g&dataId=a").body == "text");
   CHECK(s.get(base + "x" + config).status != 200);
+  // Where an SDK signs in whose endpoint ends with the base.
+  CHECK(s.send("POST", base + "/nacos/v1/auth/login?username=a&password=b").status == 200);
   // Slashes still belong to the key.
   CHECK(s.send("PUT", base + "/kv/v1/a//b/", "value").status == 200);
   CHECK(s.get("/kv/v1/a//b/").body == "value");

@@ -106,12 +106,16 @@ TEST_CASE("with the node's own port, only addresses and known host names pass", 
   const http::host_rule rule{8101, {"node.example"}};
   for (const auto* host :
        {"127.0.0.1:8101", "[::1]:8101", "localhost:8101", "a.LOCALHOST.:8101", "Node.Example.:8101",
-        "proxy.example:8848", "proxy.example", ""}) {
+        "proxy.example:8848", "proxy.example", "", "nacos:8101", "my_nacos.:8101",
+        "host.docker.internal:8101", "Mac.LOCAL:8101", "shop.test:8101", "nas.home.arpa:8101",
+        "troupe.default.svc:8101", "localhost.localdomain:8101"}) {
     INFO(host);
     CHECK(rule.accepts(host));
   }
   for (const auto* host : {"site.example:8101", "site.example:08101", "localhost.example:8101",
-                           "127.0.0.1.example:8101", "a.node.example:8101", "0.0.0.0:8101"}) {
+                           "127.0.0.1.example:8101", "a.node.example:8101", "0.0.0.0:8101",
+                           "[::]:8101", "internal.example:8101", "site.notlocal:8101",
+                           "a.local.example.:8101", "1.in-addr.arpa:8101", "site.dev:8101"}) {
     INFO(host);
     CHECK_FALSE(rule.accepts(host));
   }
