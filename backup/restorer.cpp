@@ -85,8 +85,21 @@ bool sorts_before(const codec::backup_record& one, const codec::backup_record& o
   return std::pair(one.space, one.key) < std::pair(other.space, other.key);
 }
 
-/// The export's cluster records.
-raft::expected<std::vector<kept_record>, status> cluster_records_in(const state_copy& copy) {
+bool is_row_of(const codec::backup_record& r, std::string_view prefix) {
+  return r.space == static_cast<char>(persistence::state_space::data) && r.key.starts_with(prefix);
+}
+
+/// Collects the input for revising a group's dependent keys.
+struct dependent_rows {
+  persistence::dependent_keys keys;
+  raft::log_index restored;
+  persistence::rows_by_key before{};
+  persistence::rows_by_key saved{};
+};
+
+/// The export's cluster records, except for those that go into `dependent`.
+raft::expected<std::vector<kept_record>, status> cluster_records_in(
+    const state_copy& copy, std::optional<dependent_rows>& dependent) {
   auto all = persistence::snapshot_records::open(copy.directory);
   if (!all) {
     return raft::unexpected(all.error());
@@ -101,7 +114,10 @@ raft::expected<std::vector<kept_record>, status> cluster_records_in(const state_
       return kept;
     }
     const auto& r = **next;
-    if (persistence::tells_of_cluster(copy.manifest.group, r)) {
+    if (dependent &&
+        (is_row_of(r, dependent->keys.prefix) || is_row_of(r, dependent->keys.data_prefix))) {
+      dependent->before.emplace(r.key, r.value);
+    } else if (persistence::tells_of_cluster(copy.manifest.group, r)) {
       kept.push_back({r.space, std::string(r.key), std::string(r.value)});
     }
   }
@@ -157,16 +173,23 @@ status verify_prepared(const std::string& path, const codec::content_sum& saved)
 /// Merges the backup's records with the cluster's own, in key order.
 class mixed_snapshot {
  public:
-  mixed_snapshot(persistence::snapshot_maker& to, std::vector<kept_record> kept)
-      : to_(to), kept_(std::move(kept)) {}
+  mixed_snapshot(persistence::snapshot_maker& to, std::vector<kept_record> kept,
+                 std::optional<dependent_rows> dependent)
+      : to_(to), kept_(std::move(kept)), dependent_(std::move(dependent)) {}
 
   void put(const codec::backup_record& r) {
+    if (dependent_ && is_row_of(r, dependent_->keys.data_prefix)) {
+      dependent_->saved.emplace(r.key, r.value);
+    } else if (dependent_ && !sorts_before(r, {data_space, dependent_->keys.prefix, {}})) {
+      revise();
+    }
     for (; next_ < kept_.size() && sorts_before(kept_[next_].view(), r); ++next_) {
       write(kept_[next_].view());
     }
     write(r);
   }
   status finish() {
+    revise();
     for (; next_ < kept_.size(); ++next_) {
       write(kept_[next_].view());
     }
@@ -175,6 +198,19 @@ class mixed_snapshot {
   [[nodiscard]] bool is_sound() const { return failed_.ok(); }
 
  private:
+  static constexpr char data_space = static_cast<char>(persistence::state_space::data);
+
+  /// Call when the backup has no more rows on which they depend.
+  void revise() {
+    if (!dependent_) return;
+    const auto& [keys, restored, before, saved] = *dependent_;
+    for (const auto& [key, value] : keys.revise(before, saved, restored)) {
+      kept_.push_back({data_space, key, value});
+    }
+    std::ranges::sort(kept_, sorts_before, &kept_record::view);
+    dependent_.reset();
+  }
+
   void write(const codec::backup_record& r) {
     if (failed_.ok()) {
       failed_ = to_.put(r);
@@ -183,6 +219,7 @@ class mixed_snapshot {
 
   persistence::snapshot_maker& to_;
   std::vector<kept_record> kept_;
+  std::optional<dependent_rows> dependent_;  ///< empty once they are in `kept_`
   std::size_t next_ = 0;
   status failed_;
 };
@@ -746,7 +783,14 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (!copy || *copy == nullptr) {
     return copy ? wanted.name + ": has applied nothing yet" : copy.error().message;
   }
-  auto kept = cluster_records_in(**copy);
+  const auto& exported = (*copy)->manifest;
+  std::optional<dependent_rows> dependent;
+  const auto keys = persistence::dependent_keys_of(exported.group);
+  if (keys && agreed_level(*node_) >= codec::group_level::level_4) {
+    dependent = dependent_rows{*keys, wanted.at};
+    level_min = std::max(level_min, static_cast<std::uint32_t>(codec::group_level::level_4));
+  }
+  auto kept = cluster_records_in(**copy, dependent);
   if (!kept) {
     return kept.error().message();
   }
@@ -754,7 +798,6 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (static_cast<std::uint32_t>(level) < level_min) {
     return wanted.name + ": is not at feature level " + std::to_string(level_min) + " yet";
   }
-  const auto& exported = (*copy)->manifest;
   const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, saved.term),
                                    exported.point.peers};
   const auto path = states_->scratch_directory() + "/restored-" + wanted.name;
@@ -762,7 +805,7 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (!made) {
     return made.error().message();
   }
-  mixed_snapshot all(**made, *std::move(kept));
+  mixed_snapshot all(**made, *std::move(kept), std::move(dependent));
   for (;;) {
     const auto more = from.next_records([&](const auto& r) { all.put(r); });
     if (!more) {

@@ -78,7 +78,9 @@ class server::core {
                                  const exchange_ptr& call, std::function<void()> pass) {
       admit(*door, *extensions, origins, call, std::move(pass));
     });
+    if (const auto& barrier = access_.who->barrier()) barrier->read_from(view);
     add_account_routes(shared_->routes, view, access_);
+    add_token_routes(shared_->routes, view, access_, now_ms);
     add_key_value_routes(shared_->routes, view, *door);
     add_admin_routes(shared_->routes, view, parts.directory);
     add_call_routes(shared_->routes, view, parts.forms);

@@ -3,7 +3,9 @@
 #include <array>
 #include <utility>
 
+#include "processors/configuration/token_rows.hpp"
 #include "processors/counted_keys.hpp"
+#include "processors/payload.hpp"
 #include "processors/refusals.hpp"
 
 namespace troupe::processors {
@@ -15,7 +17,8 @@ constexpr counted_keys users{'u'};        // user → record
 constexpr counted_keys bindings{'o'};     // user NUL role → empty
 constexpr counted_keys permissions{'p'};  // role NUL resource NUL action → empty
 
-constexpr std::array<std::string_view, 3> verb_prefixes{"USER_", "ROLE_", "PERMISSION_"};
+constexpr std::array<std::string_view, 4> verb_prefixes{"USER_", "ROLE_", "PERMISSION_",
+                                                        auth::token_verb_prefix};
 
 reply full(std::size_t max, const std::string& of_what) {
   return operation_failed(
@@ -71,6 +74,27 @@ bool is_admin(const persistence::state_view& view, std::string_view user) {
   return bindings.get(view, joined(user, auth::admin_role)).has_value();
 }
 
+std::vector<std::string> token_names_of(const persistence::state_view& view,
+                                        std::string_view user) {
+  std::vector<std::string> names;
+  const auto prefix = auth::token_key(user);
+  view.scan(prefix, {}, [&](std::string_view key, std::string_view) {
+    names.emplace_back(key.substr(prefix.size()));
+    return true;
+  });
+  return names;
+}
+
+/// A restore that changed the account counts as setting its password.
+auth::user_record with_last_restore(const persistence::state_view& view, std::string_view user,
+                                    auth::user_record r) {
+  const auto stored = view.get(auth::restore_key(user));
+  if (stored && stored->size() == fixed_bytes) {
+    r.revision = std::max(r.revision, raft::log_index{read_fixed(*stored)});
+  }
+  return r;
+}
+
 }  // namespace
 
 bool accounts::understands(std::string_view verb) const {
@@ -81,6 +105,12 @@ bool accounts::understands(std::string_view verb) const {
 }
 
 reply accounts::apply(const command& entry, persistence::state_batch& batch) {
+  payload_reader head(entry.data.view(), configuration_format, payload_kind::command);
+  const auto verb = head.text("verb");
+  if (verb.starts_with(auth::token_verb_prefix)) {
+    if (entry.level >= codec::group_level::level_4) return change_token(entry, batch);
+    return reply::refused(auth::refusal_below_level(verb));
+  }
   const auto decoded = auth::decode_command(entry.data.view());
   if (!decoded) return operation_failed("Account", decoded.error().what);
   return std::visit([&](const auto& c) { return change(c, entry.index, batch); }, *decoded);
@@ -91,6 +121,38 @@ reply accounts::change(const auth::user_command& c, raft::log_index index,
   if (c.verb == auth::verb_user_remove) return remove_user(c.user, batch);
   if (c.verb == auth::verb_user_admin) return first_administrator(c, index, batch);
   return put_user(c, index, batch);
+}
+
+reply accounts::change_token(const command& entry, persistence::state_batch& batch) {
+  const auto c = auth::decode_token_command(entry.data.view());
+  if (!c) return operation_failed("Account", c.error().what);
+  if (c->verb == auth::verb_token_remove) return done(erase_token(c->user, c->name, batch));
+  if (!users.get(batch, c->user)) return reply::refused("there is no user " + quoted(c->user));
+  const auto key = auth::token_key(c->user, c->name);
+  if (batch.get(key)) {
+    return reply::refused("user " + quoted(c->user) + " already has a token " + quoted(c->name) +
+                          "; choose another name, or revoke it");
+  }
+  if (token_names_of(batch, c->user).size() >= auth::tokens_per_user_max) {
+    return full(auth::tokens_per_user_max, "tokens of this user");
+  }
+  batch.put(key, auth::encode_token_record(c->record));
+  news_.add([user = std::string(c->user), name = std::string(c->name),
+             hash = std::string(c->record.hash), at = c->record.created_ms](auto& observer) {
+    observer.token_put(user, name, {hash, at});
+  });
+  return done(true);
+}
+
+bool accounts::erase_token(std::string_view user, std::string_view name,
+                           persistence::state_batch& batch) {
+  const auto key = auth::token_key(user, name);
+  if (!batch.get(key)) return false;
+  batch.erase(key);
+  news_.add([user = std::string(user), name = std::string(name)](auto& observer) {
+    observer.token_erased(user, name);
+  });
+  return true;
 }
 
 reply accounts::put_user(const auth::user_command& c, raft::log_index index,
@@ -122,6 +184,9 @@ reply accounts::remove_user(std::string_view user, persistence::state_batch& bat
   if (is_admin(batch, user)) return reply::refused("cannot delete admin: " + std::string(user));
   if (!users.erase(batch, user)) return done(false);
   for (const auto& role : roles_of(batch, user)) erase_binding(user, role, batch);
+  // Below level 4 these rows do not exist, so the writes are those of earlier releases.
+  for (const auto& name : token_names_of(batch, user)) erase_token(user, name, batch);
+  if (const auto key = auth::restore_key(user); batch.get(key)) batch.erase(key);
   news_.add([user = std::string(user)](auto& observer) { observer.user_erased(user); });
   return done(true);
 }
@@ -228,7 +293,14 @@ void accounts::loaded(const persistence::state_view& view) {
   news_.tell_all([&](auto& observer) {
     users.each(view, {}, {}, [&](std::string_view user, std::string_view stored) {
       // Who cannot be read cannot log in: the safe side.
-      if (const auto record = auth::decode_record(stored)) observer.user_put(user, *record);
+      const auto record = auth::decode_record(stored);
+      if (record) observer.user_put(user, with_last_restore(view, user, *record));
+      return true;
+    });
+    view.scan(auth::token_rows_prefix, {}, [&](std::string_view key, std::string_view stored) {
+      const auto [user, name] = split(key.substr(auth::token_rows_prefix.size()));
+      const auto record = auth::decode_token_record(stored);
+      if (record) observer.token_put(user, name, *record);
       return true;
     });
     bindings.each(view, {}, {}, [&](std::string_view name, std::string_view) {

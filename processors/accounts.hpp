@@ -1,9 +1,9 @@
 // accounts: the part of the configuration group that keeps users, their roles and what roles are
-// permitted. Knows nothing of HTTP, tokens and requests; passwords reach it as hashes only.
+// permitted. Knows nothing of HTTP and requests; passwords and tokens reach it as hashes only.
 // nacos/behaviour#authentication; account_messages.hpp says what it understands.
 //
 // Uses the keys of its group that begin with 'u' (users), 'o' (roles of users) and 'p'
-// (permissions of roles).
+// (permissions of roles), and those of token_rows.hpp.
 #pragma once
 
 #include <memory>
@@ -34,6 +34,9 @@ class accounts final : public configuration_part {
   reply change(const auth::role_command& c, raft::log_index index, persistence::state_batch& batch);
   reply change(const auth::permission_command& c, raft::log_index index,
                persistence::state_batch& batch);
+
+  reply change_token(const command& entry, persistence::state_batch& batch);
+  bool erase_token(std::string_view user, std::string_view name, persistence::state_batch& batch);
 
   reply put_user(const auth::user_command& c, raft::log_index index,
                  persistence::state_batch& batch);

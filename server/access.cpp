@@ -45,6 +45,7 @@ raft::expected<trouped_access, std::string> access_from(const trouped_options& o
   trouped_access access;
   access.services = {access.accounts,
                      std::make_shared<http::authenticator>(settings, access.accounts, nullptr)};
+  access.services.who->confirm_with(std::make_shared<http::account_barrier>());
   return access;
 }
 

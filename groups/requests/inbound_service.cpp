@@ -118,24 +118,26 @@ void inbound_service::messages(std::vector<codec::group_message> arrived) {
 
 void inbound_service::requests(std::vector<codec::request> arrived,
                                const std::shared_ptr<actors::reply_sink>& sink) {
-  const auto* const user = sink->client();
-  gathered_requests together(*backend_, user);
+  const auto* const client = sink->client();
+  // What follows a NUL is only for `check_`: idempotency keys must outlast a credential.
+  const auto user = client != nullptr ? client->substr(0, client->find('\0')) : std::string();
+  gathered_requests together(*backend_, client != nullptr ? &user : nullptr);
   for (auto& r : arrived) {
     auto done = reply_to(r.id, sink);
     if (is_closed_) {
       done(raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}}));
       continue;
     }
-    if (user != nullptr && check_) {
-      if (auto denied = check_(*user, r); denied.code != error_code::ok) {
+    if (client != nullptr && check_) {
+      if (auto denied = check_(*client, r); denied.code != error_code::ok) {
         done(raft::unexpected(std::move(denied)));
         continue;
       }
       if (r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local) {
-        done = checked_again(check_, *user, r, std::move(done));
+        done = checked_again(check_, *client, r, std::move(done));
       }
     }
-    if (user == nullptr && !r.forwarded) r.forwarded = backend_->relay(r, done);
+    if (client == nullptr && !r.forwarded) r.forwarded = backend_->relay(r, done);
     const std::chrono::milliseconds timeout{r.timeout_ms};
     switch (r.kind) {
       case codec::request_kind::propose_session:

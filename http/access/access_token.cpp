@@ -17,6 +17,7 @@ constexpr std::size_t verified_bytes_max = 4U << 20U;
 constexpr const char* user_claim = "sub";
 constexpr const char* expiry_claim = "exp";
 constexpr const char* revision_claim = "rev";
+constexpr const char* fingerprint_claim = "acc";
 
 struct jwt_release {
   void operator()(jwt_t* t) const { jwt_free(t); }
@@ -62,8 +63,10 @@ raft::expected<verified_token, token_fault> verify_token(const std::string& toke
   const long revision = jwt_get_grant_int(read.get(), revision_claim);
   // What a token lacks is read as -1.
   if (user == nullptr || expiry < 0 || revision < 0) return raft::unexpected(token_fault::invalid);
-  return verified_token{{user, static_cast<std::uint64_t>(revision)},
-                        static_cast<std::uint64_t>(expiry)};
+  const char* fingerprint = jwt_get_grant(read.get(), fingerprint_claim);
+  return verified_token{
+      {user, static_cast<std::uint64_t>(revision), fingerprint == nullptr ? "" : fingerprint},
+      static_cast<std::uint64_t>(expiry)};
 }
 
 }  // namespace
@@ -110,6 +113,9 @@ std::optional<std::string> token_signer::sign(const token_claims& claims,
   failed = failed != 0 ? failed : jwt_add_grant_int(raw, expiry_claim, static_cast<long>(expiry));
   failed = failed != 0 ? failed
                        : jwt_add_grant_int(raw, revision_claim, static_cast<long>(claims.revision));
+  if (failed == 0 && !claims.fingerprint.empty()) {
+    failed = jwt_add_grant(raw, fingerprint_claim, claims.fingerprint.c_str());
+  }
   failed = failed != 0
                ? failed
                : jwt_set_alg(raw, algorithm_for(key), bytes_of(key), static_cast<int>(key.size()));

@@ -30,6 +30,9 @@ struct token_claims {
   std::string user;
   /// Of the user's password (auth::user_record): a token made before it was set counts no longer.
   std::uint64_t revision = 0;
+  /// Of the password's salted hash, because another cluster with the same key may have the same
+  /// revision. Empty in the tokens of earlier releases.
+  std::string fingerprint{};
   friend bool operator==(const token_claims&, const token_claims&) = default;
 };
 

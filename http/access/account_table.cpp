@@ -5,6 +5,7 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "http/access/service_token.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {
@@ -87,6 +88,22 @@ bool account_table::permits(std::string_view user, const resource& what, access_
   return false;
 }
 
+std::optional<std::string> account_table::owner_of_token(std::string_view hash) const {
+  const std::shared_lock lock(guard_);
+  const auto found = known_.token_owners.find(hash);
+  return found == known_.token_owners.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<account_table::token_row> account_table::tokens(std::string_view user) const {
+  const std::shared_lock lock(guard_);
+  std::vector<token_row> rows;
+  for (auto at = known_.tokens.lower_bound({std::string(user), {}});
+       at != known_.tokens.end() && (user.empty() || at->first.first == user); ++at) {
+    rows.push_back({at->first.first, at->first.second, at->second.created_ms});
+  }
+  return rows;
+}
+
 std::vector<account_table::user_row> account_table::users() const {
   const std::shared_lock lock(guard_);
   std::vector<user_row> rows;
@@ -136,9 +153,25 @@ void account_table::begin() {
 }
 
 void account_table::user_put(std::string_view user, const auth::user_record& r) {
+  // It fits into a string's own buffer, so copying an account allocates no more for it.
+  constexpr std::size_t fingerprint_digits = 15;
+  stored_account account{std::string(r.hash), r.revision.value(),
+                         hash_of_secret(r.hash).substr(0, fingerprint_digits)};
   const std::lock_guard lock(guard_);
-  told().users.insert_or_assign(std::string(user),
-                                stored_account{std::string(r.hash), r.revision.value()});
+  told().users.insert_or_assign(std::string(user), std::move(account));
+}
+
+void account_table::token_put(std::string_view user, std::string_view name,
+                              const auth::token_record& r) {
+  const std::lock_guard lock(guard_);
+  told().tokens[{std::string(user), std::string(name)}] = {std::string(r.hash), r.created_ms};
+  told().token_owners[std::string(r.hash)] = user;
+}
+
+void account_table::token_erased(std::string_view user, std::string_view name) {
+  const std::lock_guard lock(guard_);
+  const auto erased = told().tokens.extract({std::string(user), std::string(name)});
+  if (erased) told().token_owners.erase(erased.mapped().hash);
 }
 
 void account_table::user_erased(std::string_view user) {

@@ -36,6 +36,7 @@ enum class access_mode : std::uint8_t { read, write };
 struct stored_account {
   std::string hash;
   std::uint64_t revision = 0;
+  std::string fingerprint{};  ///< see token_claims
 };
 
 /// A permission's resource in its three parts.
@@ -60,6 +61,9 @@ class account_table final : public processors::auth::account_observer {
   /// Whether one of the user's roles may do it; an administrator may do everything.
   [[nodiscard]] bool permits(std::string_view user, const resource& what, access_mode how) const;
 
+  /// The user who has the service token with this hash.
+  [[nodiscard]] std::optional<std::string> owner_of_token(std::string_view hash) const;
+
   // Copies, sorted: for an operator's lists.
   struct user_row {
     std::string user;
@@ -74,6 +78,13 @@ class account_table final : public processors::auth::account_observer {
     std::string resource;
     std::string action;
   };
+  struct token_row {
+    std::string user;
+    std::string name;
+    std::uint64_t created_ms = 0;
+  };
+  /// Of all users if `user` is empty.
+  [[nodiscard]] std::vector<token_row> tokens(std::string_view user) const;
   [[nodiscard]] std::vector<user_row> users() const;
   [[nodiscard]] std::vector<role_row> roles() const;  ///< by user, then role
   [[nodiscard]] std::vector<permission_row> permissions() const;
@@ -88,11 +99,20 @@ class account_table final : public processors::auth::account_observer {
   void permission_put(const processors::auth::permission& p) override;
   void permission_erased(const processors::auth::permission& p) override;
   void loaded() override;
+  void token_put(std::string_view user, std::string_view name,
+                 const processors::auth::token_record& r) override;
+  void token_erased(std::string_view user, std::string_view name) override;
 
  private:
   /// By resource as written and action.
   using role_permissions = std::map<std::pair<std::string, std::string>, resource_pattern>;
+  struct stored_token {
+    std::string hash;
+    std::uint64_t created_ms = 0;
+  };
   struct tables {
+    std::map<std::pair<std::string, std::string>, stored_token> tokens;  ///< by user and name
+    std::map<std::string, std::string, std::less<>> token_owners;        ///< by hash
     std::map<std::string, stored_account, std::less<>> users;
     std::map<std::string, std::set<std::string, std::less<>>, std::less<>> roles;  ///< of users
     std::map<std::string, role_permissions, std::less<>> permissions;              ///< of roles

@@ -6,6 +6,7 @@
 
 #include "actors/system_clock.hpp"
 #include "http/access/access_rules.hpp"
+#include "http/access/service_token.hpp"
 #include "http/access/split_token.hpp"
 #include "processors/configuration/account_messages.hpp"
 
@@ -18,6 +19,14 @@ const std::string nobodys_hash = "$2b$10$TcPDXGy606SiBSf7LHDIBuo0nqxsl1fP7q/m7Mu
 
 raft::unexpected<denial> deny(std::string text) {
   return raft::unexpected(denial{403, std::move(text)});
+}
+
+raft::unexpected<denial> deny_by_accounts(std::string text) {
+  return raft::unexpected(denial{403, std::move(text), true});
+}
+
+bool needs_confirmation(const authenticator::user_or_denial& who) {
+  return !who && who.error().status == 403 && who.error().depends_on_accounts;
 }
 
 raft::unexpected<denial> later(std::string text) {
@@ -76,6 +85,24 @@ form_ptr credentials_in(const request& r) {
                         stranger_bytes_max);
 }
 
+std::string service_token_in(const request& r, const form_ptr& form) {
+  for (const std::string_view name : {"Authorization", "accessToken"}) {
+    for (const auto sent : {r.header(name), form ? form->find(name) : std::nullopt}) {
+      const auto text = sent.value_or("");
+      const auto token = name == "accessToken" ? trimmed(text) : after_scheme("Bearer ", text);
+      if (is_service_token(token)) return hash_of_secret(token);
+    }
+  }
+  return {};
+}
+
+denial accounts_not_current() {
+  return {503,
+          "this node cannot check the credentials yet, because it is joining, catching up or "
+          "without a leader; try again, or use another node",
+          true};
+}
+
 bool is_body_data(const request& r) {
   if (r.path.starts_with("/kv/") || r.path.starts_with("/actors/")) return true;
   const auto start = r.body.substr(0, stranger_bytes_max).find_first_not_of(" \t\r\n");
@@ -103,31 +130,62 @@ authenticator::authenticator(auth_settings settings, std::shared_ptr<const accou
 
 void authenticator::recognise(const request& r, const parameters& form, const completion& done) {
   const auto token = token_in(r, form);
-  if (!token.empty()) return done(by_token(token));
+  if (!token.empty()) return by_token(token, done);
   const auto [user, password] = password_in(r, form);
   if (user.empty() || password.empty()) return done(deny(unknown_user()));
   by_password(user, password, done, r.remote);
+}
+
+void authenticator::when_current(account_barrier::continuation then) const {
+  barrier_ ? barrier_->await(std::move(then)) : then(true);
+}
+
+void authenticator::by_token(const std::string& token, const completion& done) const {
+  auto who = by_token(token);
+  if (!needs_confirmation(who)) return done(std::move(who));
+  when_current([this, token, done](bool is_current) {
+    done(is_current ? by_token(token) : raft::unexpected(accounts_not_current()));
+  });
 }
 
 authenticator::user_or_denial authenticator::by_token(const std::string& token) const {
   if (!signer_ || token.size() > stranger_bytes_max) {
     return deny(std::string(text_of(token_fault::invalid)));
   }
+  if (is_service_token(token)) {
+    if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
+    if (auto owner = accounts_->owner_of_token(hash_of_secret(token))) return *std::move(owner);
+    return deny_by_accounts("the service token is unknown, was revoked, or has ended in a restore");
+  }
   const auto claims = signer_->read(token, now_s());
   if (!claims) return deny(std::string(text_of(claims.error())));
-  if (!accounts_->is_loaded()) return later("this server is still loading its users; try again");
+  if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
   const auto account = accounts_->find(claims->user);
-  if (!account) return deny(unknown_user());
-  // Another node may know of a newer password before this one does.
-  if (claims->revision < account->revision) {
-    return deny(std::string(text_of(token_fault::expired)));
+  if (!account) return deny_by_accounts(unknown_user());
+  if (claims->revision != account->revision ||
+      (!claims->fingerprint.empty() && claims->fingerprint != account->fingerprint)) {
+    return deny_by_accounts(std::string(text_of(token_fault::expired)));
   }
   return claims->user;
 }
 
 void authenticator::by_password(const std::string& user, const std::string& password,
                                 completion done, std::string_view address) {
-  if (!accounts_->is_loaded()) return done(later("this server is still loading its users"));
+  auto confirm = [this, user, password, done = std::move(done),
+                  address = std::string(address)](user_or_denial who) {
+    if (!needs_confirmation(who)) return done(std::move(who));
+    // If the account has not changed, the second check finds its result in `refused_`.
+    when_current([this, user, password, done, address](bool is_current) {
+      if (is_current) return check_password(user, password, done, address);
+      done(raft::unexpected(accounts_not_current()));
+    });
+  };
+  check_password(user, password, std::move(confirm), address);
+}
+
+void authenticator::check_password(const std::string& user, const std::string& password,
+                                   completion done, std::string_view address) {
+  if (!accounts_->is_loaded()) return done(raft::unexpected(accounts_not_current()));
   // Nobody has such a name or password: no account can be made with them.
   if (user.size() > processors::auth::user_bytes_max || password.size() > password_bytes_max) {
     return done(deny(unknown_user()));
@@ -138,7 +196,7 @@ void authenticator::by_password(const std::string& user, const std::string& pass
   const auto now = verified_passwords::clock::now();
   if (account && verified_.contains(user, password, hash, now)) return done(user);
   // One that a client repeats with each request costs no more than a right one.
-  if (refused_.contains(user, password, hash, now)) return done(deny(unknown_user()));
+  if (refused_.contains(user, password, hash, now)) return done(deny_by_accounts(unknown_user()));
   {
     const std::lock_guard lock(guard_);
     const auto same = checked_now_.find(what);
@@ -162,7 +220,7 @@ void authenticator::compare(const asked& what, bool is_known, const std::string&
         const bool is_right = is_known && equal;
         (is_right ? verified_ : refused_).insert(who, said, compared, now);
         if (is_right) attempts_.succeeded(who, address, now);
-        answer(what, is_right ? user_or_denial(who) : deny(unknown_user()));
+        answer(what, is_right ? user_or_denial(who) : deny_by_accounts(unknown_user()));
       });
   if (!taken) {
     answer(what, later("too many passwords are waiting to be checked; try again, or use a token"));
@@ -182,6 +240,7 @@ void authenticator::answer(const asked& what, const user_or_denial& who) {
 }
 
 void authenticator::stop() {
+  if (barrier_) barrier_->stop();
   hasher_.stop();
   std::map<asked, std::vector<completion>> dropped;
   const std::lock_guard lock(guard_);
@@ -199,7 +258,7 @@ bool authenticator::is_server(const request& r) const {
 std::optional<std::string> authenticator::token_for(const std::string& user) const {
   const auto account = accounts_->find(user);
   if (!signer_ || !account) return std::nullopt;
-  return signer_->sign({user, account->revision}, now_s());
+  return signer_->sign({user, account->revision, account->fingerprint}, now_s());
 }
 
 }  // namespace troupe::http

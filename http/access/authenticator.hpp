@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "http/access/access_token.hpp"
+#include "http/access/account_barrier.hpp"
 #include "http/access/account_table.hpp"
 #include "http/access/host_rule.hpp"
 #include "http/access/password_attempts.hpp"
@@ -38,6 +39,9 @@ form_ptr credentials_in(const request& r);
 /// tell, because curl labels every body as a form.
 bool is_body_data(const request& r);
 
+/// The hash of the request's service token; empty if it has none. `form` may be null.
+std::string service_token_in(const request& r, const form_ptr& form);
+
 struct auth_settings {
   bool enabled = false;
   std::chrono::seconds token_lifetime{18'000};
@@ -54,19 +58,30 @@ struct auth_settings {
 struct denial {
   unsigned status = 403;
   std::string text;
+  /// Newer accounts than this node's might give another result.
+  bool depends_on_accounts = false;
 };
+
+/// The 503 of a node that cannot tell whether its accounts are current.
+denial accounts_not_current();
 
 /// Any thread.
 class authenticator {
  public:
   using user_or_denial = raft::expected<std::string, denial>;
-  /// Called once: at once, or on a thread of the hasher.
+  /// Called once: at once, or on another thread.
   using completion = std::function<void(user_or_denial)>;
 
   /// `now_ms`: since the epoch, for the lifetime of tokens; the system clock when empty.
   authenticator(auth_settings settings, std::shared_ptr<const account_table> accounts,
                 std::function<std::uint64_t()> now_ms,
                 password_hasher::settings hashing = password_hasher::settings{});
+  /// From now on, a denial that depends on the accounts is final only after this barrier. Call it
+  /// before the first request.
+  void confirm_with(std::shared_ptr<account_barrier> barrier) { barrier_ = std::move(barrier); }
+  /// Null if the accounts always count as current.
+  [[nodiscard]] const std::shared_ptr<account_barrier>& barrier() const { return barrier_; }
+  void when_current(account_barrier::continuation then) const;
   /// Ends the hasher's threads: what waits for a password is dropped. Before the I/O threads end.
   void stop();
 
@@ -80,6 +95,8 @@ class authenticator {
   /// same answer.
   void by_password(const std::string& user, const std::string& password, completion done,
                    std::string_view address = {});
+  void by_token(const std::string& token, const completion& done) const;
+  /// By the accounts that this node has now.
   [[nodiscard]] user_or_denial by_token(const std::string& token) const;
   [[nodiscard]] bool is_server(const request& r) const;
 
@@ -91,12 +108,15 @@ class authenticator {
   using asked = std::tuple<std::string, std::string, std::string>;
 
   [[nodiscard]] std::uint64_t now_s() const { return now_ms_() / 1'000; }
+  void check_password(const std::string& user, const std::string& password, completion done,
+                      std::string_view address);
   void compare(const asked& what, bool is_known, const std::string& address);
   void answer(const asked& what, const user_or_denial& who);
 
   auth_settings settings_;
   std::optional<token_signer> signer_;
   std::shared_ptr<const account_table> accounts_;
+  std::shared_ptr<account_barrier> barrier_;
   std::function<std::uint64_t()> now_ms_;
   verified_passwords verified_;
   verified_passwords refused_;  ///< likewise, those that were found wrong

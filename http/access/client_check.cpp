@@ -8,6 +8,7 @@
 #include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
 #include "groups/requests/shard_names.hpp"
+#include "http/access/service_token.hpp"
 
 namespace troupe::http {
 
@@ -19,7 +20,8 @@ error told(const denial& why) {
   return {may_retry ? error_code::overloaded : error_code::refused, why.text, {}};
 }
 
-bool has_actor_permission(const account_table& accounts, const std::string& user) {
+bool may_connect(const account_table& accounts, const std::string& user) {
+  if (accounts.is_administrator(user)) return true;
   const auto prefix = std::string(actor_namespace) + ':';
   return std::ranges::any_of(accounts.permissions_of(user),
                              [&](const auto& row) { return row.resource.starts_with(prefix); });
@@ -55,8 +57,13 @@ bool lists_hidden_states(const codec::request& r, const durable::schema& active)
 }  // namespace
 
 error check_client_request(
-    const account_table& accounts, const std::string& user, const codec::request& r,
+    const account_table& accounts, const std::string& client, const codec::request& r,
     const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of) {
+  const auto user = std::string_view(client).substr(0, client.find('\0'));
+  if (user.size() < client.size() &&
+      !accounts.owner_of_token(std::string_view(client).substr(user.size() + 1))) {
+    return {error_code::refused, "the service token was revoked, or has ended in a restore", {}};
+  }
   if (accounts.is_administrator(user)) return {};
   const std::string app(groups::app_named_by(r.group));
   const bool is_shard_count =
@@ -94,19 +101,22 @@ error check_client_request(
 actors::client_check check_client_account(std::shared_ptr<authenticator> who) {
   return [who = std::move(who)](const codec::credentials& said, const std::string& address,
                                 std::function<void(error)> done) {
-    auto judge = [who, done = std::move(done)](const authenticator::user_or_denial& user) {
+    const bool is_service = said.user.empty() && is_service_token(said.secret);
+    auto judge = [who, token = is_service ? '\0' + hash_of_secret(said.secret) : std::string(),
+                  done = std::move(done)](const authenticator::user_or_denial& user) {
       if (!user) return done(told(user.error()));
-      const auto& accounts = who->accounts();
-      if (accounts.is_administrator(*user) || has_actor_permission(accounts, *user)) {
-        return done({error_code::ok, *user, {}});
-      }
-      done({error_code::refused, "authorization failed!", {}});
+      const error welcome{error_code::ok, *user + token, {}};
+      if (may_connect(who->accounts(), *user)) return done(welcome);
+      who->when_current([who, done, welcome, name = *user](bool is_current) {
+        if (!is_current) return done(told(accounts_not_current()));
+        done(may_connect(who->accounts(), name) ? welcome : told({403, "authorization failed!"}));
+      });
     };
     if (said.secret.empty()) {
       return judge(raft::unexpected(
           denial{403, "clients must authenticate with a user and password, or a token"}));
     }
-    if (said.user.empty()) return judge(who->by_token(said.secret));
+    if (said.user.empty()) return who->by_token(said.secret, judge);
     who->by_password(said.user, said.secret, std::move(judge), address);
   };
 }

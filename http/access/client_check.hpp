@@ -16,14 +16,16 @@ struct schema;
 namespace troupe::http {
 
 /// Admits administrators, and users with a permission for actors. The node must also use
-/// check_client_request().
+/// check_client_request(). On success the message names the client: the user, and after a NUL the
+/// hash of its service token, if it has one.
 actors::client_check check_client_account(std::shared_ptr<authenticator> who);
 
 /// An administrator may send anything. Other users may only call, query, watch and list the actors
-/// that their permissions cover, and list the states only of types with indexes. Errors: refused;
-/// unknown_group if `schema_of` returns null for the group's app.
+/// that their permissions cover, and list the states only of types with indexes. A client whose
+/// service token has ended may do nothing. Errors: refused; unknown_group if `schema_of` returns
+/// null for the group's app.
 [[nodiscard]] error check_client_request(
-    const account_table& accounts, const std::string& user, const codec::request& r,
+    const account_table& accounts, const std::string& client, const codec::request& r,
     const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of);
 
 }  // namespace troupe::http

@@ -54,8 +54,9 @@ form_ptr whole_form(const exchange& call, const access_need& need) {
 /// As the interface that the path belongs to says it. nacos/behaviour#answers.
 response refusal_over_http(const request& r, const denial& why, std::uint64_t now_ms) {
   if (!begins_with(r.path, "/nacos")) {
-    return why.status == 403 ? answer_of(403, "forbidden", why.text)
-                             : answer_of({error_code::overloaded, why.text, {}});
+    if (why.status == 403) return answer_of(403, "forbidden", why.text);
+    const auto code = why.depends_on_accounts ? error_code::no_leader : error_code::overloaded;
+    return answer_of({code, why.text, {}});
   }
   if (begins_with(r.path, "/nacos/v2") || begins_with(r.path, "/nacos/v3")) {
     return result_error(why.status,
@@ -83,6 +84,25 @@ struct guard::asked {
   std::function<void()> pass;
 };
 
+template <class Condition>
+void guard::conclude(const exchange_ptr& call, const std::string& user,
+                     const Condition& is_permitted, const std::function<void()>& pass) const {
+  if (is_permitted()) {
+    call->set_user(user);
+    return pass();
+  }
+  who_->when_current([this, call, user, is_permitted, pass](bool is_current) {
+    call->post([this, call, user, is_permitted, pass, is_current] {
+      if (is_current && is_permitted()) {
+        call->set_user(user);
+        return pass();
+      }
+      const auto why = is_current ? denial{403, "authorization failed!"} : accounts_not_current();
+      call->respond(refusal_(call->request(), why));
+    });
+  });
+}
+
 std::optional<response> guard::reject_foreign_page(const request& r) const {
   if (!who_->settings().hosts.accepts(r.header("Host").value_or(""))) return refuse_host(r);
   if (is_sent_by_foreign_page(r)) return refuse_page(r);
@@ -107,8 +127,9 @@ void guard::permit(const exchange_ptr& call, access_mode how,
   identify(
       call, *form,
       [this, call, how, touched = std::move(touched), pass = std::move(pass)](const auto& user) {
-        const bool is_permitted =
-            who_->accounts().is_administrator(user) || permits_all(user, touched(), how);
+        const auto is_permitted = [this, user, touched, how] {
+          return who_->accounts().is_administrator(user) || permits_all(user, touched(), how);
+        };
         conclude(call, user, is_permitted, pass);
       });
 }
@@ -132,15 +153,25 @@ void guard::admit(const exchange_ptr& call, const access_need& need,
   auto said = form;
   if (!r.body.empty() && is_body_data(r)) said = credentials_in(without_body(r));
   if (!said) said = credentials_in(r);
-  identify(call, *said, [this, call, need, form, pass = std::move(pass)](const std::string& user) {
-    judge({call, need, form ? form : whole_form(*call, need), pass}, user);
+  auto needed = need;
+  // A service token that could set its account's password would outlive its revocation.
+  if (need.what == access_class::own_account && !service_token_in(r, said).empty()) {
+    needed.what = access_class::administrator;
+  }
+  identify(call, *said, [this, call, needed, form, pass = std::move(pass)](const auto& user) {
+    judge({call, needed, form ? form : whole_form(*call, needed), pass}, user);
   });
 }
 
 bool guard::confirm(const exchange_ptr& call, const access_need& need) const {
   if (!who_->settings().enabled || who_->is_server(call->request())) return true;
-  if (may(call->user(), {call, need, nullptr, {}})) return true;
-  conclude(call, call->user(), false, {});
+  const auto is_permitted = [this, call, need] {
+    return may(call->user(), {call, need, nullptr, {}});
+  };
+  if (is_permitted()) return true;
+  // The caller cannot continue later, so the client must repeat a request that is permitted then.
+  conclude(call, call->user(), is_permitted,
+           [this, call] { call->respond(refusal_(call->request(), accounts_not_current())); });
   return false;
 }
 
@@ -157,15 +188,10 @@ void guard::identify(const exchange_ptr& call, const parameters& form,
 
 void guard::judge(const asked& a, const std::string& user) const {
   if (!a.form) return a.call->respond(plain_text(400, std::string(bad_escape)));
-  conclude(a.call, user, may(user, a), a.pass);
-}
-
-void guard::conclude(const exchange_ptr& call, const std::string& user, bool is_permitted,
-                     const std::function<void()>& pass) const {
-  if (!is_permitted)
-    return call->respond(refusal_(call->request(), {403, "authorization failed!"}));
-  call->set_user(user);
-  pass();
+  const auto is_permitted = [this, user, call = a.call, need = a.need, form = a.form] {
+    return may(user, {call, need, form, {}});
+  };
+  conclude(a.call, user, is_permitted, a.pass);
 }
 
 bool guard::may(const std::string& user, const asked& a) const {

@@ -52,7 +52,9 @@ class guard {
   [[nodiscard]] bool may(const std::string& user, const asked& a) const;
   [[nodiscard]] bool permits_all(const std::string& user, const std::vector<resource>& touched,
                                  access_mode how) const;
-  void conclude(const exchange_ptr& call, const std::string& user, bool is_permitted,
+  /// Calls `pass` if `is_permitted`, which is asked again once the accounts are current.
+  template <class Condition>
+  void conclude(const exchange_ptr& call, const std::string& user, const Condition& is_permitted,
                 const std::function<void()>& pass) const;
 
   std::shared_ptr<authenticator> who_;

@@ -4,8 +4,12 @@
 
 namespace troupe::http {
 
-read_grant::read_grant(std::shared_ptr<const account_table> accounts, std::string user)
-    : accounts_(std::move(accounts)), user_(std::move(user)), revision_(current_revision()) {}
+read_grant::read_grant(std::shared_ptr<const account_table> accounts, std::string user,
+                       std::string service_token)
+    : accounts_(std::move(accounts)),
+      user_(std::move(user)),
+      service_token_(std::move(service_token)),
+      revision_(current_revision()) {}
 
 std::optional<std::uint64_t> read_grant::current_revision() const {
   const auto account = accounts_->find(user_);
@@ -13,6 +17,7 @@ std::optional<std::uint64_t> read_grant::current_revision() const {
 }
 
 bool read_grant::is_valid() const {
+  if (!service_token_.empty()) return accounts_->owner_of_token(service_token_) == user_;
   return revision_ && revision_ == current_revision();
 }
 

@@ -15,11 +15,13 @@ namespace troupe::http {
 
 class read_grant {
  public:
-  /// For a user who has just been authenticated.
-  read_grant(std::shared_ptr<const account_table> accounts, std::string user);
+  /// For a user who has just been authenticated. `service_token` is from service_token_in().
+  read_grant(std::shared_ptr<const account_table> accounts, std::string user,
+             std::string service_token = {});
 
   [[nodiscard]] const std::string& user() const { return user_; }
-  /// False once the user is deleted or has another password, as for a token.
+  /// False once the service token is revoked. Without one, false once the user is deleted or has
+  /// another password.
   [[nodiscard]] bool is_valid() const;
   [[nodiscard]] bool covers(const resource& what) const;
 
@@ -28,6 +30,7 @@ class read_grant {
 
   std::shared_ptr<const account_table> accounts_;
   std::string user_;
+  std::string service_token_;
   std::optional<std::uint64_t> revision_;
 };
 

@@ -15,6 +15,7 @@ namespace {
 struct declared_keys {
   std::mutex guard;
   std::map<raft::group_id, std::string> prefixes;
+  std::map<raft::group_id, dependent_keys> dependent;
 };
 
 /// Never destroyed: a node may outlive the static objects of its program.
@@ -31,6 +32,19 @@ void declare_cluster_keys(raft::group_id group, std::string prefix) {
   declared.prefixes.insert_or_assign(group, std::move(prefix));
 }
 
+void declare_dependent_keys(raft::group_id group, dependent_keys keys) {
+  auto& declared = cluster_keys();
+  const std::lock_guard lock(declared.guard);
+  declared.dependent.insert_or_assign(group, std::move(keys));
+}
+
+std::optional<dependent_keys> dependent_keys_of(raft::group_id group) {
+  auto& declared = cluster_keys();
+  const std::lock_guard lock(declared.guard);
+  const auto found = declared.dependent.find(group);
+  return found == declared.dependent.end() ? std::nullopt : std::optional(found->second);
+}
+
 bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
   if (r.space == static_cast<char>(state_space::own)) {
     // The other one is the address book: actors/fsm_caller.hpp.
@@ -39,6 +53,8 @@ bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
   }
   auto& declared = cluster_keys();
   const std::lock_guard lock(declared.guard);
+  const auto keys = declared.dependent.find(group);
+  if (keys != declared.dependent.end() && r.key.starts_with(keys->second.prefix)) return true;
   const auto found = declared.prefixes.find(group);
   return found != declared.prefixes.end() && r.key.starts_with(found->second);
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "processors/configuration/account_messages.hpp"
+#include "processors/configuration/token_messages.hpp"
 
 namespace troupe::processors::auth {
 
@@ -28,6 +29,9 @@ class account_observer {
   virtual void permission_put(const permission& p) = 0;
   virtual void permission_erased(const permission& p) = 0;
   virtual void loaded() = 0;
+  virtual void token_put(std::string_view /*user*/, std::string_view /*name*/,
+                         const token_record& /*r*/) {}
+  virtual void token_erased(std::string_view /*user*/, std::string_view /*name*/) {}
 };
 
 }  // namespace troupe::processors::auth

@@ -2,6 +2,7 @@
 #include "nacos/state/configuration/namespace_messages.hpp"
 #include "processors/configuration/account_messages.hpp"
 #include "processors/configuration/server_messages.hpp"
+#include "processors/configuration/token_messages.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"
 
@@ -25,6 +26,7 @@ void check_account(access_form form, std::string_view bytes) {
   const auto encode = [](const auto& m) { return auth::encode(m); };
   switch (form) {
     case access_form::account_command:
+      check(bytes, auth::decode_token_command, auth::encode_token_command);
       return check(bytes, auth::decode_command, encode);
     case access_form::account_query:
       return check(bytes, auth::decode_query, encode);
@@ -33,6 +35,7 @@ void check_account(access_form form, std::string_view bytes) {
     case access_form::users_reply:
       return check(bytes, auth::decode_users_reply, encode);
     default:
+      check(bytes, auth::decode_token_record, auth::encode_token_record);
       return check(bytes, auth::decode_record, auth::encode_record);
   }
 }

@@ -32,6 +32,7 @@ set(fuzz_target_sources
   ${root}/nacos/state/configuration/configuration_queries.cpp
   ${root}/nacos/state/configuration/release_audience.cpp
   ${root}/processors/configuration/account_messages.cpp
+  ${root}/processors/configuration/token_messages.cpp
   ${root}/processors/key_value_messages.cpp
   ${root}/nacos/state/configuration/namespace_messages.cpp
   ${root}/nacos/state/locks/lock_messages.cpp

@@ -37,8 +37,10 @@ namespace {
 http::access_services access_to(const fake_cluster& cluster, const http::auth_settings& auth,
                                 std::function<std::uint64_t()> now_ms) {
   const http::password_hasher::settings quick{2, 256, 4};
-  return {cluster.accounts,
-          std::make_shared<http::authenticator>(auth, cluster.accounts, std::move(now_ms), quick)};
+  auto who =
+      std::make_shared<http::authenticator>(auth, cluster.accounts, std::move(now_ms), quick);
+  who->confirm_with(std::make_shared<http::account_barrier>());
+  return {cluster.accounts, std::move(who)};
 }
 
 http::nacos_parts parts_of(const fake_cluster& cluster, http::naming_services naming,

@@ -360,7 +360,8 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
       call, kind->mode,
       [call, kind] { return kind->touched != nullptr ? kind->touched(*call) : resources(); },
       [call, kind, guard = guard_, accounts = accounts_] {
-        call->who()->note_user({accounts, call->user()});
+        call->who()->note_user(
+            {accounts, call->user(), http::service_token_in(call->request(), call->form())});
         kind->handle(call);
       });
 }

@@ -4,6 +4,7 @@
 // (nacos/behaviour#local-reads).
 #include <utility>
 
+#include "http/access/authenticator.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "nacos/http/naming/instance_parameters.hpp"
@@ -169,12 +170,12 @@ naming_read<std::vector<std::string>> clusters_of(const naming_parameters& p,
 
 /// Null without a user.
 std::shared_ptr<const naming::read_check> read_check_for(
-    const std::shared_ptr<const account_table>& accounts, const std::string& user) {
-  if (user.empty()) return nullptr;
-  return std::make_shared<const naming::read_check>(
-      [grant = read_grant(accounts, user)](const naming::service_key& key) {
-        return grant.covers(service_resource(key.namespace_id, key.service_group, key.name));
-      });
+    const std::shared_ptr<const account_table>& accounts, const exchange_ptr& call) {
+  if (call->user().empty()) return nullptr;
+  const read_grant grant(accounts, call->user(), service_token_in(call->request(), call->form()));
+  return std::make_shared<const naming::read_check>([grant](const naming::service_key& key) {
+    return grant.covers(service_resource(key.namespace_id, key.service_group, key.name));
+  });
 }
 
 /// nacos/behaviour#lists, #pushes: who gives a port to push to is told of changes.
@@ -193,7 +194,7 @@ void instance_api::subscribe(const exchange_ptr& call, const naming_parameters& 
           std::string(p.find("app").value_or("")),
           std::string(p.as_sent(says.is_v1() ? "clusters" : "clusterName").value_or("")),
           {},
-          read_check_for(accounts_, call->user())});
+          read_check_for(accounts_, call)});
 }
 
 std::size_t size_of(const naming::service_ptr& s) {
