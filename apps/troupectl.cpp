@@ -6,6 +6,7 @@
 #include <iostream>
 
 #include "actors/tls/context.hpp"
+#include "apps/ctl/access_files.hpp"
 #include "apps/ctl/command_tree.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/endpoints.hpp"
@@ -24,6 +25,7 @@ struct arguments {
   std::string output = "table";
   double timeout_s = 10;
   std::string token;
+  std::string token_file;
   std::string tls_authority;
 };
 
@@ -50,6 +52,9 @@ void describe(CLI::App& app, arguments& given) {
   app.add_option("--token", given.token,
                  "access token for nodes that run with --auth; see \"troupectl login\"")
       ->envname("TROUPE_TOKEN");
+  app.add_option("--token-file", given.token_file,
+                 "file whose first line is the token; read again for each request")
+      ->envname("TROUPE_TOKEN_FILE");
   app.add_option("--tls-authority", given.tls_authority,
                  "CA file to trust instead of the system's CAs; makes https:// the default\n"
                  "scheme of endpoints")
@@ -64,17 +69,41 @@ void describe(CLI::App& app, arguments& given) {
       "and may or may not have been applied.");
 }
 
+/// An option overrides the other one's variable.
+void drop_overridden_token(arguments& given, const std::vector<std::string>& words) {
+  const auto has = [&words](const std::string& option) {
+    return std::any_of(words.begin(), std::ranges::find(words, "--"), [&](const auto& word) {
+      return word == option || word.starts_with(option + '=');
+    });
+  };
+  if (has("--token") && !has("--token-file")) given.token_file.clear();
+  if (has("--token-file") && !has("--token")) given.token.clear();
+}
+
+troupe::raft::expected<std::string, std::string> token_of(const arguments& given) {
+  if (!given.token_file.empty()) {
+    if (given.token.empty()) return read_token_file(given.token_file);
+    return troupe::raft::unexpected<std::string>(
+        "both a token and a token file are given; unset TROUPE_TOKEN or TROUPE_TOKEN_FILE");
+  }
+  if (const auto fault = troupe::codec::decode_variable(given.token).fault) {
+    return troupe::raft::unexpected("--token: " + troupe::codec::describe(*fault));
+  }
+  auto token = checked_token(given.token);
+  if (!token) return troupe::raft::unexpected("--token: " + token.error());
+  return token;
+}
+
 troupe::raft::expected<session, std::string> open_session(const arguments& given) {
   // CLI11 ignores an empty variable, which here would send passwords and tokens unencrypted.
   if (given.tls_authority.empty() && std::getenv("TROUPE_TLS_AUTHORITY") != nullptr) {
     return troupe::raft::unexpected<std::string>(
         "TROUPE_TLS_AUTHORITY is empty; name a CA file, or unset it");
   }
-  if (const auto fault = troupe::codec::decode_variable(given.token).fault) {
-    return troupe::raft::unexpected("--token: " + troupe::codec::describe(*fault));
-  }
+  const auto token = token_of(given);
+  if (!token) return troupe::raft::unexpected(token.error());
   auto endpoints = read_endpoints(given.endpoints, !given.tls_authority.empty()).value();
-  troupe::actors::tls_ptr tls;
+  std::shared_ptr<troupe::actors::tls_context> tls;
   if (std::any_of(endpoints.begin(), endpoints.end(),
                   [](const auto& e) { return e.starts_with(tls_scheme); })) {
     const auto loaded = troupe::actors::tls_context::load({given.tls_authority});
@@ -82,7 +111,9 @@ troupe::raft::expected<session, std::string> open_session(const arguments& given
     tls = *loaded;
   }
   const auto timeout = std::chrono::milliseconds(std::lround(given.timeout_s * 1'000));
-  return session{cluster_client(std::move(endpoints), timeout, given.token, tls),
+  cluster_client client(std::move(endpoints), timeout, *token, tls);
+  client.follow(std::make_shared<access_files>(given.token_file, *token, tls));
+  return session{std::move(client),
                  given.output == "json" ? output_format::json : output_format::table};
 }
 
@@ -163,6 +194,7 @@ int parse_and_run(int argc, char** argv) {
     if (!is_question && !unknown.empty()) return complain(unknown, exit_usage);
     return app.exit(stopped) == 0 ? 0 : exit_usage;
   }
+  drop_overridden_token(given, *words);
   auto opened = open_session(given);
   return opened ? run(selected, std::move(*opened)) : complain(opened.error(), exit_usage);
 }

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/tls/channel.hpp"
+#include "apps/ctl/access_files.hpp"
 #include "apps/ctl/endpoints.hpp"
 #include "codec/bounded_json.hpp"
 #include "http/wire/client_call.hpp"
@@ -178,7 +179,7 @@ raft::expected<http_answer, failure> cluster_client::ask(const std::string& endp
 raft::expected<http_answer, failure> cluster_client::ask(const std::string& endpoint,
                                                          const http_request& request,
                                                          milliseconds limit) const {
-  return attempt(endpoint, tls_, with_token(request), limit);
+  return attempt(endpoint, current_tls(), with_token(request), limit);
 }
 
 void cluster_client::drop(const std::string& endpoint) {
@@ -188,8 +189,14 @@ void cluster_client::drop(const std::string& endpoint) {
   current_ = 0;
 }
 
+const actors::tls_ptr& cluster_client::current_tls() const {
+  if (files_) files_->reload_authority();
+  return tls_;
+}
+
 http_request cluster_client::with_token(http_request request) const {
-  if (!token_.empty()) request.headers.emplace_back("Authorization", "Bearer " + token_);
+  const auto token = follows_token_file_ ? files_->current_token() : token_;
+  if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);
   return request;
 }
 
@@ -199,8 +206,8 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
   for (std::size_t tried = 0; tried < endpoints_.size(); ++tried) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - clock::now());
     const auto limit = std::clamp(left, milliseconds{1}, patience(request));
-    auto answer =
-        attempt(endpoints_[current_], tls_, with_patience(with_token(request), limit), limit);
+    auto answer = attempt(endpoints_[current_], current_tls(),
+                          with_patience(with_token(request), limit), limit);
     if (answer && succeeded(*answer)) return answer;
     auto failed = answer ? failure_of(request, *answer) : std::move(answer).error();
     if (failed.exit_code != exit_unreachable) return raft::unexpected<failure>(failed);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,6 +48,8 @@ struct http_answer {
 /// Empty when the answer has no such header; case does not count.
 std::string header_of(const http_answer& answer, std::string_view name);
 
+class access_files;
+
 class cluster_client {
  public:
   using clock = std::chrono::steady_clock;
@@ -78,7 +81,15 @@ class cluster_client {
   /// At least as many as before. The additional ones do not shorten read_timeout().
   void use_endpoints(std::vector<std::string> all) { endpoints_ = std::move(all); }
   [[nodiscard]] bool has_token() const { return !token_.empty(); }
-  void use_token(std::string token) { token_ = std::move(token); }
+  void use_token(std::string token) {
+    token_ = std::move(token);
+    follows_token_file_ = false;
+  }
+  /// Each request then uses the present CAs, and until use_token() the present token.
+  void follow(std::shared_ptr<access_files> files) {
+    files_ = std::move(files);
+    follows_token_file_ = true;
+  }
   /// Stops using this endpoint, unless it is the last one.
   void drop(const std::string& endpoint);
 
@@ -86,6 +97,7 @@ class cluster_client {
   raft::expected<http_answer, failure> try_each(const http_request& request,
                                                 clock::time_point deadline);
   [[nodiscard]] std::chrono::milliseconds patience(const http_request& request) const;
+  [[nodiscard]] const actors::tls_ptr& current_tls() const;
   [[nodiscard]] http_request with_token(http_request request) const;
   /// The failure, and that groups have no leader where nodes say so: the reason that counts is not
   /// that others are down.
@@ -96,6 +108,8 @@ class cluster_client {
   std::chrono::milliseconds timeout_;
   std::string token_;
   actors::tls_ptr tls_;
+  std::shared_ptr<access_files> files_;
+  bool follows_token_file_ = false;
   std::size_t current_ = 0;  ///< the endpoint that answered last: asked first
 };
 

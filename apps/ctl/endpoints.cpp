@@ -33,12 +33,16 @@ raft::expected<std::vector<std::string>, std::string> read_endpoints(std::string
     auto address = element;
     const bool has_tls = remove_scheme(address, tls_scheme) ||
                          (!remove_scheme(address, "http://") && tls_by_default);
-    address = address.substr(0, address.find('/'));
-    if (!codec::split_address(address)) {
+    const bool is_url = address.size() < element.size();
+    std::string node(address.substr(0, address.find('/')));
+    if (is_url && (node.ends_with(']') || node.find(':') == std::string::npos)) {
+      node += has_tls ? ":443" : ":80";
+    }
+    if (!codec::split_address(node) || node.find_first_of("@?#") != std::string::npos) {
       return raft::unexpected('"' + std::string(element) +
                               "\" must be host:port, as in 127.0.0.1:8101 or [::1]:8101");
     }
-    endpoints.emplace_back(has_tls ? tls_scheme : "").append(address);
+    endpoints.emplace_back(has_tls ? tls_scheme : "").append(node);
   }
   if (endpoints.empty()) {
     return raft::unexpected<std::string>("must contain at least one host:port");

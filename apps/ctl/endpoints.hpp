@@ -13,8 +13,8 @@ namespace troupe::apps {
 constexpr std::string_view tls_scheme = "https://";
 
 /// Splits the list at commas and blanks, and returns host:port or https://host:port for each
-/// element, or an error. URLs such as http://host:port/path are accepted. `tls_by_default` applies
-/// to elements without a scheme.
+/// element, or an error. URLs such as http://host:port/path are accepted, and only they may omit
+/// the port. `tls_by_default` applies to elements without a scheme.
 raft::expected<std::vector<std::string>, std::string> read_endpoints(std::string_view list,
                                                                      bool tls_by_default = false);
 

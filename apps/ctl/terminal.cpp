@@ -9,6 +9,7 @@
 #include <iostream>
 #include <string_view>
 
+#include "apps/ctl/access_files.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "codec/saved_text.hpp"
 
@@ -78,6 +79,15 @@ struct given_password {
 given_password ask_for_password(const std::string& whose, const char* variable) {
   codec::saved_text decoded;
   const char* const set = std::getenv(variable);
+  const auto file_variable = std::string(variable) + "_FILE";
+  if (const char* const file = std::getenv(file_variable.c_str()); file != nullptr && *file != 0) {
+    if (set != nullptr && *set != 0) {
+      return {std::nullopt, "set " + std::string(variable) + " or " + file_variable + ", not both"};
+    }
+    const auto line = read_secret_file(codec::decode_variable(file).text);
+    if (!line) return {std::nullopt, file_variable + ": " + line.error()};
+    return {*line, {}};
+  }
   if (set != nullptr) {
     decoded = codec::decode_variable(set);
   } else if (isatty(STDIN_FILENO) == 1) {

@@ -84,7 +84,7 @@ TEST_CASE("endpoints are taken as they stand in settings and in a browser, other
   REQUIRE(all);
   CHECK(*all ==
         std::vector<std::string>{"127.0.0.1:8101", "[::1]:8102", "node-3:8103", "node-4:1"});
-  for (const auto* bad : {"node", "ftp://node:8101", "http://node", "::1", "node:8101,node:x"}) {
+  for (const auto* bad : {"node", "ftp://node:8101", "http://node:", "::1", "node:8101,node:x"}) {
     INFO(bad);
     const auto none = read_endpoints(bad);
     REQUIRE_FALSE(none);

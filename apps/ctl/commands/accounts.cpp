@@ -1,7 +1,8 @@
-// troupectl user, role, permission: access control for nodes that run with --auth.
+// troupectl user, token, role, permission: access control for nodes that run with --auth.
 #include <iostream>
 #include <map>
 
+#include "apps/ctl/actor_values.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/table.hpp"
@@ -15,12 +16,14 @@ using nlohmann::json;
 constexpr const char* users_path = "/nacos/v1/auth/users";
 constexpr const char* roles_path = "/nacos/v1/auth/roles";
 constexpr const char* permissions_path = "/nacos/v1/auth/permissions";
+constexpr const char* tokens_path = "/admin/v1/tokens";
 
 struct account_arguments {
   std::string user;
   std::string role;
   std::string resource;
   std::string action;
+  std::string token_name;
 };
 
 outcome done_or_failed(session& s, const http_request& request, const std::string& text) {
@@ -139,6 +142,52 @@ outcome user_list(session& s, const account_arguments&) {
   return {};
 }
 
+// ---- service tokens ----------------------------------------------------------------------------
+
+std::string token_target(const account_arguments& arguments) {
+  return tokens_path + query_of({{"user", arguments.user}, {"name", arguments.token_name}});
+}
+
+outcome token_create(session& s, const account_arguments& arguments) {
+  const auto made = send_for_json(s, {"POST", token_target(arguments), {}, {}});
+  if (!made) return raft::unexpected<failure>(made.error());
+  return report(s, *made, cell(made->at("token")));
+}
+
+outcome token_revoke(session& s, const account_arguments& arguments) {
+  const auto revoked = send_for_json(s, {"DELETE", token_target(arguments), {}, {}});
+  if (!revoked) return raft::unexpected<failure>(revoked.error());
+  return report(s, *revoked, "revoked the token " + arguments.token_name + " of " + arguments.user);
+}
+
+outcome token_list(session& s, const account_arguments& arguments) {
+  const auto query = arguments.user.empty() ? "" : query_of({{"user", arguments.user}});
+  const auto listed = send_for_json(s, {"GET", tokens_path + query, {}, {}});
+  if (!listed) return raft::unexpected<failure>(listed.error());
+  if (s.output == output_format::json) return report(s, *listed, {});
+  table lines({"USER", "NAME", "CREATED"});
+  for (const auto& row : listed->at("tokens")) {
+    lines.add({cell(row.at("user")), cell(row.at("name")), utc_cell(row.at("created_ms"))});
+  }
+  lines.print(std::cout);
+  return {};
+}
+
+void add_token_commands(CLI::App& app, command& selected) {
+  auto* tokens = app.add_subcommand("token", "manage service tokens, which last until revoked");
+  tokens->require_subcommand(1);
+  const auto add_arguments = [](const auto& added) {
+    const auto& [to, arguments] = added;
+    to->add_option("user", arguments->user, "name of the user")->required();
+    to->add_option("name", arguments->token_name, "name of the token")->required();
+  };
+  add_arguments(add_command(*tokens, "create", "create a token for a user, and print it once",
+                            selected, token_create));
+  const auto [list, listed] = add_command(*tokens, "list", "list tokens", selected, token_list);
+  list->add_option("user", listed->user, "name of the user (default: all users)");
+  add_arguments(add_command(*tokens, "revoke", "end a token permanently", selected, token_revoke));
+}
+
 // ---- roles and permissions ---------------------------------------------------------------------
 
 outcome role_list(session& s, const account_arguments&) {
@@ -199,7 +248,8 @@ void add_user_commands(CLI::App& app, command& selected) {
   auto* users = app.add_subcommand("user", "manage users, for nodes that run with --auth");
   users->require_subcommand(1);
   users->footer(
-      "Passwords are read from TROUPE_PASSWORD, the terminal or the first line of stdin.");
+      "Passwords are read from TROUPE_PASSWORD, TROUPE_PASSWORD_FILE, the terminal or the first\n"
+      "line of stdin.");
   add_command(*users, "first-admin", "create the first administrator, named nacos", selected,
               user_first_admin);
   add_command(*users, "list", "list users and their roles", selected, user_list);
@@ -211,6 +261,7 @@ void add_user_commands(CLI::App& app, command& selected) {
   const auto [remove, removed] =
       add_command(*users, "delete", "delete a user", selected, user_delete);
   remove->add_option("user", removed->user, "name of the user")->required();
+  add_token_commands(app, selected);
 }
 
 void add_role_commands(CLI::App& app, command& selected) {

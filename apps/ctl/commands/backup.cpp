@@ -52,12 +52,19 @@ outcome back_up_to_file(session& s, const backup_arguments& given) {
 }
 
 outcome back_up(session& s, const backup_arguments& given) {
-  const auto password = given.user.empty() ? std::string() : read_password(given.user);
+  auto password = given.user.empty() ? std::string() : read_password(given.user);
   if (!password) return no_password();
   backup_series series(given.path, given.keep);
   const auto save = [&]() -> outcome {
     if (!given.user.empty()) {
-      const auto token = log_in_as(s, given.user, *password);
+      auto token = log_in_as(s, given.user, *password);
+      if (!token && std::getenv("TROUPE_PASSWORD_FILE") != nullptr) {
+        // It may have been replaced during a schedule.
+        if (auto now = read_password(given.user); now && now != password) {
+          password = std::move(now);
+          token = log_in_as(s, given.user, *password);
+        }
+      }
       if (!token) return raft::unexpected(token.error());
     }
     // For each backup, because nodes join and leave during a schedule.

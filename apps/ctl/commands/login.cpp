@@ -33,7 +33,8 @@ raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string&
   auto answer = send(password);
   // Earlier releases stored the variable with its line ending or byte order mark.
   const char* const raw = std::getenv("TROUPE_PASSWORD");
-  if (!answer && answer.error().exit_code == exit_refused && raw != nullptr && password != raw) {
+  const bool differs = raw != nullptr && *raw != '\0' && password != raw;
+  if (!answer && answer.error().exit_code == exit_refused && differs) {
     answer = send(raw);
   }
   if (answer) s.client.use_token(answer->at("accessToken").get<std::string>());

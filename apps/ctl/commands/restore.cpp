@@ -108,7 +108,8 @@ class restore_run {
  private:
   outcome take_password() {
     if (given_.user.empty()) return {};
-    if (given_.file == "-" && std::getenv("TROUPE_PASSWORD") == nullptr) {
+    if (given_.file == "-" && std::getenv("TROUPE_PASSWORD") == nullptr &&
+        std::getenv("TROUPE_PASSWORD_FILE") == nullptr) {
       return backup_fails(exit_usage, "the backup is on stdin, so --user needs TROUPE_PASSWORD");
     }
     password_ = read_password(given_.user);
@@ -351,6 +352,12 @@ class restore_run {
       summary += "; not restored: " + names_text({left_out.begin(), left_out.end()});
       more["not_restored"] = left_out_;
     }
+    if (!is_repeated_ && has_accounts()) {
+      print_warning(
+          "all tokens have ended for each account that the restore added, removed or gave another "
+          "password. Sign in again, and create new tokens for the services that are missing from: "
+          "troupectl token list");
+    }
     for (const auto& app : apps_) {
       if (left_out.contains(app.name) || has_shard_of(check.new_shards, app.name)) continue;
       const auto stopped = stopped_text(app.name);
@@ -393,6 +400,13 @@ class restore_run {
       more["resharded"].push_back({{"app", app}, {"from", saved_count}, {"to", count}});
     }
     saved_.insert(saved_.end(), shards.begin(), shards.end());
+  }
+
+  /// Whether the accounts were restored, into a cluster that needs credentials.
+  [[nodiscard]] bool has_accounts() const {
+    return session_.client.has_token() && std::ranges::any_of(saved_, [](const auto& each) {
+             return each.group.name == "nacos_config";
+           });
   }
 
   [[nodiscard]] bool has_placeholder() const {
