@@ -1,17 +1,28 @@
 // Where the nodes are and how to sign in, for clients and workers.
 
-import { TroupeError } from "./errors.js";
+import { type Fetch, fetchTrusting } from "./authority.js";
+import { messageOf, TroupeError } from "./errors.js";
+import { builtIn, type Files, firstLine, plain, variable, WatchedFile } from "./saved-text.js";
 
 export interface ConnectionOptions {
   /** HTTP addresses or URLs of nodes. Default: TROUPE_ENDPOINTS, or the nodes of ./run. */
   endpoints?: string | readonly string[];
   /** Default: TROUPE_TOKEN. A function is called again when its token is rejected. */
   token?: string | (() => string | Promise<string>);
-  /** Signs in, also again when its token expires. Default: TROUPE_USER and TROUPE_PASSWORD. */
-  account?: { username: string; password: string };
+  /** A file with the token, which may be replaced at any time. Default: TROUPE_TOKEN_FILE. */
+  tokenFile?: string;
+  /**
+   * Signs in, also again when its token expires. Default: TROUPE_USER, with TROUPE_PASSWORD or
+   * TROUPE_PASSWORD_FILE.
+   */
+  account?: { username: string; password: string } | { username: string; passwordFile: string };
+  /** A file with the CAs to trust, which may be replaced too. Default: TROUPE_TLS_AUTHORITY. */
+  tlsAuthority?: string;
 }
 
-export const CONNECTION_OPTIONS = ["endpoints", "token", "account"];
+type Account = NonNullable<ConnectionOptions["account"]>;
+
+export const CONNECTION_OPTIONS = ["endpoints", "token", "tokenFile", "account", "tlsAuthority"];
 /** A browser does not let a page know that its origin was rejected. */
 export const CHECK_NODES = "location" in globalThis
   ? "check that the nodes run, and that their --http-origins has this page's origin"
@@ -20,29 +31,40 @@ export const CHECK_NODES = "location" in globalThis
 const LOCAL_NODES = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103";
 const SIGN_IN_TIMEOUT_MS = 5000;
 
-function variable(name: string): string | undefined {
-  const { process } = globalThis as { process?: { env: Record<string, string | undefined> } };
-  return process?.env[name] || undefined;
+/** The path of the CA file, if there is one. */
+export function authorityOf(options: ConnectionOptions): string | undefined {
+  const given = options.tlsAuthority ?? variable("TROUPE_TLS_AUTHORITY");
+  const path = given && plain(given);
+  if (path === "") throw new TypeError("the TLS authority is empty; name a CA file, or unset it");
+  return path;
 }
 
 /** Base URLs without a final slash. */
 export function endpointsOf(options: ConnectionOptions): string[] {
-  const given = options.endpoints ?? variable("TROUPE_ENDPOINTS") ?? LOCAL_NODES;
-  const all = typeof given === "string" ? given.split(",") : given;
-  if (all.length === 0) throw new TypeError("the list of endpoints is empty");
-  const scheme = variable("TROUPE_TLS_AUTHORITY") ? "https" : "http";
-  return all.map((one) => {
-    const url = one.includes("://") ? one.trim() : `${scheme}://${one.trim()}`;
-    try {
-      const { protocol, origin, pathname, username, search } = new URL(url);
-      if (/^https?:$/.test(protocol) && !username && !search && !one.startsWith("/")) {
-        return origin + pathname.replace(/\/+$/, "");
-      }
-    } catch {
-      // Reported below.
+  const given = options.endpoints ?? (variable("TROUPE_ENDPOINTS") || LOCAL_NODES);
+  const all = plain(typeof given === "string" ? given : given.join()).match(/[^, ;\t\r\n]+/g);
+  if (!all) throw new TypeError("the list of endpoints is empty");
+  const scheme = authorityOf(options) ? "https" : "http";
+  return all.map((one) => baseUrl(one, scheme));
+}
+
+function baseUrl(endpoint: string, defaultScheme: string): string {
+  const [, scheme, address = "", path = ""] =
+    /^(?:(https?):\/\/)?([^/@?#\\]+)(?:(\/[^?#]*).*)?$/i.exec(endpoint) ?? [];
+  // An IPv6 address without brackets is split at its last colon.
+  const [, host = "", port] = /^(.+):(\d+)$/.exec(address) ?? [];
+  const mayOmitPort = scheme && (address.endsWith("]") || !address.includes(":"));
+  const node = /^[^[].*:|^:/.test(host) ? `[${host}]:${port}` : address;
+  const prefix = path.replace(/\/(console(\/.*)?|index\.html)$/, "");
+  try {
+    if (port ?? mayOmitPort) {
+      return new URL(`${scheme ?? defaultScheme}://${node}${prefix}`).href.replace(/\/+$/, "");
     }
-    throw new TypeError(`the endpoint "${one}" is neither HOST:PORT nor a plain HTTP URL`);
-  });
+  } catch {
+    // Reported below.
+  }
+  throw new TypeError(`the endpoint "${endpoint}" must be HOST:PORT or an HTTP URL, as in ` +
+    "127.0.0.1:8101 or [::1]:8101");
 }
 
 /** An error response. One that is not from a node, such as a proxy's, is judged by its status. */
@@ -65,45 +87,134 @@ export function errorOf(status: number, body: string, token: string): TroupeErro
   return new TroupeError(code, `HTTP ${status}: ${body.slice(0, 200)}`);
 }
 
-/** Holds the access token. Concurrent requests share one sign-in. */
+function checkedToken(text: string): string {
+  const token = text.replace(/^[ \t]+|[ \t]+$/g, "");
+  if (/^[!-~]*$/.test(token)) return token;
+  throw new TypeError("a token must be one word of printable ASCII characters");
+}
+
+function tokenIn(bytes: Uint8Array): string {
+  const token = checkedToken(firstLine(bytes));
+  if (!token) throw new TypeError("the first line is empty");
+  return token;
+}
+
+/** The value of a variable and the path in its _FILE variable, of which at least one is empty. */
+function secretVariables(name: string): [string, string] {
+  const [value, path] = [variable(name) ?? "", plain(variable(`${name}_FILE`) ?? "")];
+  if (plain(value) && path) throw new TypeError(`set ${name} or ${name}_FILE, not both`);
+  return [value, path];
+}
+
+function accountInVariables(hasToken: boolean): Account | undefined {
+  const username = plain(variable("TROUPE_USER") ?? "");
+  if (!username) return undefined;
+  const [password, passwordFile] = secretVariables("TROUPE_PASSWORD");
+  if (passwordFile) return { username, passwordFile };
+  if (password) return { username, password };
+  if (hasToken) return undefined;
+  throw new TypeError(`the user "${username}" has no password; set TROUPE_PASSWORD`);
+}
+
+async function watchSecret(
+  path: string, parse: (bytes: Uint8Array) => string,
+): Promise<WatchedFile<string>> {
+  try {
+    return new WatchedFile(await builtIn<Files>("node:fs"), path, parse);
+  } catch (error) {
+    throw new TroupeError("forbidden", `cannot read the credentials: ${messageOf(error)}`);
+  }
+}
+
+/**
+ * Holds the access token. Concurrent requests share one sign-in. An option overrides all variables.
+ * If the variables have both a token and an account, it signs in when the token is rejected.
+ */
 export class Credentials {
-  /** Undefined until `obtain` has succeeded; empty without accounts. */
-  token: string | undefined;
   readonly #source: ((endpoint: string) => string | Promise<string>) | undefined;
+  readonly #given: string;
+  readonly #path: string;
+  #file: WatchedFile<string> | undefined;
+  #passwordFile: WatchedFile<string> | undefined;
+  #usesSource: boolean;
+  #fromSource: string | undefined;
   #pending: Promise<string> | undefined;
 
-  constructor({ token, account }: ConnectionOptions) {
-    if (account && token !== undefined) throw new TypeError("give a token or an account, not both");
-    const username = token === undefined ? variable("TROUPE_USER") : undefined;
-    if (username) account ??= { username, password: variable("TROUPE_PASSWORD") ?? "" };
-    if (account) this.#source = (endpoint) => signIn(endpoint, account);
-    else if (typeof token === "function") this.#source = () => token();
-    else this.token = token ?? variable("TROUPE_TOKEN") ?? "";
+  constructor(options: ConnectionOptions) {
+    const { token, tokenFile } = options;
+    const given = [token, tokenFile, options.account].filter((one) => one !== undefined).length;
+    if (given > 1) throw new TypeError("give only one of a token, a token file and an account");
+    if (tokenFile === "") throw new TypeError("tokenFile is empty; name a file, or omit it");
+    const [text, path] = given === 0
+      ? secretVariables("TROUPE_TOKEN")
+      : [typeof token === "string" ? token : "", tokenFile ?? ""];
+    this.#given = checkedToken(plain(text));
+    this.#path = path;
+    const account = given === 0 ? accountInVariables(this.#hasToken) : options.account;
+    const send = fetchTrusting(authorityOf(options));
+    if (account) this.#source = (endpoint) => this.#signIn(send, endpoint, account);
+    else if (typeof token === "function") this.#source = async () => plain(await token());
+    this.#usesSource = this.#source !== undefined && !this.#hasToken;
+  }
+
+  /** Undefined until `obtain` has succeeded; empty without accounts. */
+  get token(): string | undefined {
+    if (this.#usesSource) return this.#fromSource;
+    return this.#path ? this.#file?.current() : this.#given;
   }
 
   async obtain(endpoint: string): Promise<string> {
-    if (this.token !== undefined) return this.token;
-    this.#pending ??= Promise.resolve(this.#source?.(endpoint) ?? "")
-      .then((token) => (this.token = token))
-      .finally(() => (this.#pending = undefined));
-    return this.#pending;
+    return this.token ??
+      (this.#pending ??= this.#load(endpoint).finally(() => (this.#pending = undefined)));
   }
 
   /** Forgets a rejected token. Returns whether there can be another. */
   discard(token: string): boolean {
-    if (this.#source && this.token === token) this.token = undefined;
-    return this.#source !== undefined;
+    if (!this.#usesSource) this.#file?.reread();
+    if (this.token !== token) return true;
+    this.#usesSource = this.#source !== undefined;
+    this.#fromSource = undefined;
+    return this.#usesSource;
   }
-}
 
-async function signIn(endpoint: string, account: Record<string, string>): Promise<string> {
-  const response = await fetch(`${endpoint}/nacos/v1/auth/login`, {
-    method: "POST",
-    body: new URLSearchParams(account),
-    signal: AbortSignal.timeout(SIGN_IN_TIMEOUT_MS),
-  });
-  const body = await response.text();
-  if (response.ok) return (JSON.parse(body) as { accessToken: string }).accessToken;
-  const code = response.status >= 500 || response.status === 429 ? "unreachable" : "forbidden";
-  throw new TroupeError(code, `cannot sign in as ${account.username}: ${body.slice(0, 200)}`);
+  get #hasToken(): boolean {
+    return this.#given !== "" || this.#path !== "";
+  }
+
+  async #load(endpoint: string): Promise<string> {
+    if (!this.#usesSource) return (this.#file = await watchSecret(this.#path, tokenIn)).current();
+    try {
+      return (this.#fromSource = (await this.#source?.(endpoint)) ?? "");
+    } catch (error) {
+      this.#usesSource = !this.#hasToken;
+      throw error;
+    }
+  }
+
+  /** To try in turn. Earlier releases stored a variable with its line ending. */
+  async #passwords(account: Account): Promise<Set<string>> {
+    if ("password" in account) return new Set([plain(account.password), account.password]);
+    this.#passwordFile ??= await watchSecret(account.passwordFile, firstLine);
+    return new Set([this.#passwordFile.reread()]);
+  }
+
+  async #signIn(send: Fetch, endpoint: string, account: Account): Promise<string> {
+    const { username } = account;
+    let [isRejected, body] = [false, ""];
+    for (const password of await this.#passwords(account)) {
+      const response = await send(`${endpoint}/nacos/v1/auth/login`, {
+        method: "POST",
+        headers: { "Content-Type": "application/x-www-form-urlencoded" },
+        body: new URLSearchParams({ username, password }).toString(),
+        signal: AbortSignal.timeout(SIGN_IN_TIMEOUT_MS),
+      });
+      body = await response.text();
+      if (response.ok) return (JSON.parse(body) as { accessToken: string }).accessToken;
+      // Any other status is from a node that cannot tell yet, or from a proxy.
+      isRejected = [400, 401, 403].includes(response.status);
+      if (!isRejected) break;
+    }
+    throw new TroupeError(isRejected ? "forbidden" : "unreachable",
+      `cannot sign in as ${username}: ${body.slice(0, 200)}`);
+  }
 }

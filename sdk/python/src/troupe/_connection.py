@@ -2,28 +2,17 @@
 
 import asyncio
 import errno
-import os
-import ssl
-from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple, TypedDict
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 import aiohttp
 from pydantic_core import from_json
 from yarl import URL
 
+from ._access import Access as Access
+from ._access import Credentials, authority_path, endpoints_of, trusting
 from ._errors import Error
-
-_DEFAULT_ENDPOINTS = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103"
-
-
-class Access(TypedDict, total=False):
-    """How to reach a cluster. Each default comes from a variable, such as TROUPE_ENDPOINTS."""
-
-    endpoints: str | Sequence[str]
-    token: str
-    user: str
-    password: str
-    tls_authority: str | os.PathLike[str]
+from ._saved_text import WatchedFile
 
 
 class Reply(NamedTuple):
@@ -37,21 +26,13 @@ class Connection:
     def __init__(self, access: Access) -> None:
         if unknown := access.keys() - Access.__annotations__.keys():
             raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
-        variable = os.environ.get
-        authority = access.get("tls_authority", variable("TROUPE_TLS_AUTHORITY"))
-        if authority == "":
-            raise ValueError("the TLS authority is empty; name a CA file, or leave it unset")
-        endpoints = access.get("endpoints", variable("TROUPE_ENDPOINTS") or _DEFAULT_ENDPOINTS)
-        if isinstance(endpoints, str):
-            endpoints = endpoints.split(",")
-        self.endpoints = [_base_url(each.strip(), bool(authority)) for each in endpoints]
-        if not self.endpoints:
-            raise ValueError("endpoints is empty; name at least one node")
+        self.endpoints = endpoints_of(access)
         self.endpoint = self.endpoints[0]
-        self._tls = ssl.create_default_context(cafile=authority) if authority else None
-        self._token = access.get("token", variable("TROUPE_TOKEN", ""))
-        self._user = access.get("user", variable("TROUPE_USER", ""))
-        self._password = access.get("password", variable("TROUPE_PASSWORD", ""))
+        path = authority_path(access)
+        has_tls = any(each.startswith("https:") for each in self.endpoints)
+        self._authority = WatchedFile(path, trusting) if path and has_tls else None
+        self._credentials = Credentials(access)
+        self._signed_in = ""  # the token from the last sign-in
         self._signing_in = asyncio.Lock()
         self._session: aiohttp.ClientSession | None = None
 
@@ -69,27 +50,45 @@ class Connection:
     async def request(self, endpoint: str, method: str, path: str, body: bytes | None,
                       seconds: float, headers: Mapping[str, str] | None = None) -> Reply:
         """`path` is percent-encoded. Raises Error, also if there is no response."""
-        token = self._token
-        if token or not self._user:
+        credentials = self._credentials
+        token = self._signed_in or credentials.token()
+        if token or not credentials.user:
             try:
                 return await self._send(endpoint, method, path, body, seconds, token, headers)
             except Error as error:
-                if error.code != "forbidden" or not self._user:
+                if error.code != "forbidden":
                     raise
-        async with self._signing_in:
-            if self._token == token:
-                form = URL.build(query={"username": self._user, "password": self._password})
+                if not credentials.user and credentials.token(was_rejected=True) == token:
+                    raise
+        if credentials.user:
+            async with self._signing_in:
+                if self._signed_in in ("", token):
+                    self._signed_in = ""  # If this fails, the given token has its turn again.
+                    self._signed_in = await self._sign_in(endpoint)
+        token = self._signed_in or credentials.token()
+        return await self._send(endpoint, method, path, body, seconds, token, headers)
+
+    async def _sign_in(self, endpoint: str) -> str:
+        passwords = self._credentials.passwords()
+        while True:
+            form = URL.build(query={"username": self._credentials.user,
+                                    "password": passwords.pop(0)})
+            try:
                 reply = await self._send(
                     endpoint, "POST", "/nacos/v1/auth/login", form.raw_query_string.encode(), 5, "",
                     {"Content-Type": "application/x-www-form-urlencoded"})
-                self._token = reply.body["accessToken"]
-        return await self._send(endpoint, method, path, body, seconds, self._token, headers)
+                return str(reply.body["accessToken"])
+            except Error as error:
+                if error.code == "outcome_unknown":  # The caller's request was not sent.
+                    raise Error("unreachable", error.message, retriable=True) from None
+                if error.code != "forbidden" or not passwords:
+                    raise
 
     async def _send(self, endpoint: str, method: str, path: str, body: bytes | None,
                     seconds: float, token: str, extra: Mapping[str, str] | None) -> Reply:
         if self._session is None:
             self._session = aiohttp.ClientSession(
-                connector=aiohttp.TCPConnector(limit=0, ssl=self._tls or True),
+                connector=aiohttp.TCPConnector(limit=0),
                 cookie_jar=aiohttp.DummyCookieJar(),
                 skip_auto_headers=("Accept", "Accept-Encoding", "User-Agent"))
         headers = {"Content-Type": "application/json", **(extra or {})}
@@ -98,6 +97,7 @@ class Connection:
         try:
             async with self._session.request(
                     method, URL(endpoint + path, encoded=True), data=body, headers=headers,
+                    ssl=self._authority.current() if self._authority else True,
                     allow_redirects=False,
                     timeout=aiohttp.ClientTimeout(total=seconds, ceil_threshold=3600)) as response:
                 content = await response.read()
@@ -114,13 +114,6 @@ class Connection:
             return Reply(from_json(content or b"null"), response.headers)
         except ValueError:
             raise Error("internal", f"{endpoint}: the response is not JSON") from None
-
-
-def _base_url(endpoint: str, has_authority: bool) -> str:
-    url = URL(endpoint if "://" in endpoint else f"http{'s' * has_authority}://{endpoint}")
-    if url.scheme not in ("http", "https") or not url.host or url.query_string:
-        raise ValueError(f"the endpoint {endpoint!r} is neither HOST:PORT nor an HTTP URL")
-    return str(url).rstrip("/")
 
 
 def _error_of(endpoint: str, status: int, content: bytes) -> Error:

@@ -1,7 +1,8 @@
 // Sends a client's request until a node responds or the time is up.
 
+import { type Fetch, fetchTrusting } from "../authority.js";
 import {
-  CHECK_NODES, Credentials, endpointsOf, errorOf, type ConnectionOptions,
+  authorityOf, CHECK_NODES, Credentials, endpointsOf, errorOf, type ConnectionOptions,
 } from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
@@ -60,11 +61,13 @@ function wasNotSent(error: unknown): boolean {
 export class Transport {
   readonly #endpoints: string[];
   readonly #credentials: Credentials;
+  readonly #fetch: Fetch;
   #current = 0;
 
   constructor(options: ConnectionOptions, readonly timeoutMs: number) {
     this.#endpoints = endpointsOf(options);
     this.#credentials = new Credentials(options);
+    this.#fetch = fetchTrusting(authorityOf(options));
   }
 
   async send(request: Request): Promise<Reply> {
@@ -84,7 +87,7 @@ export class Transport {
       try {
         token = await this.#credentials.obtain(endpoint);
         const leftMs = Math.max(1, Math.ceil(Math.min(attemptMs, deadline - began)));
-        return await attempt(endpoint, token, request, leftMs);
+        return await attempt(this.#fetch, endpoint, token, request, leftMs);
       } catch (error) {
         request.signal?.throwIfAborted();
         const isUnknown = request.isCommand && token !== undefined && !wasNotSent(error);
@@ -119,6 +122,7 @@ export class Transport {
 }
 
 async function attempt(
+  send: Fetch,
   endpoint: string,
   token: string,
   request: Request,
@@ -134,7 +138,7 @@ async function attempt(
   request.signal?.addEventListener("abort", abort);
   try {
     const url = `${endpoint}${request.path}?${query.toString().replaceAll("+", "%20")}`;
-    const response = await fetch(url, {
+    const response = await send(url, {
       method: request.body === undefined ? "GET" : "POST",
       headers,
       body: request.body,

@@ -155,7 +155,7 @@ export class TestCluster {
   }
 
   client(app: string, options: ClientOptions = {}): Client {
-    const token = options.account ? undefined : "";
+    const token = options.account || options.tokenFile ? undefined : "";
     return new Client(app, { endpoints: this.endpoints, token, ...options });
   }
 

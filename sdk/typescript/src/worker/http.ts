@@ -1,8 +1,11 @@
 // One HTTP request of a worker. It uses node:http, which costs a fraction of the CPU of fetch.
 
+import fs from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import { urlToHttpOptions } from "node:url";
+import { type Trust, trusting } from "../authority.js";
+import { WatchedFile } from "../saved-text.js";
 
 export interface HttpResponse {
   status: number;
@@ -16,10 +19,15 @@ export class Connections {
   readonly #host: http.RequestOptions["hostname"];
   readonly #port: http.RequestOptions["port"];
   readonly #prefix: string;
+  readonly #authority: WatchedFile<Trust> | undefined;
 
-  constructor(readonly endpoint: string) {
+  /** `authority` is the path of a CA file. */
+  constructor(readonly endpoint: string, readonly authority?: string) {
     const url = new URL(endpoint);
     this.#module = url.protocol === "https:" ? https : http;
+    if (authority && url.protocol === "https:") {
+      this.#authority = new WatchedFile(fs, authority, trusting);
+    }
     this.#agent = new this.#module.Agent({ keepAlive: true, noDelay: true });
     ({ hostname: this.#host, port: this.#port } = urlToHttpOptions(url));
     this.#prefix = url.pathname.replace(/\/$/, "");
@@ -32,6 +40,7 @@ export class Connections {
       const headers: http.OutgoingHttpHeaders = { "Content-Type": "application/json" };
       if (token) headers.Authorization = `Bearer ${token}`;
       const request = this.#module.request({
+        ...this.#authority?.current(),
         agent: this.#agent,
         hostname: this.#host,
         port: this.#port,

@@ -11,6 +11,7 @@ const HEADER_BYTES = 8;
 /** The first line of the text. Each further line is the ID of a turn. */
 export interface Destination {
   endpoint: string;
+  authority?: string;
   path: string;
   token: string;
   worker: string;

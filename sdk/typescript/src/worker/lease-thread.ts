@@ -18,7 +18,12 @@ function renew(): void {
   const { endpoint, path, token, worker, registration } = held.destination;
   if (connections?.endpoint !== endpoint) {
     connections?.close();
-    connections = new Connections(endpoint);
+    connections = undefined;
+    try {
+      connections = new Connections(endpoint, held.destination.authority);
+    } catch {
+      return; // The CA file is being replaced.
+    }
   }
   const body = JSON.stringify({ worker, registration, running: held.ids });
   // If this fails, the turns go to another worker.

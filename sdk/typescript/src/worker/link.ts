@@ -2,7 +2,9 @@
 
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import { Credentials, endpointsOf, errorOf, type ConnectionOptions } from "../connection.js";
+import {
+  authorityOf, Credentials, endpointsOf, errorOf, type ConnectionOptions,
+} from "../connection.js";
 import { TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import { Connections } from "./http.js";
@@ -29,7 +31,7 @@ export class Link {
   node: Connections;
 
   constructor(app: string, schema: string, options: ConnectionOptions) {
-    this.#nodes = endpointsOf(options).map((endpoint) => new Connections(endpoint));
+    this.#nodes = endpointsOf(options).map((url) => new Connections(url, authorityOf(options)));
     this.#credentials = new Credentials(options);
     this.#path = `/workers/v1/${encodeURIComponent(app)}`;
     this.#schema = schema;
@@ -43,6 +45,7 @@ export class Link {
   get destination(): Destination {
     return {
       endpoint: this.node.endpoint,
+      authority: this.node.authority,
       path: `${this.#path}/turns`,
       token: this.#credentials.token ?? "",
       worker: this.#worker,

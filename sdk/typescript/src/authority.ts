@@ -1,0 +1,58 @@
+// Trusts the CAs of a file, which may be replaced. Only Node.js can do that.
+
+import { messageOf, TroupeError } from "./errors.js";
+import { builtIn, decode, type Files, WatchedFile } from "./saved-text.js";
+
+type Https = typeof import("node:https");
+
+/** Options of a TLS connection. An agent keeps the connections of each `ca` apart. */
+export interface Trust {
+  ca: string;
+  /** An intermediate CA can be trusted without its root. Node.js before 20.18 ignores this. */
+  allowPartialTrustChain: true;
+}
+
+export interface FetchOptions {
+  method: string;
+  headers: Record<string, string>;
+  body: string | undefined;
+  signal: AbortSignal;
+}
+export type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
+
+/** The file's comments may have any encoding. */
+export function trusting(bytes: Uint8Array): Trust {
+  const blocks = decode(bytes, false)
+    .match(/-----BEGIN CERTIFICATE-----[\s\w+/=]*-----END CERTIFICATE-----/g);
+  if (!blocks) throw new TypeError("contains no PEM certificate");
+  return { ca: blocks.join("\n").replace(/\r\n?/g, "\n"), allowPartialTrustChain: true };
+}
+
+/** The global `fetch` has no option for a CA. */
+export function fetchTrusting(path: string | undefined): Fetch {
+  let agent: InstanceType<Https["Agent"]> | undefined;
+  let file: WatchedFile<Trust> | undefined;
+  return async (url, options) => {
+    if (path === undefined || !url.startsWith("https:")) return fetch(url, options);
+    const https = await builtIn<Https>("node:https");
+    try {
+      file ??= new WatchedFile(await builtIn<Files>("node:fs"), path, trusting);
+    } catch (error) {
+      throw new TroupeError("invalid_argument", `the TLS authority ${messageOf(error)}`);
+    }
+    agent ??= new https.Agent({ keepAlive: true, noDelay: true });
+    const { body, ...head } = options;
+    const all = { ...head, ...file.current(), agent };
+    return new Promise((resolve, reject) => {
+      const fail = (cause: Error): void => reject(new TypeError("fetch failed", { cause }));
+      https.request(url, all, (response) => {
+        let text = "";
+        response.setEncoding("utf8").on("data", (part: string) => (text += part)).on("error", fail);
+        response.on("end", () => resolve(new Response(text || null, {
+          status: response.statusCode,
+          headers: response.headers as Record<string, string>,
+        })));
+      }).on("error", fail).end(body);
+    });
+  };
+}
