@@ -1,20 +1,30 @@
 # A three-node Troupe cluster. Push the image of ../Containerfile to your registry, then run:
 # kubectl apply -f troupe.yml
-# Clients use troupe:8101. Every pod has full access until you enable TLS (tls.yml) and --auth.
+# Clients use troupe:8101. Every pod has full access until you apply tls.yml and auth.yml.
 # Read README.md before you scale.
 apiVersion: v1
 kind: Service
 metadata: {name: troupe}
 spec:
-  # Without a quorum no pod is ready, but each still serves ephemeral instances and configurations.
-  publishNotReadyAddresses: true
   selector: {app: troupe}
   ports:
     - {name: http, port: 8101}
     # Istio would proxy a port named grpc as HTTP/2, and split a client's connection.
     - {name: tcp-grpc, port: 9101}
 ---
-# For clients that need a quorum.
+# Only for Nacos clients. Without a quorum no pod is ready, but each still serves ephemeral instances
+# and configurations.
+apiVersion: v1
+kind: Service
+metadata: {name: troupe-nacos}
+spec:
+  publishNotReadyAddresses: true
+  selector: {app: troupe}
+  ports:
+    - {name: http, port: 8101}
+    - {name: tcp-grpc, port: 9101}
+---
+# An earlier name for the HTTP port of the first Service.
 apiVersion: v1
 kind: Service
 metadata: {name: troupe-ready}

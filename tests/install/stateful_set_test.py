@@ -16,6 +16,7 @@ from waiting import PATIENCE_S, wait_until
 FOLDER = ROOT / "deploy" / "kubernetes"
 MANIFEST = (FOLDER / "troupe.yml").read_text()
 TLS_PATCH = (FOLDER / "tls.yml").read_text()
+AUTH_PATCH = (FOLDER / "auth.yml").read_text()
 
 
 def search_path():
@@ -73,11 +74,11 @@ def apply(cluster, manifest):
         cluster.nodes[-1].start()
 
 
-def start_pre_stop_hook(node):
+def start_pre_stop_hook(node, **variables):
     script = re.search(r"preStop: {exec: {command: \[sh, -c, '(.*)'\]}}", MANIFEST)[1]
     return subprocess.Popen(["sh", "-c", script], stdout=subprocess.DEVNULL,
                             env={"PATH": search_path(), "POD": f"troupe-{node.id - 1}",
-                                 "TROUPE_ENDPOINTS": node.http_address})
+                                 "TROUPE_ENDPOINTS": node.http_address, **variables})
 
 
 def unverified():
@@ -102,7 +103,7 @@ def probe(node, kind, patch=""):
 
 
 class StatefulSetTest(unittest.TestCase):
-    def test_three_pods_become_ready_and_the_last_one_stays_in_the_service(self):
+    def test_three_pods_become_ready_and_the_last_one_stays_only_in_the_nacos_service(self):
         with Cluster(3) as cluster:
             start_pods(cluster)
             for node in cluster.nodes:
@@ -112,10 +113,11 @@ class StatefulSetTest(unittest.TestCase):
             last = cluster.nodes[2]
             wait_until(lambda: probe(last, "readiness") == 503, "the last pod is not ready")
             self.assertEqual(probe(last, "liveness"), 200)
-        service = next(part for part in MANIFEST.split("---")
-                       if "kind: Service\nmetadata: {name: troupe}" in part)
-        self.assertIn("\n  publishNotReadyAddresses: true\n", service)
-        self.assertIn("{name: tcp-grpc, port: 9101}", service)
+        for name, has_unready_pods in (("troupe", False), ("troupe-nacos", True)):
+            service = next(part for part in MANIFEST.split("---")
+                           if "kind: Service\nmetadata: {name: %s}" % name in part)
+            self.assertEqual("\n  publishNotReadyAddresses: true\n" in service, has_unready_pods)
+            self.assertIn("{name: tcp-grpc, port: 9101}", service)
 
     def await_members(self, cluster, size):
         self.assertEqual(len(cluster.nodes), size)
@@ -153,6 +155,26 @@ class StatefulSetTest(unittest.TestCase):
             self.assertRaises(subprocess.TimeoutExpired, hook.wait, 2)
             previous.start()
             self.assertEqual(hook.wait(PATIENCE_S), 0)
+
+    def test_with_the_auth_patch_the_hook_uses_the_documented_token(self):
+        commands = re.search(r"## Authentication.*?```sh\n(.*?)kubectl create",
+                             (FOLDER / "README.md").read_text(), re.S)[1]
+        with Cluster(3) as cluster:
+            start_pods(cluster)
+            folder = pathlib.Path(cluster.directory)
+            (folder / "admin-password").write_text("secret\n")
+            subprocess.run(["sh", "-ec", re.sub("kubectl exec .* -- ", "", commands)], cwd=folder,
+                           env={"PATH": search_path(), "TROUPE_ENDPOINTS": cluster.endpoints()},
+                           check=True, stdout=subprocess.DEVNULL)
+            variables = dict(re.findall(r'{name: (\w+), value: "?([^"}]+)',
+                                        AUTH_PATCH.replace("/etc/troupe/hook", str(folder))))
+            for name, key in re.findall(r"name: (\w+)\n.* key: ([\w-]+)", AUTH_PATCH):
+                variables[name] = (folder / key).read_text()
+            cluster.kill_all()
+            start_pods(cluster, ["=".join(pair) for pair in variables.items()])
+            self.assertEqual(start_pre_stop_hook(cluster.nodes[0]).wait(PATIENCE_S), 1)
+            self.assertEqual(start_pre_stop_hook(cluster.nodes[0], **variables).wait(PATIENCE_S), 0)
+            self.assertNotIn("is not a setting", cluster.nodes[0].log.read_text())
 
     def test_the_documented_certificates_and_the_tls_patch_pass_all_probes(self):
         commands = re.search(r"NAMESPACE=.*?(?=kubectl)", (FOLDER / "README.md").read_text(), re.S)
