@@ -26,7 +26,10 @@ test("a client and a worker read a replaced CA file again", async (t) => {
   const server = createServer({ cert: read("node-1.pem"), key: read("node-1.key") },
     (request, response) => response.end(request.url?.endsWith("login") ? signedIn : "null"));
   await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close().closeAllConnections());
+  t.after(() => {
+    server.close();
+    server.closeAllConnections();
+  });
   const now = performance.now.bind(performance);
   let skippedMs = 0;
   t.mock.method(performance, "now", () => now() + skippedMs);
