@@ -195,6 +195,10 @@ int parse_and_run(int argc, char** argv) {
     return app.exit(stopped) == 0 ? 0 : exit_usage;
   }
   drop_overridden_token(given, *words);
+  // These send no token, and may be about to write the file.
+  const bool is_first_admin =
+      app.got_subcommand("user") && app.get_subcommand("user")->got_subcommand("first-admin");
+  if (app.got_subcommand("login") || is_first_admin) given.token_file.clear();
   auto opened = open_session(given);
   return opened ? run(selected, std::move(*opened)) : complain(opened.error(), exit_usage);
 }

@@ -805,7 +805,7 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (!made) {
     return made.error().message();
   }
-  mixed_snapshot all(**made, *std::move(kept), std::move(dependent));
+  mixed_snapshot all(**made, *std::move(kept), dependent);
   for (;;) {
     const auto more = from.next_records([&](const auto& r) { all.put(r); });
     if (!more) {
@@ -826,6 +826,15 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   }
   if (const auto verified = verify_prepared(path, from.sum()); !verified.ok()) {
     return verified.message();
+  }
+  if (dependent) {
+    // Otherwise a token that was revoked meanwhile would work again.
+    std::optional<dependent_rows> latest = dependent_rows{*keys, wanted.at};
+    const auto again = states_->copy(wanted.name);
+    if (!again || *again == nullptr || !cluster_records_in(**again, latest) ||
+        latest->before != dependent->before) {
+      return wanted.name + ": its accounts have changed meanwhile";
+    }
   }
   return states_->replace(wanted.name, point, level, path).message;
 }

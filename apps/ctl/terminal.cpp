@@ -145,6 +145,11 @@ raft::expected<void, failure> ask_to_confirm(const std::string& action) {
   return raft::unexpected<failure>({exit_refused, "not confirmed. Nothing was changed"});
 }
 
+bool has_password_file() {
+  const char* const path = std::getenv("TROUPE_PASSWORD_FILE");
+  return path != nullptr && *path != '\0';
+}
+
 std::optional<std::string> read_password(const std::string& whose, const char* variable) {
   const auto given = ask_for_password(whose, variable);
   if (!given.fault.empty()) std::cerr << "troupectl: warning: " << given.fault << '\n';

@@ -31,7 +31,9 @@ raft::expected<void, failure> ask_to_confirm(const std::string& action);
 /// an existing account may have such a password.
 std::optional<std::string> read_password(const std::string& whose,
                                          const char* variable = "TROUPE_PASSWORD");
-/// The same for a password that is to be set, where such text is an error.
+/// Whether TROUPE_PASSWORD_FILE names a file.
+bool has_password_file();
+/// Like read_password(), for a password that is to be set, where such text is an error.
 raft::expected<std::optional<std::string>, failure> read_new_password(const std::string& whose);
 
 }  // namespace troupe::apps

@@ -107,9 +107,10 @@ actors::client_check check_client_account(std::shared_ptr<authenticator> who) {
       if (!user) return done(told(user.error()));
       const error welcome{error_code::ok, *user + token, {}};
       if (may_connect(who->accounts(), *user)) return done(welcome);
-      who->when_current([who, done, welcome, name = *user](bool is_current) {
-        if (!is_current) return done(told(accounts_not_current()));
-        done(may_connect(who->accounts(), name) ? welcome : told({403, "authorization failed!"}));
+      who->when_current([who, done, name = *user](bool is_current) {
+        // The credentials may have ended in the update that grants the permission.
+        const bool must_repeat = !is_current || may_connect(who->accounts(), name);
+        done(told(must_repeat ? accounts_not_current() : denial{403, "authorization failed!"}));
       });
     };
     if (said.secret.empty()) {

@@ -86,17 +86,15 @@ struct guard::asked {
 
 template <class Condition>
 void guard::conclude(const exchange_ptr& call, const std::string& user,
-                     const Condition& is_permitted, const std::function<void()>& pass) const {
+                     const Condition& is_permitted, const std::function<void()>& pass,
+                     const std::function<void()>& again) const {
   if (is_permitted()) {
     call->set_user(user);
     return pass();
   }
-  who_->when_current([this, call, user, is_permitted, pass](bool is_current) {
-    call->post([this, call, user, is_permitted, pass, is_current] {
-      if (is_current && is_permitted()) {
-        call->set_user(user);
-        return pass();
-      }
+  who_->when_current([this, call, is_permitted, again](bool is_current) {
+    call->post([this, call, is_permitted, again, is_current] {
+      if (is_current && is_permitted()) return again();
       const auto why = is_current ? denial{403, "authorization failed!"} : accounts_not_current();
       call->respond(refusal_(call->request(), why));
     });
@@ -130,7 +128,8 @@ void guard::permit(const exchange_ptr& call, access_mode how,
         const auto is_permitted = [this, user, touched, how] {
           return who_->accounts().is_administrator(user) || permits_all(user, touched(), how);
         };
-        conclude(call, user, is_permitted, pass);
+        conclude(call, user, is_permitted, pass,
+                 [this, call, how, touched, pass] { permit(call, how, touched, pass); });
       });
 }
 
@@ -170,8 +169,10 @@ bool guard::confirm(const exchange_ptr& call, const access_need& need) const {
   };
   if (is_permitted()) return true;
   // The caller cannot continue later, so the client must repeat a request that is permitted then.
-  conclude(call, call->user(), is_permitted,
-           [this, call] { call->respond(refusal_(call->request(), accounts_not_current())); });
+  const auto repeat = [this, call] {
+    call->respond(refusal_(call->request(), accounts_not_current()));
+  };
+  conclude(call, call->user(), is_permitted, repeat, repeat);
   return false;
 }
 
@@ -191,7 +192,12 @@ void guard::judge(const asked& a, const std::string& user) const {
   const auto is_permitted = [this, user, call = a.call, need = a.need, form = a.form] {
     return may(user, {call, need, form, {}});
   };
-  conclude(a.call, user, is_permitted, a.pass);
+  if (!is_permitted()) {
+    return conclude(a.call, user, is_permitted, a.pass,
+                    [this, a] { admit(a.call, a.need, a.pass); });
+  }
+  a.call->set_user(user);
+  a.pass();
 }
 
 bool guard::may(const std::string& user, const asked& a) const {

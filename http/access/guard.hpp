@@ -52,10 +52,11 @@ class guard {
   [[nodiscard]] bool may(const std::string& user, const asked& a) const;
   [[nodiscard]] bool permits_all(const std::string& user, const std::vector<resource>& touched,
                                  access_mode how) const;
-  /// Calls `pass` if `is_permitted`, which is asked again once the accounts are current.
+  /// Calls `pass` if `is_permitted`. If that holds only once the accounts are current, it calls
+  /// `again`, because the sender's credentials may have ended in the same update.
   template <class Condition>
   void conclude(const exchange_ptr& call, const std::string& user, const Condition& is_permitted,
-                const std::function<void()>& pass) const;
+                const std::function<void()>& pass, const std::function<void()>& again) const;
 
   std::shared_ptr<authenticator> who_;
   wording refusal_;

@@ -58,7 +58,7 @@ outcome back_up(session& s, const backup_arguments& given) {
   const auto save = [&]() -> outcome {
     if (!given.user.empty()) {
       auto token = log_in_as(s, given.user, *password);
-      if (!token && std::getenv("TROUPE_PASSWORD_FILE") != nullptr) {
+      if (!token && has_password_file()) {
         // It may have been replaced during a schedule.
         if (auto now = read_password(given.user); now && now != password) {
           password = std::move(now);

@@ -108,8 +108,7 @@ class restore_run {
  private:
   outcome take_password() {
     if (given_.user.empty()) return {};
-    if (given_.file == "-" && std::getenv("TROUPE_PASSWORD") == nullptr &&
-        std::getenv("TROUPE_PASSWORD_FILE") == nullptr) {
+    if (given_.file == "-" && std::getenv("TROUPE_PASSWORD") == nullptr && !has_password_file()) {
       return backup_fails(exit_usage, "the backup is on stdin, so --user needs TROUPE_PASSWORD");
     }
     password_ = read_password(given_.user);

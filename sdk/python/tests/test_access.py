@@ -29,11 +29,11 @@ def without_variables(monkeypatch):
 def test_endpoints_are_read_as_the_table_says(row, monkeypatch):
     monkeypatch.setenv("TROUPE_ENDPOINTS", row["given"])
     access = {"tls_authority": "ca.pem"} if row.get("tls") else {}
-    if row["nodes"] is None:
+    nodes = row.get("in_python") or row.get("in_sdk") or row["nodes"]
+    if nodes is None:
         pytest.raises(ValueError, endpoints_of, access)
     else:
-        assert endpoints_of(access) == [str(URL(each)) + row.get("path", "")
-                                        for each in row["nodes"]]
+        assert endpoints_of(access) == [str(URL(each)) + row.get("path", "") for each in nodes]
 
 
 @pytest.mark.parametrize("row", TABLE["credentials"], ids=json.dumps)

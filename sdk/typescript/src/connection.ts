@@ -53,7 +53,7 @@ function baseUrl(endpoint: string, defaultScheme: string): string {
     /^(?:(https?):\/\/)?([^/@?#\\]+)(?:(\/[^?#]*).*)?$/i.exec(endpoint) ?? [];
   // An IPv6 address without brackets is split at its last colon.
   const [, host = "", port] = /^(.+):(\d+)$/.exec(address) ?? [];
-  const mayOmitPort = scheme && (address.endsWith("]") || !address.includes(":"));
+  const mayOmitPort = address.endsWith("]") || !address.includes(":");
   const node = /^[^[].*:|^:/.test(host) ? `[${host}]:${port}` : address;
   const prefix = path.replace(/\/(console(\/.*)?|index\.html)$/, "");
   try {

@@ -60,12 +60,15 @@ def endpoints_of(access: Access) -> list[str]:
 
 
 def _base_url(endpoint: str, default_scheme: str) -> str:
+    # Released versions send an account in a URL as Basic authentication.
+    account = found[1] if (found := re.match("(?i)https?://([^/?#]*@)", endpoint)) else ""
+    endpoint = endpoint.replace(account, "", 1)
     try:
         if not (parts := _ENDPOINT.fullmatch(endpoint)):
             raise ValueError
         scheme, address, path = parts.groups("")
-        if scheme and (address.endswith("]") or ":" not in address):
-            address += ":443" if scheme.lower() == "https" else ":80"
+        if address.endswith("]") or ":" not in address:
+            address += ":443" if (scheme.lower() or default_scheme) == "https" else ":80"
         host, _, port = address.rpartition(":")
         if not host or not re.fullmatch("[0-9]+", port) or int(port) > 65535:
             raise ValueError
@@ -77,7 +80,8 @@ def _base_url(endpoint: str, default_scheme: str) -> str:
         raise ValueError(f"the endpoint {endpoint!r} must be HOST:PORT or an HTTP URL, as in "
                          "127.0.0.1:8101 or [::1]:8101") from None
     prefix = _CONSOLE.sub("", path)
-    return str(URL(f"{scheme.lower() or default_scheme}://{host}:{int(port)}{prefix}")).rstrip("/")
+    url = URL(f"{scheme.lower() or default_scheme}://{account}{host}:{int(port)}{prefix}")
+    return str(url).rstrip("/")
 
 
 def _checked_token(text: str) -> str:
@@ -115,7 +119,7 @@ class Credentials:
         token, path = _secret(access, "token", not access.get("user"))
         self._token = _checked_token(plain(token))
         self._token_file = WatchedFile(path, _token_in) if path else None
-        has_token_option = "token" in access or "token_file" in access
+        has_token_option = bool(access.get("token") or access.get("token_file"))
         user = access.get("user", "" if has_token_option else os.environ.get("TROUPE_USER", ""))
         self.user = plain(user or "")
         self._password, path = _secret(access, "password", True) if self.user else ("", "")

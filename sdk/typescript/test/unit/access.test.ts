@@ -8,7 +8,8 @@ import { endpointsOf } from "#lib/connection.js";
 import { FakeNode } from "./fake-node.js";
 
 interface Table {
-  endpoints: { given: string; tls?: true; path?: string; nodes: string[] | null }[];
+  endpoints: { given: string; tls?: true; path?: string; nodes: string[] | null;
+    in_sdk?: string[] }[];
   credentials: {
     variables: Record<string, string>;
     options?: { token?: string; token_file?: string };
@@ -53,7 +54,8 @@ function rejecting(node: FakeNode, isRejected: (secret: string) => boolean): str
 }
 
 test("endpoints are read as the table shared with troupectl says", () => {
-  for (const { given, tls, path = "", nodes } of table.endpoints) {
+  for (const { given, tls, path = "", ...row } of table.endpoints) {
+    const nodes = row.in_sdk ?? row.nodes;
     setVariables({ TROUPE_ENDPOINTS: given });
     const read = () => endpointsOf(tls ? { tlsAuthority: "ca.pem" } : {});
     if (nodes) assert.deepEqual(read(), nodes.map((one) => new URL(one).origin + path), given);
