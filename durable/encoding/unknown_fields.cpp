@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <map>
 #include <stdexcept>
+#include <utility>
 #include <vector>
 
 #include "durable/encoding/value_reader.hpp"
@@ -92,28 +94,26 @@ std::string without_unknown(const schema& earlier, const schema_type& type, std:
 }
 
 /// Finds the old element from which each element of a changed list has come. Elements have no
-/// identity, so it works like a diff: equal ones first, then the others between the same neighbours.
+/// identity, so it pairs equal ones, then those with a field that identifies them, and then the rest
+/// by their place.
 class element_origins {
  public:
   static constexpr std::size_t none = SIZE_MAX;
 
-  element_origins(const encoded_elements& before, const encoded_elements& after, bool has_members)
-      : before_(before),
-        after_(after),
-        has_members_(has_members),
-        origins_(after.size(), none),
-        is_taken_(before.size()) {
+  element_origins(const encoded_elements& before, const encoded_elements& after, bool has_fields)
+      : before_(before), after_(after), origins_(after.size(), none), is_taken_(before.size()) {
     pair_equal_elements();
+    if (has_fields) pair_by_unique_fields();
     for (std::size_t begin = 0, end = 0; begin < after.size(); begin = end + 1) {
       for (end = begin; end < after.size() && origins_[end] == none;) ++end;
-      if (end > begin) pair_changed_elements(begin, end);
+      if (end > begin) pair_by_place(begin, end);
     }
   }
 
   [[nodiscard]] std::size_t of(std::size_t index) const { return origins_[index]; }
 
  private:
-  static constexpr std::size_t candidates_max = 16;
+  using field_value = std::pair<std::string_view, std::string>;
 
   void pair(std::size_t old_index, std::size_t new_index) {
     origins_[new_index] = old_index;
@@ -138,42 +138,47 @@ class element_origins {
     }
   }
 
-  /// For the new elements from `begin` to `end`, and the old ones that follow the same element.
-  void pair_changed_elements(std::size_t begin, std::size_t end) {
-    auto old_begin = begin == 0 ? 0 : origins_[begin - 1] + 1;
-    auto old_end = old_begin;
-    while (old_end < before_.size() && !is_taken_[old_end]) ++old_end;
-    while (begin < end && old_begin < old_end) {
-      const auto added = end - begin - std::min(end - begin, old_end - old_begin);
-      const auto removed = old_end - old_begin - std::min(end - begin, old_end - old_begin);
-      std::size_t best = 0;
-      std::size_t most = 0;
-      for (std::size_t skip = 0; added + removed > 0 && skip <= added + removed; ++skip) {
-        if (skip == candidates_max) break;
-        const auto count = added > 0 ? equal_members(old_begin, begin + skip)
-                                     : equal_members(old_begin + skip, begin);
-        if (count > most) best = skip;
-        most = std::max(most, count);
+  /// The one element that has each value of a field, or `none` if several have it.
+  static std::map<field_value, std::size_t> owners_in(const encoded_elements& all) {
+    std::map<field_value, std::size_t> owners;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      for (auto& [name, value] : split_members(all[i])) {
+        const auto [at, is_new] = owners.try_emplace({name, std::move(value)}, i);
+        if (!is_new) at->second = none;
       }
-      (added > 0 ? begin : old_begin) += best;
-      if (most > 0 || removed == 0) pair(old_begin++, begin);
-      ++begin;
+    }
+    return owners;
+  }
+
+  /// Two elements that alone have some value are a pair. Those with more such values come first.
+  void pair_by_unique_fields() {
+    const auto old_owners = owners_in(before_);
+    std::map<std::pair<std::size_t, std::size_t>, std::size_t> votes;
+    for (const auto& [value, owner] : owners_in(after_)) {
+      const auto old = old_owners.find(value);
+      if (owner != none && old != old_owners.end() && old->second != none) {
+        ++votes[{old->second, owner}];
+      }
+    }
+    std::multimap<std::size_t, std::pair<std::size_t, std::size_t>, std::greater<>> by_votes;
+    for (const auto& [both, count] : votes) by_votes.emplace(count, both);
+    for (const auto& [count, both] : by_votes) {
+      if (!is_taken_[both.first] && origins_[both.second] == none) pair(both.first, both.second);
     }
   }
 
-  [[nodiscard]] std::size_t equal_members(std::size_t old_index, std::size_t new_index) const {
-    if (!has_members_) return 0;
-    const auto others = split_members(after_[new_index]);
-    return static_cast<std::size_t>(
-        std::ranges::count_if(split_members(before_[old_index]), [&](const auto& member) {
-          const auto other = others.find(member.first);
-          return other != others.end() && other->second == member.second;
-        }));
+  /// For the new elements from `begin` to `end`, and the old ones that follow the same element. If
+  /// some of those were removed, nothing shows which.
+  void pair_by_place(std::size_t begin, std::size_t end) {
+    auto old_begin = begin == 0 ? 0 : origins_[begin - 1] + 1;
+    auto old_end = old_begin;
+    while (old_end < before_.size() && !is_taken_[old_end]) ++old_end;
+    if (old_end - old_begin > end - begin) return;
+    while (old_begin < old_end) pair(old_begin++, begin++);
   }
 
   const encoded_elements& before_;
   const encoded_elements& after_;
-  const bool has_members_;
   std::vector<std::size_t> origins_;
   std::vector<bool> is_taken_;
 };

@@ -68,7 +68,7 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
         std::ranges::any_of(report.shards, [](const shard_turns& one) { return one.pinned != 0; });
     std::set<std::uint64_t> schemas;
     for (const auto& worker : report.workers) {
-      if (worker.version != version_) continue;
+      if (worker.version != version_ || !worker.problem.empty()) continue;
       if (outcome_.workers++ == 0) by_.worker = worker.name;
       schemas.insert(worker.schema_hash);
     }

@@ -9,6 +9,8 @@
 namespace troupe::durable {
 namespace {
 
+using loss = turn_schedule::loss;
+
 constexpr std::uint64_t lease_check_ms = 100;
 /// A turn that no take has fetched by then is read again, because its actor may have been paused.
 constexpr std::uint64_t read_turn_ms = 100;
@@ -276,10 +278,13 @@ dispatcher::lease_table::iterator dispatcher::check_lease(lease_table::iterator 
     held.lost_ms = std::min(held.lost_ms, now_ms + last_chance_ms);
   }
   const bool is_over = std::min(held.lost_ms, held.deadline_ms) <= now_ms;
-  if (worker.blocked.ms != 0 && worker.blocked.lease != id && !held.query) {
+  if (worker.blocked.ms != 0 && worker.blocked.lease != id && !held.query && !held.is_alone) {
     if (!is_over && worker.blocked.ms < blocked_ms_max) return std::next(at);
     cancel(id, now_ms);
-    return take_back(at, now_ms);
+    // Any of its turns may be the cause, which running alone will show.
+    const bool is_cleared = worker.blocked.lease != 0 ||
+                            shards_.at(held.shard).schedule.lose(held.basis, loss::blocked, now_ms);
+    return is_cleared ? take_back(at, now_ms) : end_lease(at);
   }
   if (!is_over) return std::next(at);
   confirm(held, now_ms);
@@ -288,7 +293,6 @@ dispatcher::lease_table::iterator dispatcher::check_lease(lease_table::iterator 
 
 /// Returns false if the lease continues until its dead letter has committed.
 bool dispatcher::lose(std::uint64_t id, lease& lost, std::uint64_t now_ms) {
-  using loss = turn_schedule::loss;
   const bool is_late = lost.deadline_ms <= now_ms;
   if (is_late) cancel(id, now_ms);
   ++(is_late ? counts_.timed_out_turns : counts_.lost_turns);

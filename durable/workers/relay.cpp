@@ -68,7 +68,7 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   if (!request.running.empty()) own.listed.clear();
   for (auto& one : request.running) {
     news_for(own, one.node).running.push_back(one.lease);
-    own.listed[one.lease] = std::move(one.id);
+    own.listed[one.lease] = std::move(one);
   }
   if (request.alone) news_for(own, request.alone->node).alone = request.alone->lease;
 
@@ -219,6 +219,11 @@ void relay::renew_proposals(std::uint64_t now_ms) {
         auto& news = news_for(own, one.node);
         (sent.has_failed ? news.returned : news.running).push_back(one.lease);
       }
+      // These takes make a worker that pauses look as if it had stopped listing its other turns.
+      if (!own.is_gone && own.relisted_ms + renewal_ms <= now_ms) {
+        own.relisted_ms = now_ms;
+        for (const auto& [lease, one] : own.listed) news_for(own, one.node).running.push_back(lease);
+      }
       if (sent.has_failed) {
         --own.committing;
         at = proposals_.erase(at);
@@ -282,7 +287,7 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
   }
   for (const auto lease : outcome->cancelled) {
     if (auto listed = own.listed.extract(lease)) {
-      own.cancelled.push_back(std::move(listed.mapped()));
+      own.cancelled.push_back(std::move(listed.mapped().id));
       own.has_news = true;
     }
   }
@@ -349,6 +354,7 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
   if (has_level_4_) {
     request.held_bytes_max = own.held_bytes_max;
     request.blocked = own.blocked;
+    request.is_superseded = own.superseded_by != 0;
   }
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {

@@ -126,7 +126,8 @@ class relay {
     std::optional<waiting_exchange> leaving{};  ///< waits for `committing`
     std::map<std::uint64_t, link> links{};
     std::deque<spare_turn> spare{};  ///< they arrived while no exchange could take them
-    std::map<std::uint64_t, std::string> listed{};
+    std::map<std::uint64_t, named_turn> listed{};  ///< by lease
+    std::uint64_t relisted_ms = 0;
     std::vector<std::string> cancelled{};
     std::string account{};
     std::uint64_t held_bytes_max = 0;

@@ -34,12 +34,15 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("alone", m.alone);
   f("is_gone", m.is_gone);
   f("node", m.node);
-  const auto has_more = [&m] { return m.held_bytes_max != 0 || m.blocked.ms != 0; };
+  const auto has_more = [&m] {
+    return m.held_bytes_max != 0 || m.blocked.ms != 0 || m.is_superseded;
+  };
   if (!final_part(f, has_more())) return;
   f("held_bytes_max", m.held_bytes_max);
   f("blocked_ms", m.blocked.ms);
   f("blocked_lease", m.blocked.lease);
   f("blocked_place", m.blocked.place, codec::as::text{blocked_place_bytes_max});
+  f("is_superseded", m.is_superseded);
   f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
 }
 

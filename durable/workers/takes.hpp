@@ -59,6 +59,7 @@ struct take_request {
   // A node below level 4 rejects these, unless they have their defaults.
   std::uint64_t held_bytes_max = 0;  ///< 0: held_bytes_default
   blocked_loop blocked{};
+  bool is_superseded = false;  ///< it has been told so, and never asks for turns again
 };
 
 struct take_reply {

@@ -90,6 +90,7 @@ void turn_schedule::end_scan(const found_turns* found, std::uint64_t now_ms) {
   for (const auto& actor : found->listed) {
     const auto [at, is_new] = actors_.try_emplace(actor);
     if (is_new) make_ready(at, now_ms);
+    at->second.is_woken = true;  // a read that is in progress may be older than this page
   }
   scan_from_ = found->next.empty() ? std::nullopt : std::optional(found->next);
 }
@@ -159,8 +160,8 @@ bool turn_schedule::lose(const turn_basis& basis, loss how, std::uint64_t now_ms
       if (other.strikes == 0 && &other != &work) other.losses = 0;
     }
   }
-  ++work.attempts;
-  if (how == loss::among_others) {
+  if (how != loss::blocked) ++work.attempts;
+  if (how == loss::among_others || how == loss::blocked) {
     ++work.losses;
   } else if (basis.items == 1) {
     ++work.strikes;

@@ -56,6 +56,7 @@ class turn_schedule {
     among_others,  ///< anything may have killed its worker
     alone,
     timeout,
+    blocked,  ///< like among_others, but it costs no attempt, because its worker still runs
   };
   /// Returns true if the first item is to become a dead letter; the actor then keeps its lease.
   [[nodiscard]] bool lose(const turn_basis& basis, loss how, std::uint64_t now_ms);

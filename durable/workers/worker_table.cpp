@@ -11,7 +11,7 @@ constexpr std::uint64_t reported_block_ms = 3'000;
 }  // namespace
 
 bool known_worker::is_serving() const {
-  return !is_gone && blocked.ms < reported_block_ms && !is_suspect;
+  return !is_gone && blocked.ms < reported_block_ms && !is_suspect && !is_superseded;
 }
 
 std::string known_worker::problem() const {
@@ -19,6 +19,7 @@ std::string known_worker::problem() const {
     return "its event loop has been blocked for " + std::to_string(blocked.ms / 1'000) + " s" +
            (blocked.place.empty() ? "" : " at " + blocked.place);
   }
+  if (is_superseded) return "it was superseded, and stops when its turns have ended";
   if (!is_suspect) return {};
   return std::to_string(timeouts) + " of its turns have timed out, and none of another worker";
 }
@@ -39,6 +40,7 @@ known_worker* worker_table::hear(const take_request& from, std::uint64_t now_ms)
   worker.node = from.node;
   worker.seen_ms = now_ms;
   worker.is_gone = from.is_gone;
+  worker.is_superseded = from.is_superseded;
   worker.held_bytes_max = from.held_bytes_max == 0 ? held_bytes_default : from.held_bytes_max;
   worker.blocked = from.is_gone ? blocked_loop{} : from.blocked;
   return &worker;

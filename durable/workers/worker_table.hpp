@@ -20,6 +20,7 @@ struct known_worker {
   std::uint64_t node = 0;
   std::uint64_t seen_ms = 0;
   bool is_gone = false;  ///< it has left, closed its connections, or been unresponsive
+  bool is_superseded = false;
   std::size_t held_bytes_max = 0;
   blocked_loop blocked{};
   worker_load load{};

@@ -175,6 +175,19 @@ TEST_CASE("a worker with a blocked event loop gets nothing, and only the cause l
   for (const auto& turn : again) CHECK(turn.attempt == (turn.basis.actor.key == "cause" ? 2 : 1));
 }
 
+TEST_CASE("an item that blocks every worker without being named becomes a dead letter") {
+  leading_node n;
+  n.call("a");
+  for (int i = 0; i < 8; ++i) {
+    const auto worker = std::to_string(i);
+    const auto turn = n.send({.worker = worker, .capacity = 1, .timeouts = {{"Log", 900}}}).turns.at(0);
+    CHECK(turn.is_alone == (i >= 3));
+    n.send({.worker = worker, .alone = turn.is_alone ? turn.lease : 0, .blocked = {1'000}});
+    n.wait(900);
+  }
+  CHECK(n.s.dead_letters().size() == 1);
+}
+
 TEST_CASE("a worker whose turns time out gets no more while those of another worker do not") {
   leading_node n;
   const auto hangs = [&n](const char* worker) {

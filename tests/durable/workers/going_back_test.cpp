@@ -136,6 +136,9 @@ TEST_CASE("unknown fields in a list follow their elements") {
   CHECK(tags_after("abc+d") == "ABC-");
   CHECK(tags_after("da+bc") == "-ABC");
   CHECK(tags_after("b+c") == "BC");
+  CHECK(tags_after("ac+d") == "AC-");
+  CHECK(tags_after("b+a+c") == "BAC");
+  CHECK(tags_after("acb+") == "ACB");
   CHECK(tags_after("") == "");
 }
 
