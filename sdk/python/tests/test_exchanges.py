@@ -56,6 +56,10 @@ class Probe:
         gate.wait(60)
 
     @troupe.api
+    def large(self, c: troupe.Context) -> str:
+        return "x" * int(c.key.partition(" ")[0])
+
+    @troupe.api
     async def hung(self, c: troupe.Context) -> None:
         await asyncio.Event().wait()
 
@@ -74,7 +78,7 @@ class Dealer:
 
     async def respond(self, request):
         body = await request.json()
-        self.requests.append(body)
+        self.requests.append({**body, **request.query})
         if self.errors and (failure := self.errors.pop(0)) is not None:
             return failure
         if request.method == "PUT":
@@ -181,6 +185,104 @@ def test_a_busy_worker_whose_app_was_removed_stays_idle(caplog):
 
     run(scenario())
     assert previous == ["r", "r"] and dealer.worker.cancelled()
+
+
+@pytest.mark.parametrize("response", [
+    lambda: web.Response(status=404), lambda: web.Response(status=413), lambda: web.Response(),
+    lambda: web.Response(status=302), lambda: web.json_response({"up": True}),
+    lambda: web.json_response({"code": "invalid_argument", "message": ""}, status=400),
+    lambda: error(403, "forbidden")])
+def test_only_a_final_verdict_of_the_cluster_ends_a_running_worker(response):
+    dealer = Dealer(("q", "quick", False))
+    dealer.errors = [None, response(), None, response()]
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: dealer.results)
+
+    run(scenario())
+
+
+def test_results_fit_the_limit_of_a_proxy_or_fail_with_the_cause():
+    keys = [f"{size} {number}" for size in (40_000, 200_000) for number in range(4)]
+    dealer = Dealer(*((key, "large", False) for key in keys))
+    serve = dealer.respond
+
+    async def proxy(request):
+        is_large = request.content_length > 100_000
+        return web.Response(status=413) if is_large else await serve(request)
+
+    dealer.respond = proxy
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: len(dealer.results) == len(keys))
+
+    run(scenario())
+    assert all(len(dealer.results[key][0]["value"]) == 40_000 for key in keys[:4])
+    assert all("status 413" in dealer.results[key][0]["error"] for key in keys[4:])
+
+
+def test_a_response_may_take_long_while_it_arrives():
+    dealer = Dealer(("q", "quick", False))
+    serve = dealer.respond
+
+    async def slow_link(request):
+        whole = await serve(request)
+        if b'"q"' not in whole.body:
+            return whole
+        response = web.StreamResponse()
+        await response.prepare(request)
+        for part in (*[b" "] * 6, whole.body):
+            await response.write(part)
+            await asyncio.sleep(0.5)
+        return response
+
+    dealer.respond = slow_link
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: dealer.results)
+
+    run(scenario())
+    assert any(each.get("running") == [] for each in dealer.requests)
+
+
+def test_a_blocked_worker_says_so_and_gives_back_the_turns_that_have_not_begun():
+    dealer = Dealer(("c", "careless", False), ("h", "hung", False))
+
+    async def scenario():
+        async with node(dealer.respond) as endpoints:
+            worker = threading.Thread(target=asyncio.run,
+                                      args=(app.serve(endpoints=endpoints, max_bytes=4096),))
+            gate.clear()
+            worker.start()
+            while not dealer.results:
+                await asyncio.sleep(0.01)
+            dealer.extra = {"superseded_by": 2}
+            gate.set()
+            await asyncio.to_thread(worker.join)
+
+    run(scenario())
+    assert dealer.results == {"h": [], "c": [{"value": None}]}
+    blocked = [each for each in dealer.requests if "blocked_ms" in each]
+    assert (blocked[0]["blocked_turn"], blocked[0]["bytes_max"]) == ("c", "4096")
+    assert "careless" in blocked[0]["blocked_at"]
+    assert not any("capacity" in each for each in blocked[1:])
+
+
+def test_a_superseded_worker_finishes_its_handlers_without_a_grace_period():
+    dealer = Dealer(("b", "blocked", False))
+    dealer.extra = {"superseded_by": 2}
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: sum("running" in each for each in dealer.requests) == 2)
+            gate.set()
+            await dealer.worker
+
+    run(scenario())
+    assert dealer.results == {"b": [{"value": None}]}
 
 
 def test_a_rejected_registration_raises():

@@ -131,17 +131,17 @@ class App:
                 "workflow_retention_ms": self._retention_ms}
 
     async def serve(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
-                    **access: Unpack[Access]) -> None:
+                    max_bytes: int | None = None, **access: Unpack[Access]) -> None:
         """Runs a worker until its task is cancelled or a newer version replaces it. `async`
         handlers run on the caller's event loop. Raises Error if the cluster rejects the app."""
-        await self._worker(concurrency, grace, access).serve()
+        await self._worker(concurrency, grace, max_bytes, access).serve()
 
     def run(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
-            **access: Unpack[Access]) -> None:
+            max_bytes: int | None = None, **access: Unpack[Access]) -> None:
         """Runs a worker until SIGTERM or SIGINT, and gives running handlers `grace` to finish.
         A second signal ends the process. Exits with a message if the cluster rejects the app."""
         async def main() -> None:
-            worker = self._worker(concurrency, grace, access)
+            worker = self._worker(concurrency, grace, max_bytes, access)
             with _on_signal(worker.stop):
                 await worker.serve()
 
@@ -152,10 +152,14 @@ class App:
         except (Error, DefinitionError) as error:
             raise SystemExit(f"troupe: {error}") from None
 
-    def _worker(self, concurrency: int, grace: timedelta, access: Access) -> Worker:
+    def _worker(self, concurrency: int, grace: timedelta, max_bytes: int | None,
+                access: Access) -> Worker:
         if not 1 <= concurrency <= CONCURRENCY_MAX:
             raise ValueError(f"concurrency must be from 1 to {CONCURRENCY_MAX}, not {concurrency}")
-        return Worker(self, Connection(access), concurrency, seconds(grace, "grace"))
+        if max_bytes is not None and not (isinstance(max_bytes, int)
+                                          and 1 << 10 <= max_bytes <= 1 << 40):
+            raise ValueError(f"max_bytes must be an integer from 1 KiB to 1 TiB, not {max_bytes}")
+        return Worker(self, Connection(access), concurrency, seconds(grace, "grace"), max_bytes)
 
     def _add(self, declared: ActorType, source: object) -> None:
         if self._types.setdefault(declared.name, declared) is not declared:

@@ -2,7 +2,7 @@
 
 import asyncio
 import errno
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 import aiohttp
@@ -13,6 +13,11 @@ from ._access import Access as Access
 from ._access import Credentials, authority_path, endpoints_of, trusting
 from ._errors import Error
 from ._saved_text import WatchedFile
+
+
+# Takes the seconds within which more must arrive, and whether the response has begun.
+Progress = Callable[[float, bool], None]
+_SIGN_IN_SECONDS = 5
 
 
 class Reply(NamedTuple):
@@ -48,25 +53,30 @@ class Connection:
             self.endpoint = self.endpoints[following % len(self.endpoints)]
 
     async def request(self, endpoint: str, method: str, path: str, body: bytes | None,
-                      seconds: float, headers: Mapping[str, str] | None = None) -> Reply:
-        """`path` is percent-encoded. Raises Error, also if there is no response."""
+                      seconds: float, headers: Mapping[str, str] | None = None,
+                      progress: Progress | None = None) -> Reply:
+        """`path` is percent-encoded. Raises Error, also if there is no response. With `progress`,
+        the caller enforces the timeout."""
         credentials = self._credentials
         token = self._signed_in or credentials.token()
         if token or not credentials.user:
             try:
-                return await self._send(endpoint, method, path, body, seconds, token, headers)
+                return await self._send(endpoint, method, path, body, seconds, token, headers,
+                                        progress)
             except Error as error:
                 if error.code != "forbidden":
                     raise
                 if not credentials.user and credentials.token(was_rejected=True) == token:
                     raise
         if credentials.user:
+            if progress:
+                progress(2 * _SIGN_IN_SECONDS, False)
             async with self._signing_in:
                 if self._signed_in in ("", token):
                     self._signed_in = ""  # If this fails, the given token has its turn again.
                     self._signed_in = await self._sign_in(endpoint)
         token = self._signed_in or credentials.token()
-        return await self._send(endpoint, method, path, body, seconds, token, headers)
+        return await self._send(endpoint, method, path, body, seconds, token, headers, progress)
 
     async def _sign_in(self, endpoint: str) -> str:
         passwords = self._credentials.passwords()
@@ -75,17 +85,20 @@ class Connection:
                                     "password": passwords.pop(0)})
             try:
                 reply = await self._send(
-                    endpoint, "POST", "/nacos/v1/auth/login", form.raw_query_string.encode(), 5, "",
-                    {"Content-Type": "application/x-www-form-urlencoded"})
+                    endpoint, "POST", "/nacos/v1/auth/login", form.raw_query_string.encode(),
+                    _SIGN_IN_SECONDS, "", {"Content-Type": "application/x-www-form-urlencoded"})
                 return str(reply.body["accessToken"])
             except Error as error:
                 if error.code == "outcome_unknown":  # The caller's request was not sent.
                     raise Error("unreachable", error.message, retriable=True) from None
+                # This route rejects a password in plain text, as Nacos does.
+                error._is_from_node = error._is_from_node or error._status == 403
                 if error.code != "forbidden" or not passwords:
                     raise
 
     async def _send(self, endpoint: str, method: str, path: str, body: bytes | None,
-                    seconds: float, token: str, extra: Mapping[str, str] | None) -> Reply:
+                    seconds: float, token: str, extra: Mapping[str, str] | None,
+                    progress: Progress | None = None) -> Reply:
         if self._session is None:
             self._session = aiohttp.ClientSession(
                 connector=aiohttp.TCPConnector(limit=0),
@@ -94,13 +107,20 @@ class Connection:
         headers = {"Content-Type": "application/json", **(extra or {})}
         if token:
             headers["Authorization"] = f"Bearer {token}"
+        if progress:
+            progress(seconds, False)
+        timeout = aiohttp.ClientTimeout(total=None if progress else seconds, ceil_threshold=3600)
         try:
             async with self._session.request(
                     method, URL(endpoint + path, encoded=True), data=body, headers=headers,
                     ssl=self._authority.current() if self._authority else True,
-                    allow_redirects=False,
-                    timeout=aiohttp.ClientTimeout(total=seconds, ceil_threshold=3600)) as response:
-                content = await response.read()
+                    allow_redirects=False, timeout=timeout) as response:
+                chunks = []
+                async for chunk in response.content.iter_any():
+                    chunks.append(chunk)
+                    if progress:
+                        progress(seconds, True)
+                content = b"".join(chunks)
         except aiohttp.ClientConnectorError as error:
             why = ("connection refused; check that the cluster runs, and TROUPE_ENDPOINTS"
                    if error.errno == errno.ECONNREFUSED else error)
@@ -109,7 +129,9 @@ class Connection:
             why = str(error) or f"no response in {seconds:.1f} s"
             raise Error("outcome_unknown", f"{endpoint}: {why}") from None
         if response.status >= 300:
-            raise _error_of(endpoint, response.status, content)
+            rejection = _error_of(endpoint, response.status, content)
+            rejection._status = response.status
+            raise rejection
         try:
             return Reply(from_json(content or b"null"), response.headers)
         except ValueError:
@@ -120,7 +142,9 @@ def _error_of(endpoint: str, status: int, content: bytes) -> Error:
     try:
         body = from_json(content)
         if isinstance(body["code"], str):
-            return Error(body["code"], body["message"], bool(body.get("retriable")))
+            error = Error(body["code"], body["message"], bool(body.get("retriable")))
+            error._is_from_node = isinstance(body.get("retriable"), bool)
+            return error
     except (ValueError, KeyError, TypeError):
         pass  # From a proxy, or from the sign-in route.
     code = {401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large",

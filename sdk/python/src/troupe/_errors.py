@@ -42,6 +42,9 @@ class Retry(Exception):
 class Error(Exception):
     """A failed request. `code` is one of Troupe's error codes, such as "refused"."""
 
+    _status = 0  # Of the HTTP response, if there was one.
+    _is_from_node = False  # Otherwise it is from a proxy, or there was no response.
+
     def __init__(self, code: str, message: str, retriable: bool = False) -> None:
         super().__init__(code, message, retriable)
         self.code = code

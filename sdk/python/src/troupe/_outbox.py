@@ -18,7 +18,6 @@ class Outbox:
     def __init__(self) -> None:
         self.waiting: deque[tuple[Turn, bytes]] = deque()
         self._bytes_max = _BYTES_MAX
-        self._rejections: dict[str, int] = {}
 
     def add(self, turn: Turn) -> None:
         self.waiting.append((turn, turn.encoded()))
@@ -36,16 +35,22 @@ class Outbox:
     def put_back(self, batch: Batch) -> None:
         self.waiting.extendleft(reversed(batch))
 
+    def grow(self) -> None:
+        """After a delivery, because the proxy's limit may have been raised."""
+        self._bytes_max = min(_BYTES_MAX, self._bytes_max + self._bytes_max // 64)
+
     def shrink(self, batch: Batch) -> None:
         """For a batch that was too large. A result that cannot be sent even alone becomes an error,
         or its actor would wait for ever."""
         size = sum(len(encoded) for _, encoded in batch)
+        if size < _BYTES_MIN:  # Then something else was too large, or the proxy is misconfigured.
+            return
         self._bytes_max = max(_BYTES_MIN, min(self._bytes_max, size // 2))
-        if len(batch) > 1 or size < _BYTES_MIN:
+        if len(batch) > 1:
             return
         turn = batch[0][0]
-        self._rejections = {turn.id: self._rejections.get(turn.id, 0) + 1}
-        if turn.keep_first_result() or self._rejections[turn.id] < _REJECTIONS_MAX:
+        turn.rejections += 1
+        if turn.keep_first_result() or turn.rejections < _REJECTIONS_MAX:
             batch[0] = turn, turn.encoded()
             return
         problem = (f"its result and state have {size} bytes as JSON, which a proxy rejects with "

@@ -47,9 +47,9 @@ class Turn:
     """Plain handlers run in `run_plain`, on any thread, and the others in `run_async`. The two
     alternate until `is_done`."""
 
-    __slots__ = ("id", "is_done", "task", "_app", "_type", "_turn", "_items", "_results", "_bytes",
-                 "_deadline", "_state", "_actor", "_is_outdated", "_context", "_function",
-                 "_result", "_awaited")
+    __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
+                 "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
+                 "_function", "_result", "_awaited")
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
@@ -58,6 +58,7 @@ class Turn:
         self.id: str = turn["id"]
         self.is_done = False
         self.task: asyncio.Task[None] | None = None
+        self.rejections = 0  # How often a proxy has found its results too large.
         self._app = app
         self._type = app._types[turn["type"]]
         self._turn = turn
@@ -101,6 +102,17 @@ class Turn:
     def encoded(self) -> bytes:
         """Its entry in `finished`."""
         return b'{"id":%b,"results":[%b]}' % (to_json(self.id), b",".join(self._results))
+
+    def keep_first_result(self) -> bool:
+        """The other items then run again. Returns whether there were others."""
+        has_others = len(self._results) > 1
+        del self._results[1:]
+        return has_others
+
+    def fail_first_item(self, problem: str) -> None:
+        """In place of all results."""
+        self._items = self._items[:1]
+        self._results = [to_json({"error": problem})]
 
     def _begin(self) -> None:
         item = self._items[len(self._results)]

@@ -2,7 +2,7 @@
 
 The exchanges have their own thread and event loop, so that leases are renewed whatever a handler
 does. Plain handlers run on a pool of threads, and `async` ones on the loop that called `serve`.
-Other threads only append to `_ended`; all other state belongs to the exchanges' loop.
+Other threads only change `_ended` and `_queued`; the rest belongs to the exchanges' loop.
 """
 
 import asyncio
@@ -13,18 +13,18 @@ import pathlib
 import random
 import secrets
 import socket
-import sys
 import threading
 import time
-import traceback
 from collections import deque
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from pydantic_core import to_json
 
 from ._connection import Connection, is_transient
-from ._errors import Error, locate, log
+from ._errors import Error, log
+from ._loop_watch import LoopWatch
+from ._outbox import Batch, Outbox
 from ._threads import Threads
 from ._turn import Turn
 
@@ -34,33 +34,47 @@ if TYPE_CHECKING:
 CONCURRENCY_MAX = 8192
 _CAPACITY_MAX = 256
 _REQUESTS_MAX = 3
-_FINISHED_MAX = 4096
-_FINISHED_BYTES_MAX = 1 << 20
+_LISTED_MAX = 16_384
+_LIST_BYTES_MAX = 1 << 19
+_LIST_PARTS_MAX = 4
+_HINT_MAX = 2000  # A longer turn ID might not fit into a request line.
 _WAIT_MS = 1000
 _RENEWAL_SECONDS = 0.25
-_BLOCKED_SECONDS = 0.25
+_BLOCKED_SECONDS = 1.0
+# How long a node may be silent beyond the wait. For slow links, a timeout doubles it for
+# requests of that size, and a response halves it.
+_ALLOWANCE_SECONDS = 1.0
+_ALLOWANCE_SECONDS_MAX = 16.0
+_LARGE_BYTES = 1 << 17  # Each of these gets the allowance once more.
+_FORBIDDEN_PAUSE_SECONDS = 2.0
+_WARNING_SECONDS = 30.0
+# Every node would say the same.
+_VERDICTS = ("invalid_argument", "refused", "superseded", "too_large")
 # After a response, quick handlers get this long to finish, so that one request can return their
 # results and ask for more.
 _GATHER_SECONDS = 0.002
 
 
-async def _report_blocking(loop: asyncio.AbstractEventLoop, thread: int) -> None:
-    """Logs each line once at which a task keeps the other thread's loop from running."""
-    reported = set()
-    while True:
-        task = asyncio.current_task(loop)
-        await asyncio.sleep(_BLOCKED_SECONDS)
-        if task and task is asyncio.current_task(loop):
-            place = locate(traceback.walk_stack(sys._current_frames()[thread]))
-            if place not in reported:
-                reported.add(place)
-                log.warning("a call blocks the event loop%s, so all async handlers wait; await it, "
-                            "or move it to a plain handler", place)
+class _Request:
+    """An exchange in flight. It times out when nothing arrives, however long the whole takes."""
+
+    __slots__ = ("endpoint", "message", "batch", "task", "seconds_left", "is_large", "is_receiving")
+    task: "asyncio.Task[None]"
+
+    def __init__(self, endpoint: str, message: dict[str, Any], batch: Batch) -> None:
+        self.endpoint = endpoint
+        self.message = message
+        self.batch = batch  # Emptied once a node has it.
+        self.seconds_left = _ALLOWANCE_SECONDS
+        self.is_large = self.is_receiving = False
+
+    def expect(self, seconds: float, is_receiving: bool) -> None:
+        self.seconds_left, self.is_receiving = seconds, is_receiving
 
 
 class Worker:
     def __init__(self, app: "App", connection: Connection, concurrency: int,
-                 grace_seconds: float) -> None:
+                 grace_seconds: float, max_bytes: int | None) -> None:
         self._app = app
         self._connection = connection
         self._concurrency = concurrency
@@ -71,8 +85,11 @@ class Worker:
         self._registration = ""
         self._is_removed = False
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
-        self._handler_loop = asyncio.get_running_loop()
-        self._handler_thread = threading.get_ident()
+        self._hints: dict[str, Any] = {"bytes_max": max_bytes} if max_bytes else {}
+        self._watch = LoopWatch()
+        self._handler_loop = self._watch.loop
+        self._queued: set[Turn] = set()  # For the handlers' loop. Whoever removes one has it.
+        self._is_blocked = False
         self._loop = asyncio.new_event_loop()
         self._threads = Threads(self._run_plain)
         self._changed = asyncio.Event()
@@ -81,14 +98,20 @@ class Worker:
         self._solo = ""  # The ID of the last turn that ran alone.
         self._ended: deque[Turn] = deque()
         self._is_announced = False
-        self._finished: deque[bytes] = deque()
-        self._requests: set[asyncio.Task[None]] = set()
-        self._polls: set[asyncio.Task[None]] = set()
-        self._poll: asyncio.Task[None] | None = None  # The request that waits for turns.
+        self._outbox = Outbox()
+        self._requests: set[_Request] = set()
+        self._poll: _Request | None = None  # The request that waits for turns.
         self._gathering: asyncio.TimerHandle | None = None
         self._renew_at = 0.0
+        self._renewals = 0
         self._pause_until = 0.0
+        self._allowances = {False: _ALLOWANCE_SECONDS, True: _ALLOWANCE_SECONDS}  # By is_large.
         self._failures = 0
+        self._rejection: Error | None = None  # By one node, before the first registration.
+        self._warned_at: float | None = None
+        self._is_connected = True
+        self._active_version: int | None = None  # Only while it stands by.
+        self._takes_work = True
         self._stop_at: float | None = None
         self._fatal: BaseException | None = None
 
@@ -123,12 +146,17 @@ class Worker:
             return
         log.info("stopping; running turns: %d", len(self._running))
         self._stop_at = time.monotonic() + self._grace_seconds
-        for poll in self._polls:
-            poll.cancel()
+        self._take_no_more()
+
+    def _take_no_more(self) -> None:
+        self._takes_work = False
+        for request in self._requests:
+            if "capacity" in request.message and not request.is_receiving:
+                request.task.cancel()
         self._changed.set()
 
     async def _work(self) -> None:
-        watchdog = asyncio.create_task(_report_blocking(self._handler_loop, self._handler_thread))
+        ticking = asyncio.create_task(self._tick())
         try:
             while self._fatal is None and not self._may_leave():
                 self._send_what_is_due()
@@ -139,83 +167,130 @@ class Worker:
                 self._changed.clear()
                 timer.cancel()
                 self._collect()
-            for request in self._requests:
-                request.cancel()
-            await asyncio.gather(*self._requests, return_exceptions=True)
+            tasks = [request.task for request in self._requests]
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
             await self._leave()
             if self._fatal:
                 raise self._fatal
         finally:
-            watchdog.cancel()
+            ticking.cancel()
             self._threads.close()
-            await asyncio.wait([watchdog])
+            await asyncio.wait([ticking])
             await self._connection.close()
 
+    async def _tick(self) -> None:
+        """Counts ticks instead of reading a clock. A pause of the whole process, such as a call
+        that holds the interpreter, is then not taken for a fault of a node or of the loop."""
+        while True:
+            await asyncio.sleep(_RENEWAL_SECONDS)
+            for request in self._requests:
+                if request.seconds_left <= 0:
+                    request.task.cancel()
+                    self._scale_allowance(request, 2)
+                    why = f"{request.endpoint}: no response in time"
+                    self._on_failure(request.endpoint, Error("unreachable", why))
+                request.seconds_left -= _RENEWAL_SECONDS
+            self._watch.tick(_RENEWAL_SECONDS)
+            self._check_handler_loop()
+
+    def _scale_allowance(self, request: _Request, factor: float) -> None:
+        scaled = factor * self._allowances[request.is_large]
+        self._allowances[request.is_large] = min(max(_ALLOWANCE_SECONDS, scaled),
+                                                 _ALLOWANCE_SECONDS_MAX)
+
+    def _check_handler_loop(self) -> None:
+        """While it is blocked, other workers get the turns that have not begun."""
+        self._is_blocked = self._watch.blocked_seconds >= _BLOCKED_SECONDS and (
+            self._is_blocked or bool(self._queued)
+            or any(turn.task and not turn.task.done() for turn in self._running.values()))
+        with contextlib.suppress(KeyError):
+            while self._is_blocked:
+                self._ended.append(self._queued.pop())
+
+    def _query(self) -> str:
+        hints = self._hints
+        if self._is_blocked:
+            cause = [turn.id for turn in self._running.values()
+                     if turn.task and turn.task is self._watch.task and len(turn.id) <= _HINT_MAX]
+            hints = {**hints, "blocked_ms": max(1, int(1000 * self._watch.blocked_seconds)),
+                     "blocked_at": self._watch.place[:200], "blocked_turn": "".join(cause)}
+        return f"?{urlencode(hints, errors='replace')}" if hints else ""
+
     def _may_leave(self) -> bool:
-        return self._stop_at is not None and (len(self._running) == len(self._alone)
-                                              or time.monotonic() >= self._stop_at)
+        """Only `stop` starts the grace period. A superseded worker waits for its handlers."""
+        if self._stop_at is not None and time.monotonic() >= self._stop_at:
+            return True
+        return not self._takes_work and len(self._running) == len(self._alone)
 
     def _send_what_is_due(self) -> None:
         now = time.monotonic()
-        if self._is_removed or now < self._pause_until or len(self._requests) >= _REQUESTS_MAX:
+        if self._is_removed or now < self._pause_until:
             return
         if not self._registration and self._requests:
             return
-        message: dict[str, Any] = {}
-        is_solo = self._solo in self._running
-        if self._stop_at is None and not self._alone and not is_solo:
+        endpoint = self._connection.endpoint
+        current = [each for each in self._requests if each.endpoint == endpoint]
+        if len(current) < _REQUESTS_MAX:
+            message = self._next_wish()
+            batch = self._outbox.take()
+            if (batch or "alone" in message
+                    or "capacity" in message and not (self._poll and self._poll in current)):
+                current.append(self._start(_Request(endpoint, message, batch)))
+            if self._outbox.waiting:
+                self._changed.set()
+        # A renewal has its own request, so that it does not wait for a slow transfer.
+        if now >= self._renew_at and len(current) <= _REQUESTS_MAX:
+            self._renew_at = now + _RENEWAL_SECONDS
+            held = self._held_ids()
+            if held or self._is_blocked or any(each.is_receiving for each in current):
+                self._start(_Request(endpoint, {"running": held}, []))
+
+    def _start(self, request: _Request) -> _Request:
+        request.task = self._loop.create_task(self._exchange(request))
+        request.task.add_done_callback(lambda _: self._after_exchange(request))
+        self._requests.add(request)
+        if "capacity" in request.message:
+            self._poll = request
+        return request
+
+    def _next_wish(self) -> dict[str, Any]:
+        if self._takes_work and not self._alone and self._solo not in self._running:
             # A request that still waits may also return turns.
             free = self._concurrency - len(self._running)
-            if free > 0:
-                message = {"capacity": min(_CAPACITY_MAX, (free + 1) // 2),
-                           "wait_ms": 0 if self._ready_file else _WAIT_MS}
+            if free > 0 and not self._is_blocked:
+                return {"capacity": min(_CAPACITY_MAX, (free + 1) // 2),
+                        "wait_ms": 0 if self._ready_file else _WAIT_MS}
         elif self._alone and len(self._running) == len(self._alone) and not self._requests:
-            message = {"alone": next(iter(self._alone))}
-        is_renewal_due = bool(self._running) and now >= self._renew_at
-        is_poll_due = "capacity" in message and self._poll is None
-        if not (self._finished or is_poll_due or "alone" in message):
-            if not is_renewal_due:
-                return
-            message = {}
-        if is_renewal_due:
-            message["running"] = list(self._running)
-        if now >= self._renew_at:
-            self._renew_at = now + _RENEWAL_SECONDS
-        finished = self._take_finished()
-        request = self._loop.create_task(self._exchange(message, finished))
-        request.add_done_callback(lambda _: self._after_exchange(request, finished))
-        self._requests.add(request)
-        if "capacity" in message:
-            self._poll = request
-            self._polls.add(request)
-        if self._finished:
-            self._changed.set()
+            return {"alone": next(iter(self._alone))}
+        return {}
 
-    def _take_finished(self) -> list[bytes]:
-        taken: list[bytes] = []
-        size = 0
-        while self._finished and len(taken) < _FINISHED_MAX:
-            size += len(self._finished[0])
-            if taken and size > _FINISHED_BYTES_MAX:
-                break
-            taken.append(self._finished.popleft())
-        return taken
+    def _held_ids(self) -> list[str]:
+        """Also those of results, which may take long to arrive. A list that might be too large for
+        a proxy is sent in parts, one after another."""
+        batches = (self._outbox.waiting, *(each.batch for each in self._requests))
+        held = [*self._running, *(turn.id for one in batches for turn, _ in one)]
+        parts = min(_LIST_PARTS_MAX, 1 + sum(map(len, held)) // _LIST_BYTES_MAX)
+        self._renewals += 1
+        return [each for each in held if (hash(each) + self._renewals) % parts == 0][:_LISTED_MAX]
 
-    async def _exchange(self, message: dict[str, Any], finished: list[bytes]) -> None:
-        """Empties `finished` once a node has it."""
-        endpoint = self._connection.endpoint
+    async def _exchange(self, request: _Request) -> None:
         try:
-            response = await self._post(endpoint, message, finished)
+            response = await self._post(request)
         except Error as error:
-            self._on_error(endpoint, error)
+            self._on_error(request, error)
             return
-        finished.clear()
+        if request.batch:
+            self._outbox.grow()
+        request.batch = []
+        self._scale_allowance(request, 0.5)
         if self._ready_file:
             pathlib.Path(self._ready_file).touch()
             self._ready_file = ""
-        if self._failures >= len(self._connection.endpoints):
-            log.info("connected to %s", endpoint)
-        self._failures = 0
+        if not self._is_connected:
+            log.info("connected to %s", request.endpoint)
+        self._failures, self._is_connected = 0, True
         for identifier in response.get("cancel", ()):
             self._cancel(identifier)
         turns = []
@@ -225,22 +300,27 @@ class Worker:
                 self._alone[turn.id] = turn
             else:
                 turns.append(turn)
-        if message.get("alone") in self._alone:
-            self._solo = message["alone"]
+        if request.message.get("alone") in self._alone:
+            self._solo = request.message["alone"]
             turns.append(self._alone.pop(self._solo))
         self._dispatch(turns)
+        active = response.get("active_version")
+        if active not in (None, self._active_version):
+            log.info("version %d of %s stands by, because version %d is active", self._app.version,
+                     self._app.name, active)
+        if active or turns:
+            self._active_version = active
         if "superseded_by" in response:
             self._on_superseded(f"version {response['superseded_by']} is active")
 
-    def _after_exchange(self, request: "asyncio.Task[None]", unsent: list[bytes]) -> None:
+    def _after_exchange(self, request: _Request) -> None:
         self._requests.discard(request)
-        self._polls.discard(request)
         if self._poll is request:
             self._poll = None
-        self._finished.extendleft(reversed(unsent))
-        if not request.cancelled() and request.exception():
-            self._fatal = request.exception()
-        if self._finished or self._fatal:
+        self._outbox.put_back(request.batch)
+        if not request.task.cancelled() and request.task.exception():
+            self._fatal = request.task.exception()
+        if self._outbox.waiting or self._fatal:
             self._changed.set()
         if self._gathering is None:
             self._gathering = self._loop.call_later(_GATHER_SECONDS, self._gathered)
@@ -251,17 +331,27 @@ class Worker:
                            if self._threads.waiting else None)
         self._changed.set()
 
-    async def _post(self, endpoint: str, message: dict[str, Any], finished: list[bytes],
-                    seconds: float = 1) -> Any:
-        async def post() -> Any:
-            head = to_json({"worker": self._name, "registration": self._registration, **message})
-            body = b'%b,"finished":[%b]}' % (head[:-1], b",".join(finished))
-            timeout = seconds + message.get("wait_ms", 0) / 1000 + len(body) / _FINISHED_BYTES_MAX
-            reply = await self._connection.request(endpoint, "POST", f"{self._path}/turns", body,
-                                                   timeout)
-            for problem in reply.body.get("problems", ()):
-                log.error("%s", problem)
+    async def _post(self, request: _Request, is_watched: bool = True) -> Any:
+        """Unless `_tick` watches the request, its time is limited as a whole."""
+        async def send(method: str, path: str, body: bytes, seconds: float, member: str) -> Any:
+            request.is_large = len(body) > _LARGE_BYTES
+            seconds += self._allowances[request.is_large] * (1 + len(body) / _LARGE_BYTES)
+            reply = await self._connection.request(
+                request.endpoint, method, self._path + path, body, seconds,
+                progress=request.expect if is_watched else None)
+            if not isinstance(reply.body, dict) or member not in reply.body:
+                raise Error("internal", f"{request.endpoint}: the response is not from a node")
             return reply.body
+
+        async def post() -> Any:
+            head = to_json({"worker": self._name, "registration": self._registration,
+                            **request.message})
+            body = b'%b,"finished":[%b]}' % (head[:-1], b",".join(one for _, one in request.batch))
+            wait = request.message.get("wait_ms", 0) / 1000 if is_watched else 5
+            response = await send("POST", f"/turns{self._query()}", body, wait, "turns")
+            for problem in response.get("problems", ()):
+                log.error("%s", problem)
+            return response
 
         if self._registration:
             try:
@@ -271,67 +361,87 @@ class Worker:
                     raise
         is_first = not self._registration
         schema = to_json({**self._schema, "previous": self._registration or None})
-        reply = await self._connection.request(endpoint, "PUT", self._path, schema,
-                                               15 if is_first else 2)
-        self._registration = reply.body["registration"]
+        response = await send("PUT", f"?{urlencode({'worker': self._name})}", schema,
+                              14 if is_first else 1, "registration")
+        self._registration = response["registration"]
         if is_first:
             log.info("serving version %d of %s through %s", self._app.version, self._app.name,
-                     endpoint)
+                     request.endpoint)
         return await post()
 
-    def _on_error(self, endpoint: str, error: Error) -> None:
+    def _on_error(self, request: _Request, error: Error) -> None:
+        """Raises it only if it is the cluster's final verdict. A proxy may say anything."""
         if self._is_removed:
             return
-        if error.code == "superseded" and self._registration:
+        code = error.code if error._is_from_node else ""
+        if error._status == 413 and self._registration:
+            self._outbox.shrink(request.batch)
+        elif code == "superseded" and self._registration:
             self._on_superseded(error.message)
             return
-        if error.code == "unknown_group" and self._registration:
+        elif code == "unknown_group" and self._registration:
             # If it exited, a supervisor would restart it, which would create the app again.
             log.error("the app was removed, and this worker stays idle: %s", error.message)
             self._is_removed = True
             return
-        if not is_transient(error) and error.code not in ("not_registered", "internal"):
+        elif code in _VERDICTS:
             raise error
+        elif code not in ("", "internal") and not is_transient(error) and not self._registration:
+            self._rejection = error  # Such as wrong credentials, unless another node accepts them.
+        self._on_failure(request.endpoint, error)
+
+    def _on_failure(self, endpoint: str, error: Error) -> None:
         if endpoint != self._connection.endpoint:
             return
         self._connection.avoid(endpoint)
-        for poll in self._polls - {asyncio.current_task()}:
-            poll.cancel()
         self._renew_at = 0
+        self._changed.set()
         self._failures += 1
         rounds, position = divmod(self._failures, len(self._connection.endpoints))
-        if position == 0:
-            self._pause_until = time.monotonic() + min(rounds, 10) * random.uniform(0.025, 0.05)
-            if rounds % 100 == 1:
-                log.warning("no node accepts this worker, which keeps trying: %s", error)
+        if position != 0:
+            return
+        if self._rejection and not self._registration:
+            self._fatal = self._rejection
+            return
+        now = time.monotonic()
+        self._pause_until = now + min(rounds - 1, 10) * random.uniform(0.025, 0.05)
+        if error.code == "forbidden" and rounds > 1:
+            self._pause_until = now + _FORBIDDEN_PAUSE_SECONDS
+        if self._warned_at is None or now >= self._warned_at + _WARNING_SECONDS:
+            self._warned_at, self._is_connected = now, False
+            log.warning("no node accepts this worker, which keeps trying: %s", error)
 
     def _on_superseded(self, why: str) -> None:
-        if self._stop_at is None:
-            log.warning("version %d of %s gets no more work: %s", self._app.version,
-                        self._app.name, why)
-            self._begin_stop()
+        if self._takes_work:
+            log.warning("version %d of %s gets no more work: %s; running turns: %d",
+                        self._app.version, self._app.name, why, len(self._running))
+            self._take_no_more()
 
     async def _leave(self) -> None:
         self._collect()
         for turn in list(self._running.values()):
-            self._finished.append(to_json({"id": turn.id, "results": []}))
+            self._outbox.waiting.append((turn, to_json({"id": turn.id, "results": []})))
             self._cancel(turn.id)
         if self._is_removed or not self._registration:
             return
-        attempts = len(self._connection.endpoints)
+        # Behind a proxy, one endpoint stands for several nodes.
+        attempts = max(3, len(self._connection.endpoints))
         while attempts and self._fatal is None:
-            finished, endpoint = self._take_finished(), self._connection.endpoint
-            is_last = not self._finished
+            batch = self._outbox.take()
+            is_last = not self._outbox.waiting
+            request = _Request(self._connection.endpoint, {"leaving": is_last}, batch)
             try:
-                await self._post(endpoint, {"leaving": is_last}, finished, seconds=6)
+                await self._post(request, is_watched=False)
                 if is_last:
                     return
             except Error as error:
-                self._finished.extend(finished)
-                self._connection.avoid(endpoint)
+                if error._status == 413:
+                    self._outbox.shrink(batch)
+                self._outbox.put_back(batch)
+                self._connection.avoid(request.endpoint)
                 attempts -= 1
-                if not attempts and self._finished:
-                    log.warning("%d turns will run again: %s", len(self._finished), error)
+                if not attempts and self._outbox.waiting:
+                    log.warning("%d turns will run again: %s", len(self._outbox.waiting), error)
 
     def _cancel(self, identifier: str) -> None:
         turn = self._running.pop(identifier, None)
@@ -340,6 +450,7 @@ class Worker:
             return
         log.warning("%s was abandoned: it took too long, or another worker has finished it", turn)
         turn.is_done = True
+        self._queued.discard(turn)
         with contextlib.suppress(RuntimeError):  # The program has closed its loop.
             self._handler_loop.call_soon_threadsafe(lambda: turn.task and turn.task.cancel())
 
@@ -349,6 +460,7 @@ class Worker:
         for turn in turns:
             (others if turn.needs_loop() else plain).append(turn)
         if others:
+            self._queued.update(others)
             self._handler_loop.call_soon_threadsafe(self._start_tasks, others)
         if plain:
             self._threads.submit(plain)
@@ -358,13 +470,14 @@ class Worker:
         while self._ended:
             turn = self._ended.popleft()
             if self._running.pop(turn.id, None):
-                self._finished.append(turn.encoded())
+                self._outbox.add(turn)
 
     # These run on the pool's threads and on the handlers' loop.
 
     def _run_plain(self, turn: Turn) -> None:
         turn.run_plain()
         if not turn.is_done:
+            self._queued.add(turn)
             with contextlib.suppress(RuntimeError):
                 self._handler_loop.call_soon_threadsafe(self._start_tasks, [turn])
         else:
@@ -378,6 +491,10 @@ class Worker:
             turn.task = self._handler_loop.create_task(self._run_async(turn))
 
     async def _run_async(self, turn: Turn) -> None:
+        try:
+            self._queued.remove(turn)
+        except KeyError:  # It was given back while this loop was blocked.
+            return
         await turn.run_async()
         if not turn.is_done:
             self._threads.submit([turn])

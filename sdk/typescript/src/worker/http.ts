@@ -12,8 +12,13 @@ export interface HttpResponse {
   body: string;
 }
 
+/** Nothing has arrived for too long. */
+export class Timeout extends Error {}
+
 /** The kept-alive connections to one node. */
 export class Connections {
+  /** The responses that have begun and not ended. */
+  receiving = 0;
   readonly #module: typeof http | typeof https;
   readonly #agent: http.Agent;
   readonly #host: http.RequestOptions["hostname"];
@@ -33,6 +38,7 @@ export class Connections {
     this.#prefix = url.pathname.replace(/\/$/, "");
   }
 
+  /** The timeout starts again whenever something arrives, so a slow transfer is no failure. */
   send(
     method: string, path: string, token: string, body: string, timeoutMs: number,
   ): Promise<HttpResponse> {
@@ -48,12 +54,11 @@ export class Connections {
         method,
         headers,
       });
-      let isSettled = false;
-      const expire = (): void => {
-        if (!isSettled) request.destroy(new Error(`no response within ${timeoutMs} ms`));
-      };
+      let events = 0;
       // After a handler has blocked the event loop, the response may be waiting to be read.
-      const timer = setTimeout(() => setImmediate(expire), timeoutMs);
+      const timer = setTimeout(() => setImmediate((before: number) => {
+        if (events === before) request.destroy(new Timeout(`no response within ${timeoutMs} ms`));
+      }, events), timeoutMs);
       const fail = (error: Error): void => {
         clearTimeout(timer);
         reject(error);
@@ -61,10 +66,16 @@ export class Connections {
       request.on("error", fail);
       request.on("response", (response) => {
         const chunks: Buffer[] = [];
-        response.on("data", (chunk: Buffer) => chunks.push(chunk));
+        this.receiving++;
+        response.on("close", () => this.receiving--);
+        response.on("data", (chunk: Buffer) => {
+          chunks.push(chunk);
+          events++;
+          timer.refresh();
+        });
         response.on("error", fail);
         response.on("end", () => {
-          isSettled = true;
+          events++;
           clearTimeout(timer);
           const whole = (chunks.length === 1 && chunks[0]) || Buffer.concat(chunks);
           resolve({ status: response.statusCode ?? 0, body: whole.toString() });

@@ -4,9 +4,14 @@
 export const RENEW_MS = 250;
 const BYTES_MAX = 4 * 1024 * 1024;
 const IDS_MAX = 16_000;
+const PART_CHARACTERS = 512 * 1024;
+const PARTS_MAX = 4;
 // The words before the text. REVISION is odd while the text is being replaced.
-const [REVISION, LENGTH] = [0, 1];
-const HEADER_BYTES = 8;
+const [REVISION, LENGTH, STARTING_LENGTH] = [0, 1, 2];
+const WORD_BYTES = 12;
+/** A longer turn ID might not fit into a request line. */
+const STARTING_BYTES_MAX = 2000;
+const HEADER_BYTES = WORD_BYTES + STARTING_BYTES_MAX;
 
 /** The first line of the text. Each further line is the ID of a turn. */
 export interface Destination {
@@ -18,19 +23,40 @@ export interface Destination {
   registration: string;
 }
 
+/** A list that might be too large for a proxy is sent in parts, one after another. */
+export function partOf(ids: string[], tick: number): string[] {
+  const characters = ids.reduce((sum, id) => sum + id.length, 0);
+  const parts = Math.min(PARTS_MAX, Math.ceil(characters / PART_CHARACTERS));
+  if (parts <= 1) return ids;
+  const sumOf = (id: string): number => Buffer.from(id).reduce((sum, byte) => sum + byte, tick);
+  return ids.filter((id) => sumOf(id) % parts === 0);
+}
+
 export class LeaseList {
   readonly #words: Int32Array;
+  readonly #starting: Buffer;
   readonly #text: Buffer;
   #count = 0;
 
   constructor(readonly memory = new SharedArrayBuffer(HEADER_BYTES + BYTES_MAX)) {
-    this.#words = new Int32Array(memory, 0, 2);
+    this.#words = new Int32Array(memory, 0, 3);
+    this.#starting = Buffer.from(memory, WORD_BYTES, STARTING_BYTES_MAX);
     this.#text = Buffer.from(memory, HEADER_BYTES);
   }
 
   /** Changes with each `replace`, and so shows that the event loop is alive. */
   get revision(): number {
     return Atomics.load(this.#words, REVISION);
+  }
+
+  /** The turn whose handlers have not yielded yet, or "". If the loop blocks, that is the cause. */
+  get starting(): string {
+    return this.#starting.toString("latin1", 0, Atomics.load(this.#words, STARTING_LENGTH));
+  }
+
+  set starting(id: string) {
+    const fits = id !== "" && id.length <= STARTING_BYTES_MAX;
+    Atomics.store(this.#words, STARTING_LENGTH, fits ? this.#starting.write(id, "latin1") : 0);
   }
 
   replace(destination: Destination, ids: string[]): void {
@@ -51,12 +77,12 @@ export class LeaseList {
     return true;
   }
 
-  /** Undefined if it is empty, or is being replaced. */
+  /** Undefined if it is new, or is being replaced. */
   read(): { destination: Destination; ids: string[] } | undefined {
     const { revision } = this;
     const text = this.#text.toString("utf8", 0, Atomics.load(this.#words, LENGTH));
     const [first = "", ...ids] = text.split("\n");
-    if (revision % 2 !== 0 || this.revision !== revision || ids.length === 0) return undefined;
+    if (revision % 2 !== 0 || this.revision !== revision || first === "") return undefined;
     return { destination: JSON.parse(first) as Destination, ids };
   }
 }

@@ -1,20 +1,21 @@
 // The script of a thread that renews the worker's leases while a handler blocks the event loop, and
-// reports the line that blocks.
+// reports the line that blocks. The nodes then give the worker no more turns.
 
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
 import { Connections } from "./http.js";
-import { LeaseList, RENEW_MS } from "./lease-list.js";
+import { LeaseList, partOf, RENEW_MS } from "./lease-list.js";
 import { locationIn } from "./location.js";
 
 const REPORT_MS = 1000;
 
 const list = new LeaseList(workerData as SharedArrayBuffer);
 let connections: Connections | undefined;
+let place = "";
 
-function renew(): void {
+function renew(blockedMs: number): void {
   const held = list.read();
-  if (!held) return;
+  if (!held || (held.ids.length === 0 && blockedMs < REPORT_MS)) return;
   const { endpoint, path, token, worker, registration } = held.destination;
   if (connections?.endpoint !== endpoint) {
     connections?.close();
@@ -25,9 +26,16 @@ function renew(): void {
       return; // The CA file is being replaced.
     }
   }
-  const body = JSON.stringify({ worker, registration, running: held.ids });
+  const running = partOf(held.ids, blockedMs / RENEW_MS);
+  const body = JSON.stringify({ worker, registration, running });
+  const hints = new URLSearchParams({
+    blocked_ms: String(blockedMs),
+    blocked_at: place.slice(0, 200),
+    blocked_turn: list.starting,
+  });
+  const query = blockedMs < REPORT_MS ? "" : (path.includes("?") ? "&" : "?") + hints.toString();
   // If this fails, the turns go to another worker.
-  connections.send("POST", path, token, body, 2 * RENEW_MS).catch(() => undefined);
+  connections.send("POST", path + query, token, body, 8 * RENEW_MS).catch(() => undefined);
 }
 
 /** The inspector interrupts the main thread, and evaluates on top of its current stack. */
@@ -44,6 +52,7 @@ async function blockingLine(): Promise<string | undefined> {
 
 async function report(): Promise<void> {
   const line = await blockingLine().catch(() => undefined);
+  place = line ?? "";
   // The logger and `console` need the main thread, which may never return.
   writeSync(2, `troupe: the event loop has been blocked for a second${line ? ` (${line})` : ""}, ` +
     "so all actors of this worker wait; use async functions or a worker thread\n");
@@ -54,6 +63,7 @@ let blockedMs = 0;
 setInterval(() => {
   blockedMs = list.revision === seen ? blockedMs + RENEW_MS : 0;
   seen = list.revision;
-  if (blockedMs > 0) renew();
+  if (blockedMs > 0) renew(blockedMs);
+  else place = "";
   if (blockedMs === REPORT_MS) report().catch(() => undefined);
 }, RENEW_MS);

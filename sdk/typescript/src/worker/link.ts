@@ -7,33 +7,59 @@ import {
 } from "../connection.js";
 import { TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
-import { Connections } from "./http.js";
+import { Connections, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
 import type { ExchangeResponse } from "./protocol.js";
 
 /** A new app responds when all its shards have leaders. */
-const REGISTRATION_MS = 15_000;
-const RESPONSE_ALLOWANCE_MS = 1000;
+const REGISTRATION_MS = 14_000;
+/**
+ * How long a node may be silent beyond the wait. For slow links, a timeout doubles it for
+ * requests of that size, and a response halves it.
+ */
+const ALLOWANCE_MS = 1000;
+const ALLOWANCE_MS_MAX = 16_000;
+/** Each of these gets the allowance once more. */
+const LARGE_CHARACTERS = 128 * 1024;
+/** Every node would say the same. */
+const VERDICTS = ["invalid_argument", "refused", "superseded", "too_large", "unknown_group"];
 
-/** An error that no retry can fix. */
+/** The cluster's final verdict. A proxy's response never is one. */
 export class FatalError extends TroupeError {}
+/** From one node, such as for wrong credentials. Another may accept the request, or a later one. */
+export class Rejection extends TroupeError {}
+/** From a node or a proxy. */
+export class TooLarge extends TroupeError {}
+
+/** Undefined unless the error is from a node. */
+function isRetriable(body: string): boolean | undefined {
+  try {
+    const { retriable } = JSON.parse(body) as { retriable?: unknown };
+    return typeof retriable === "boolean" ? retriable : undefined;
+  } catch {
+    return undefined;
+  }
+}
 
 export class Link {
   readonly #worker = `${hostname().slice(0, 64)}.${process.pid}.${randomBytes(6).toString("hex")}`;
   readonly #nodes: Connections[];
   readonly #credentials: Credentials;
   readonly #path: string;
+  readonly #turnsPath: string;
   readonly #schema: string;
+  readonly #allowancesMs = { small: ALLOWANCE_MS, large: ALLOWANCE_MS };
   #registration = "";
   #head = "";
   #registering: Promise<void> | undefined;
   /** Where the next request goes. */
   node: Connections;
 
-  constructor(app: string, schema: string, options: ConnectionOptions) {
+  constructor(app: string, schema: string, options: ConnectionOptions, maxBytes?: number) {
     this.#nodes = endpointsOf(options).map((url) => new Connections(url, authorityOf(options)));
     this.#credentials = new Credentials(options);
     this.#path = `/workers/v1/${encodeURIComponent(app)}`;
+    this.#turnsPath = `${this.#path}/turns${maxBytes ? `?bytes_max=${maxBytes}` : ""}`;
     this.#schema = schema;
     this.node = this.#nodes[0] as Connections;
   }
@@ -46,7 +72,7 @@ export class Link {
     return {
       endpoint: this.node.endpoint,
       authority: this.node.authority,
-      path: `${this.#path}/turns`,
+      path: this.#turnsPath,
       token: this.#credentials.token ?? "",
       worker: this.#worker,
       registration: this.#registration,
@@ -62,8 +88,10 @@ export class Link {
   register(node: Connections): Promise<void> {
     // Without the previous registration, a repeat would undo a removal of the app.
     const previous = this.#registration && `"previous":${JSON.stringify(this.#registration)},`;
+    const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}`;
     return (this.#registering ??= this
-      .#send(node, "PUT", this.#path, `{${previous}${this.#schema.slice(1)}`, REGISTRATION_MS)
+      .#send(node, "PUT", path, `{${previous}${this.#schema.slice(1)}`,
+        previous ? ALLOWANCE_MS : REGISTRATION_MS)
       .then((json) => {
         const { registration } = json as { registration: string };
         this.#registration = registration;
@@ -74,9 +102,8 @@ export class Link {
 
   /** `members` is the JSON text of the request's further members, each after a comma. */
   async exchange(node: Connections, members: string, waitMs: number): Promise<ExchangeResponse> {
-    const timeoutMs = waitMs + RESPONSE_ALLOWANCE_MS + Math.floor(members.length / 1000);
     const send = (): Promise<unknown> =>
-      this.#send(node, "POST", `${this.#path}/turns`, `${this.#head}${members}}`, timeoutMs);
+      this.#send(node, "POST", this.#turnsPath, `${this.#head}${members}}`, waitMs);
     try {
       return (await send()) as ExchangeResponse;
     } catch (error) {
@@ -91,17 +118,36 @@ export class Link {
   }
 
   async #send(
-    node: Connections, method: string, path: string, text: string, timeoutMs: number,
+    node: Connections, method: "PUT" | "POST", path: string, text: string, waitMs: number,
   ): Promise<unknown> {
+    const size = text.length > LARGE_CHARACTERS ? "large" : "small";
+    const allowances = this.#allowancesMs;
+    const timeoutMs = Math.ceil(waitMs + allowances[size] * (1 + text.length / LARGE_CHARACTERS));
+    const scaleAllowance = (factor: number): void => {
+      allowances[size] =
+        Math.min(Math.max(ALLOWANCE_MS, factor * allowances[size]), ALLOWANCE_MS_MAX);
+    };
+    const noteTimeout = (error: unknown): never => {
+      if (error instanceof Timeout) scaleAllowance(2);
+      throw error;
+    };
     for (let mayRenew = true; ; mayRenew = false) {
       const token = this.#credentials.token ?? (await this.#signIn(node));
-      const { status, body } = await node.send(method, path, token, text, timeoutMs);
-      if (status === 200) return parseJson(body);
+      const { status, body } =
+        await node.send(method, path, token, text, timeoutMs).catch(noteTimeout);
+      scaleAllowance(0.5);
+      if (status === 200) {
+        const json = parseJson(body);
+        if (Object.hasOwn(json ?? {}, method === "PUT" ? "registration" : "turns")) return json;
+        throw new Error("the response is not from a node");
+      }
       const error = errorOf(status, body, token);
       if (error.code === "forbidden" && mayRenew && this.#credentials.discard(token)) continue;
-      const isTemporary = status >= 500 || [408, 421, 429].includes(status) ||
-        error.code === "not_registered";
-      throw isTemporary ? error : new FatalError(error.code, error.message);
+      if (status === 413 && method === "POST") throw new TooLarge(error.code, error.message);
+      if (isRetriable(body) !== false || status >= 500 || error.code === "not_registered") {
+        throw error;
+      }
+      throw new (VERDICTS.includes(error.code) ? FatalError : Rejection)(error.code, error.message);
     }
   }
 
@@ -110,7 +156,7 @@ export class Link {
       return await this.#credentials.obtain(node.endpoint);
     } catch (error) {
       const isRejected = error instanceof TroupeError && error.code === "forbidden";
-      throw isRejected ? new FatalError(error.code, error.message) : error;
+      throw isRejected ? new Rejection(error.code, error.message) : error;
     }
   }
 }

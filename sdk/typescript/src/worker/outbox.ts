@@ -3,6 +3,8 @@
 export interface Finished {
   id: string;
   text: string;
+  /** The first result, if there are several. */
+  first?: string;
   /** How often a proxy has found it too large on its own. */
   rejections?: number;
 }
@@ -26,8 +28,10 @@ export class Outbox {
   waiting: Finished[] = [];
   #charactersMax = CHARACTERS_MAX;
 
-  add(id: string, results: string): void {
-    this.waiting.push(finished(id, results));
+  add(id: string, results: string, firstLength: number): void {
+    const added = finished(id, results);
+    if (firstLength < results.length) added.first = results.slice(0, firstLength);
+    this.waiting.push(added);
   }
 
   take(): Finished[] {
@@ -45,22 +49,28 @@ export class Outbox {
     this.waiting.unshift(...batch);
   }
 
+  /** After a delivery, because the proxy's limit may have been raised. */
+  grow(): void {
+    this.#charactersMax = Math.min(CHARACTERS_MAX, this.#charactersMax * 65 / 64);
+  }
+
   /**
    * For a batch that was too large. A result that cannot be sent even alone becomes an error, or
    * its actor would wait for ever. Returns that error.
    */
   shrink(batch: Finished[]): string | undefined {
     const size = batch.reduce((sum, one) => sum + one.text.length, 0);
+    // Then something else was too large, or the proxy is misconfigured.
+    if (size < CHARACTERS_MIN) return undefined;
     this.#charactersMax = Math.max(CHARACTERS_MIN, Math.min(this.#charactersMax, size / 2));
     const [only] = batch;
-    if (!only || batch.length > 1 || size < CHARACTERS_MIN) return undefined;
-    const { results } = JSON.parse(only.text) as { results: unknown[] };
+    if (!only || batch.length > 1) return undefined;
     // The other items run again.
-    if (results.length > 1) batch[0] = finished(only.id, JSON.stringify(results[0]));
+    if (only.first) batch[0] = finished(only.id, only.first);
     only.rejections = (only.rejections ?? 0) + 1;
-    if (results.length > 1 || only.rejections < REJECTIONS_MAX) return undefined;
-    const error = `its result and state have ${Buffer.byteLength(only.text)} bytes as JSON, which ` +
-      "a proxy rejects with status 413; raise the proxy's limit for request bodies to 16 MiB";
+    if (only.first || only.rejections < REJECTIONS_MAX) return undefined;
+    const error = `its result and state have ${Buffer.byteLength(only.text)} bytes as JSON, ` +
+      "which a proxy rejects with status 413; raise the proxy's limit for request bodies to 16 MiB";
     batch[0] = finished(only.id, JSON.stringify({ error }));
     return error;
   }

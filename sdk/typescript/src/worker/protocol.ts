@@ -31,4 +31,5 @@ export interface ExchangeResponse {
   cancel?: string[];
   problems?: string[];
   superseded_by?: number;
+  active_version?: number;
 }

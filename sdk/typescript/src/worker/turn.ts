@@ -41,6 +41,8 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
 
 export class TurnRun implements TurnScope {
   readonly type: Actor;
+  /** Of the first result's text. */
+  firstLength = 0;
   readonly #code: Implementation;
   readonly #host: TurnHost;
   #controller: AbortController | undefined;
@@ -203,6 +205,7 @@ export class TurnRun implements TurnScope {
 
   #add(c: ItemContext, result: string): void {
     c.closed = "the handler has already returned; await everything that uses its context";
+    this.firstLength ||= result.length;
     this.#results += this.#results ? `,${result}` : result;
     if (this.#results.length > TURN_CHARACTERS_MAX) this.#isOver = true;
   }

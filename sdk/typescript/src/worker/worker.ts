@@ -9,14 +9,17 @@ import { CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions } from "../conn
 import { messageOf } from "../errors.js";
 import type { Logger } from "./context.js";
 import type { Connections } from "./http.js";
-import { LeaseList, RENEW_MS } from "./lease-list.js";
-import { FatalError, Link } from "./link.js";
+import { LeaseList, partOf, RENEW_MS } from "./lease-list.js";
+import { FatalError, Link, Rejection, TooLarge } from "./link.js";
+import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import type { ExchangeResponse } from "./protocol.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 
 export interface WorkerOptions extends ConnectionOptions {
   /** The most actors whose handlers run at once, from 1 to 8,192. Default: 4,096. */
   concurrency?: number;
+  /** The most bytes of states and messages that it holds at once, as stored. Default: 16 MiB. */
+  maxBytes?: number;
   /** How long a stop waits for running handlers. Default: 10,000. */
   graceMs?: number;
   /** Default: `console`. */
@@ -34,22 +37,15 @@ export interface Program {
   types: ReadonlyMap<string, Implementation>;
 }
 
-interface Finished {
-  id: string;
-  text: string;
-}
-
 const WAIT_MS = 1000;
 const LEAVE_WAIT_MS = 5000;
 const CAPACITY_MAX = 256;
-const BATCH_TURNS_MAX = 4096;
-const BATCH_CHARACTERS_MAX = 2_000_000;
+const LISTED_MAX = 16_384;
+const RENEWALS_MAX = 3;
+const FORBIDDEN_PAUSE_MS = 2000;
+const WARNING_MS = 30_000;
 /** After running handlers for this long, results are sent before further turns start. */
 const SLICE_MS = 5;
-
-function finishedMember(batch: Finished[]): string {
-  return batch.length > 0 ? `,"finished":[${batch.map((one) => one.text).join()}]` : "";
-}
 
 export class Worker {
   #stopped = Promise.resolve();
@@ -66,14 +62,22 @@ export class Worker {
   #ready: TurnRun[] = [];
   #alone: TurnRun[] = [];
   #aloneNow: TurnRun | undefined;
-  #finished: Finished[] = [];
-  /** The requests in flight, apart from the renewal. */
-  readonly #requests = new Set<{ node: Connections; isPoll: boolean }>();
-  #renewingAt: Connections | undefined;
+  readonly #outbox = new Outbox();
+  /** The requests in flight, apart from the renewals. */
+  readonly #requests = new Set<{ node: Connections; isPoll: boolean; batch: Finished[] }>();
+  /** The nodes of the renewals in flight. One may hang behind a proxy, so there can be several. */
+  readonly #renewals = new Set<{ node: Connections }>();
+  #ticks = 0;
   #failures = 0;
+  #warnedAt = -Infinity;
+  #isConnected = true;
+  /** Only while it stands by. */
+  #activeVersion: number | undefined;
   #isPausing = false;
   #isScheduled = false;
   #isStopping = false;
+  /** Otherwise it is only superseded, and waits for its handlers without a limit. */
+  #isToldToStop = false;
   /** It starts no further request, except to leave. */
   #isClosed = false;
   #isRemoved = false;
@@ -82,17 +86,21 @@ export class Worker {
   #onIdle: (() => void) | undefined;
 
   private constructor(program: Program, options: WorkerOptions) {
-    const known = [...CONNECTION_OPTIONS, "concurrency", "graceMs", "logger", "signal"];
+    const known = [...CONNECTION_OPTIONS, "concurrency", "maxBytes", "graceMs", "logger", "signal"];
     checkOptions(options, known, `the worker of ${program.name}`);
-    const { concurrency = 4096, graceMs = 10_000, logger = console, signal } = options;
+    const { concurrency = 4096, maxBytes, graceMs = 10_000, logger = console, signal } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 8192) {
       throw new RangeError(`concurrency must be from 1 to 8,192, not ${concurrency}`);
+    }
+    if (maxBytes !== undefined &&
+        !(Number.isInteger(maxBytes) && maxBytes >= 2 ** 10 && maxBytes <= 2 ** 40)) {
+      throw new RangeError(`maxBytes must be an integer from 1 KiB to 1 TiB, not ${maxBytes}`);
     }
     if (!(graceMs >= 0 && graceMs < 2 ** 31)) {
       throw new RangeError(`graceMs must be from 0 to 24 days, not ${graceMs}`);
     }
     this.#program = program;
-    this.#link = new Link(program.name, program.schema, options);
+    this.#link = new Link(program.name, program.schema, options, maxBytes);
     this.#log = logger;
     this.#concurrency = concurrency;
     this.#graceMs = graceMs;
@@ -103,7 +111,7 @@ export class Worker {
       finish: (run, results) => this.#finish(run, results),
     };
     this.#signal = signal;
-    this.#isStopping = signal?.aborted ?? false;
+    this.#isStopping = this.#isToldToStop = signal?.aborted ?? false;
     signal?.addEventListener("abort", this.#beginStop);
   }
 
@@ -133,6 +141,7 @@ export class Worker {
 
   async #register(): Promise<boolean> {
     this.#onStop = () => this.#link.close();
+    let rejection: Rejection | undefined;
     while (!this.#isStopping) {
       const { node } = this.#link;
       try {
@@ -141,6 +150,8 @@ export class Worker {
         return !this.#isStopping;
       } catch (error) {
         if (error instanceof FatalError) throw error;
+        if (error instanceof Rejection) rejection = error;
+        if (rejection && (this.#failures + 1) % this.#link.nodeCount === 0) throw rejection;
         if (!this.#isStopping) await sleep(this.#noteFailure(node, error));
       }
     }
@@ -156,6 +167,7 @@ export class Worker {
     try {
       this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
       if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
+      this.#leases.replace(this.#link.destination, []);
       this.#schedule();
       await new Promise<void>((resolve) => (this.#onStop = resolve));
       if (!this.#isRemoved) await this.#drain();
@@ -177,16 +189,19 @@ export class Worker {
   /** Returns the pause before the next request: none until every node has failed. */
   #noteFailure(node: Connections, error: unknown): number {
     this.#link.leave(node);
-    if (++this.#failures === this.#link.nodeCount) {
+    const now = performance.now();
+    if (++this.#failures >= this.#link.nodeCount && now >= this.#warnedAt + WARNING_MS) {
+      [this.#warnedAt, this.#isConnected] = [now, false];
       this.#log.warn(`troupe: no node serves this worker, which keeps trying; ${CHECK_NODES}. ` +
         `${node.endpoint}: ${messageOf(error)}`);
     }
     const rounds = Math.floor(this.#failures / this.#link.nodeCount);
-    return Math.min(250, 20 * (2 ** rounds - 1));
+    if (error instanceof Rejection && rounds > 1) return FORBIDDEN_PAUSE_MS;
+    return Math.min(250, 20 * (2 ** Math.max(0, rounds - 1) - 1));
   }
 
   readonly #beginStop = (): void => {
-    this.#isStopping = true;
+    this.#isStopping = this.#isToldToStop = true;
     this.#onStop?.();
   };
 
@@ -197,10 +212,12 @@ export class Worker {
     if (this.#polls() > 0) void this.#exchange(1, 0);
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, this.#graceMs);
+      this.#onStop = () => void (timer ??= setTimeout(resolve, this.#graceMs));
+      if (this.#isToldToStop) this.#onStop();
       this.#onIdle = resolve;
       this.#schedule();
     });
+    this.#onStop = undefined;
     clearTimeout(timer);
     this.#isClosed = true;
     if (this.#turns.size > 0) {
@@ -212,28 +229,35 @@ export class Worker {
   }
 
   async #leave(): Promise<void> {
-    for (let failures = 0; failures < this.#link.nodeCount;) {
+    // Behind a proxy, one endpoint stands for several nodes.
+    for (let failures = 0; failures < Math.max(3, this.#link.nodeCount);) {
       const { node } = this.#link;
-      const batch = this.#takeBatch();
-      const isLast = this.#finished.length === 0;
+      const batch = this.#outbox.take();
+      const isLast = this.#outbox.waiting.length === 0;
       try {
         const members = `${finishedMember(batch)},"leaving":${isLast}`;
         await this.#link.exchange(node, members, LEAVE_WAIT_MS);
         if (isLast) return;
-      } catch {
+      } catch (error) {
         // Without these results, their messages are handled again.
         failures++;
         this.#link.leave(node);
-        this.#finished.unshift(...batch);
+        this.#putBack(batch, error);
       }
     }
+  }
+
+  #putBack(batch: Finished[], error: unknown): void {
+    const problem = error instanceof TooLarge && this.#outbox.shrink(batch);
+    if (problem) this.#log.error(`troupe: a handler failed: ${problem}`);
+    this.#outbox.putBack(batch);
   }
 
   #finish(run: TurnRun, results: string): void {
     const { id } = run.turn;
     if (!this.#turns.delete(id)) return;
     if (run === this.#aloneNow) this.#aloneNow = undefined;
-    this.#finished.push({ id, text: `{"id":${JSON.stringify(id)},"results":[${results}]}` });
+    this.#outbox.add(id, results, run.firstLength);
     this.#schedule();
   }
 
@@ -257,8 +281,10 @@ export class Worker {
       const run = this.#ready[started];
       if (!run) break;
       started++;
+      this.#leases.starting = run.turn.id;
       run.start(now);
     }
+    this.#leases.starting = "";
     this.#ready = this.#ready.slice(started);
   }
 
@@ -281,47 +307,39 @@ export class Worker {
     const takesWork = !this.#isStopping && !alone && !this.#aloneNow && this.#ready.length === 0;
     const free = Math.min(CAPACITY_MAX, this.#concurrency - this.#turns.size);
     const capacity = takesWork ? Math.max(0, free) : 0;
-    if (this.#finished.length > 0 || (capacity > 0 && this.#polls() === 0)) {
+    if (this.#outbox.waiting.length > 0 || (capacity > 0 && this.#polls() === 0)) {
       void this.#exchange(capacity, capacity > 0 ? WAIT_MS : 0);
     } else if (alone && this.#turns.size === this.#alone.length && this.#requests.size === 0) {
       void this.#exchange(0, 0, alone);
     }
   }
 
-  #takeBatch(): Finished[] {
-    let count = 0;
-    let characters = 0;
-    for (const { text } of this.#finished) {
-      characters += text.length;
-      if (count > 0 && (characters > BATCH_CHARACTERS_MAX || count === BATCH_TURNS_MAX)) break;
-      count++;
-    }
-    return this.#finished.splice(0, count);
-  }
-
   async #exchange(capacity: number, waitMs: number, alone?: TurnRun): Promise<void> {
-    const request = { node: this.#link.node, isPoll: capacity > 0 };
-    const batch = this.#takeBatch();
-    if (this.#finished.length > 0) this.#schedule();
+    const batch = this.#outbox.take();
+    const request = { node: this.#link.node, isPoll: capacity > 0, batch };
+    if (this.#outbox.waiting.length > 0) this.#schedule();
     let members = `,"capacity":${capacity},"wait_ms":${waitMs}${finishedMember(batch)}`;
     if (alone) members += `,"alone":${JSON.stringify(alone.turn.id)}`;
     this.#requests.add(request);
     try {
       this.#receive(await this.#link.exchange(request.node, members, waitMs));
+      if (batch.length > 0) this.#outbox.grow();
       if (alone && this.#alone[0] === alone) {
         this.#aloneNow = this.#alone.shift();
         this.#ready.push(alone);
       }
     } catch (error) {
-      this.#finished.unshift(...batch);
+      this.#putBack(batch, error);
       this.#handleFailure(request.node, error);
     }
     this.#requests.delete(request);
     this.#schedule();
   }
 
+  /** Also those of results, which may take long to arrive. */
   #heldIds(): string[] {
-    return [...this.#turns.keys(), ...this.#finished.map((one) => one.id)];
+    const results = [this.#outbox.waiting, ...[...this.#requests].map((one) => one.batch)].flat();
+    return [...this.#turns.keys(), ...results.map((one) => one.id)].slice(0, LISTED_MAX);
   }
 
   #renew(): void {
@@ -331,13 +349,17 @@ export class Worker {
     const { node, destination } = this.#link;
     const running = this.#heldIds();
     this.#leases.replace(destination, running);
-    if (running.length === 0 || this.#renewingAt === node) return;
-    this.#renewingAt = node;
-    void this.#link.exchange(node, `,"running":${JSON.stringify(running)}`, 0)
+    const isNeeded = running.length > 0 || node.receiving > 0;
+    const inFlight = [...this.#renewals].filter((one) => one.node === node).length;
+    if (!isNeeded || inFlight === RENEWALS_MAX || this.#isPausing) return;
+    const renewal = { node };
+    this.#renewals.add(renewal);
+    const listed = JSON.stringify(partOf(running, this.#ticks++));
+    void this.#link.exchange(node, `,"running":${listed}`, 0)
       .then((response) => this.#receive(response))
       .catch((error: unknown) => this.#handleFailure(node, error))
       .finally(() => {
-        if (this.#renewingAt === node) this.#renewingAt = undefined;
+        this.#renewals.delete(renewal);
         this.#schedule();
       });
   }
@@ -369,18 +391,25 @@ export class Worker {
     this.#isClosed = this.#isRemoved = true;
     for (const run of this.#turns.values()) run.abort("the app was removed");
     this.#turns.clear();
-    this.#finished = [];
+    this.#outbox.waiting = [];
     this.#onIdle?.();
   }
 
   #retire(reason: string): void {
-    if (!this.#isStopping) this.#log.info(`troupe: stopping, because ${reason}`);
-    this.#beginStop();
+    if (this.#isStopping) return;
+    this.#log.info(`troupe: stopping when its handlers have ended, because ${reason}`);
+    this.#isStopping = true;
+    this.#onStop?.();
   }
 
-  #receive({ turns, cancel, problems, superseded_by: newer }: ExchangeResponse): void {
-    if (this.#failures >= this.#link.nodeCount) this.#log.info("troupe: connected again");
-    this.#failures = 0;
+  #receive(response: ExchangeResponse): void {
+    const { turns, cancel, problems, superseded_by: newer, active_version: active } = response;
+    if (!this.#isConnected) this.#log.info("troupe: connected again");
+    [this.#failures, this.#isConnected] = [0, true];
+    if (active !== undefined && active !== this.#activeVersion) {
+      this.#log.info(`troupe: standing by, because version ${active} is active`);
+    }
+    if (active !== undefined || turns.length > 0) this.#activeVersion = active;
     for (const problem of problems ?? []) this.#log.error(`troupe: ${problem}`);
     for (const id of cancel ?? []) this.#cancel(id);
     if (newer !== undefined) this.#retire(`version ${newer} of ${this.#program.name} is active`);

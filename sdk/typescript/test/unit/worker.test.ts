@@ -14,7 +14,9 @@ interface Exchange {
   leaving?: boolean;
 }
 
-const Job = actor("Job", { api: { quick: { result: z.int() }, slow: { result: z.int() } } });
+const Job = actor("Job", { api: {
+  quick: { result: z.int() }, slow: { result: z.int() }, large: { result: z.string() },
+} });
 const turn = (id: string, name: string, alone?: boolean) =>
   ({ id, type: "Job", key: id, state: {}, state_version: 0, items: [item("call", name)], alone });
 const parse = (request: Received): Exchange => JSON.parse(request.body) as Exchange;
@@ -37,6 +39,7 @@ async function start(nodes: FakeNode[], options: WorkerOptions = {}) {
   const log: string[] = [];
   const worker = await new App("a").actor(Job, {
     quick: () => Promise.resolve(1),
+    large: (c) => "x".repeat(Number.parseInt(c.key)),
     async slow(c) {
       c.signal.addEventListener("abort", () => gate.emit("aborted"));
       gate.emit("started");
@@ -98,18 +101,25 @@ test("a turn that must run alone waits for the others, and is announced", async 
   await stop();
 });
 
-test("a superseded worker gives back what outlasts its grace period, and leaves", async (t) => {
+async function supersede(t: TestContext, isStopped: boolean) {
   const only = await node(t);
-  const { worker, log } = await start([only], { graceMs: 50 });
+  const { worker, gate, log } = await start([only], { graceMs: 0 });
   (await only.next()).respond({ turns: [turn("s", "slow")] });
   (await only.next()).respond({ turns: [], superseded_by: 2 });
   const { intercept } = only;
-  only.intercept = (request) => intercept(request) || (request.respond({ turns: [] }), true);
+  only.intercept = (request) => {
+    if (parse(request).running) void (isStopped ? worker.stop() : gate.emit("open"));
+    return intercept(request) || (request.respond({ turns: [] }), true);
+  };
   await worker.stopped;
-  const last = only.seen.find((body) => body.leaving);
-  assert.deepEqual(last?.finished, [{ id: "s", results: [] }]);
+  assert.deepEqual(only.seen.flatMap((body) => body.finished ?? []),
+    [{ id: "s", results: isStopped ? [] : [{ value: 2 }] }]);
   assert.match(log.join(), /version 2 of a is active/);
-});
+}
+
+test("a superseded worker waits for its handlers, however long they take",
+  (t) => supersede(t, false));
+test("a stop starts the grace period of a superseded worker", (t) => supersede(t, true));
 
 test("a worker whose app was removed does not register it again", async (t) => {
   const only = await node(t);
@@ -119,17 +129,50 @@ test("a worker whose app was removed does not register it again", async (t) => {
   poll.respond({ code: "not_registered", message: "" }, 409);
   const put = await only.next();
   assert.match(put.body, /^\{"previous":"r","actors"/);
-  put.respond({ code: "unknown_group", message: "removed" }, 404);
+  put.respond({ code: "unknown_group", message: "removed", retriable: false }, 404);
   only.intercept = (request) => (request.respond({ turns: [] }), true);
   await worker.stop();
   assert.match(log.join(), /idle until it is stopped: removed/);
+});
+
+test("only a final verdict of the cluster ends a running worker", async (t) => {
+  const only = await node(t);
+  const { stop } = await start([only]);
+  const responses: [unknown, number][] = [
+    [{ code: "forbidden", message: "", retriable: false }, 403], ["", 404], ["", 413], ["", 302],
+    ["<html>", 200], [{ up: true }, 200], [{ code: "invalid_argument", message: "" }, 400]];
+  for (const [body, status] of responses) (await only.next()).respond(body, status);
+  (await only.next()).respond({ turns: [] });
+  await stop();
+});
+
+test("results fit the limit of a proxy, or fail with the cause", async (t) => {
+  const only = await node(t);
+  const { stop } = await start([only]);
+  const keys = ["40000 a", "40000 b", "40000 c", "200000 a", "200000 b"];
+  const twice = turn("60000", "large");
+  twice.items.push(item("call", "large"));
+  (await only.next()).respond({ turns: [...keys.map((key) => turn(key, "large")), twice] });
+  const results = new Map<string, unknown[]>();
+  while (results.size <= keys.length) {
+    const request = await only.next();
+    const isLarge = request.body.length > 100_000;
+    request.respond({ turns: [] }, isLarge ? 413 : 200);
+    if (isLarge) continue;
+    for (const one of parse(request).finished ?? []) results.set(one.id, one.results);
+  }
+  await stop();
+  for (const [key, all] of results) {
+    assert.equal(all.length, 1);
+    assert.match(JSON.stringify(all), key.startsWith("200000") ? /status 413/ : /"value":"x+"/);
+  }
 });
 
 test("a rejected registration fails the start with the node's message", async (t) => {
   const only = await FakeNode.start(t);
   const error = { code: "invalid_argument", message: "raise the version" };
   const started = start([only]);
-  (await only.next()).respond(error, 400);
+  (await only.next()).respond({ ...error, retriable: false }, 400);
   await assert.rejects(started, { ...error, stack: /worker\.test\.ts/ });
 });
 
