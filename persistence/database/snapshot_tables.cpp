@@ -54,6 +54,13 @@ status table_writer::end() {
   auto done = to_status(open_->Finish(), "write", path_);
   open_.reset();
   if (!done.ok()) return done;
+  // Older receivers would install a damaged table. Not `corrupt`, because the state is intact.
+  rocksdb::SstFileReader written(*options_);
+  auto read_back = written.Open(path_);
+  if (read_back.ok()) read_back = written.VerifyChecksum();
+  done = to_status(read_back, "read back", path_);
+  if (done.code() == status_code::corrupt) return {status_code::io_error, done.message()};
+  if (!done.ok()) return done;
   const auto sum = checksum_of_file(path_);
   if (!sum) return sum.error();
   files_.back().checksum = *sum;

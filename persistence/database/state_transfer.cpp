@@ -143,6 +143,8 @@ status check_table(rocksdb::DB& db, const std::string& path, const std::string& 
   if (const auto opened = table.Open(path); !opened.ok()) {
     return {status_code::corrupt, path + " is not a table file: " + opened.ToString()};
   }
+  // The manifest's checksum covers the file as the sender read it back, damage included.
+  if (auto whole = to_status(table.VerifyChecksum(), "verify", path); !whole.ok()) return whole;
   const auto holds = table.GetTableProperties();
   rocksdb::ReadOptions reads;
   reads.fill_cache = false;

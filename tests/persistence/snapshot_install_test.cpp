@@ -292,6 +292,30 @@ TEST_CASE("install: a manifest whose files are no tables of a state is refused")
   t.check_honest_one();
 }
 
+TEST_CASE("install: a table that was damaged before the sender took its checksum is refused") {
+  target t;
+  forge(t.where, t.good, [&](auto& table) {
+    const auto prefix = state_key({state_fixture::group, t.good.point.index}, state_space::data);
+    const state_generation g{state_fixture::group, t.good.point.index};
+    const auto peers_key = state_key(g, state_space::configuration);
+    const auto point_key = state_key(g, state_space::applied);
+    const auto& at = t.good.point;
+    REQUIRE(table.Put(peers_key, encode_applied_configuration(peers_key, {{}, at.peers})).ok());
+    // Enough blocks that nothing else reads the one in the middle.
+    for (int i = 1'000; i < 9'000; ++i) REQUIRE(table.Put(prefix + std::to_string(i), "v").ok());
+    REQUIRE(table.Put(point_key, encode_applied_point(point_key, {at.index, at.term})).ok());
+  });
+  auto m = snapshot_reader::open(t.where)->manifest();
+  const auto path = t.where + "/" + m.files.at(0).name;
+  auto bytes = *read_file(path);
+  bytes[bytes.size() / 2] ^= 4;
+  REQUIRE(replace_file(path, bytes).ok());
+  m.files[0].checksum = *checksum_of_file(path);
+  REQUIRE(replace_file(manifest_path(t.where), encode_manifest(m)).ok());
+  CHECK(t.refuses());
+  t.check_honest_one();
+}
+
 TEST_CASE("install: tables that hold anything but the group's state are refused, change nothing") {
   target t;
   SECTION("a key of another group") {
