@@ -45,8 +45,8 @@ role_host host_of(self_pointer self) {
 }
 
 /// Its log is whole, so nothing that it promised is forgotten. But it begins behind what the state
-/// holds. Until another node's state is here it neither votes nor takes entries: that node is told
-/// of it when replicas are compared.
+/// holds. Until another node's state is here it neither votes nor takes entries: the replica watch
+/// asks for one.
 void wait_for_data(self_pointer self, const services& node, const group_spec& spec,
                    const persistence::status& why) {
   const auto entry = node.groups->find(spec.id);
@@ -57,6 +57,7 @@ void wait_for_data(self_pointer self, const services& node, const group_spec& sp
   actors::log_warning("{}; waiting for a snapshot from another node", why.message());
   entry->set_lacks_data(true);
   entry->set_takes_part(false);
+  node.monitors->add_changed(spec.id);
   self->state.waits_for_data = true;
 }
 

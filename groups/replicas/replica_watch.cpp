@@ -66,6 +66,12 @@ void watch_group(watch_state& state, raft::group_id group, clock::time_point now
   const auto& facts = *state.node->facts;
   const auto entry = state.node->groups->find(group);
   if (!entry) return;
+  if (entry->lacks_data()) {
+    // Every release rebuilds a diverged replica at once, from whichever healthy one comes first.
+    state.reports->publish({.group = group, .state = codec::replica_state::diverged}, {});
+    state.next.insert(group);
+    return;
+  }
   const auto stuck_after =
       std::max<clock::duration>(stuck_after_min, 2 * facts.election_timeout_ticks * facts.tick);
   if (const auto known = state.replicas.find(group);
