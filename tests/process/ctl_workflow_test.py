@@ -40,6 +40,8 @@ class WorkflowCommandsTest(unittest.TestCase):
         self.assertEqual(self.keys("--phase", "stuck"), ["a/1"])
         self.assertIn("step 5 (effect dispatch)", self.workflow("list", "--prefix", "a/"))
         wait_until(lambda: "workflow_stuck" in self.findings(), "the finding")
+        advised = self.cluster.ctl_json("workflow", "list", APP, "--phase", "stuck")["runs"]
+        self.assertEqual([(run["type"], run["key"]) for run in advised], [("shipment", "a/1")])
 
         self.workflow("resume", "a/1")
         self.wait_shown("a/1", 'result: "box of lamp, approved by ann"')

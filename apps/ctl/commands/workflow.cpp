@@ -19,35 +19,56 @@ raft::expected<json, failure> send_to_run(session& s, actor_arguments given, std
   return send_to_actor(s, given);
 }
 
-/// Before a command, so that an ordinary actor with a handler of the same name never gets it.
-outcome require_workflow(session& s, const actor_arguments& given) {
+/// The given workflow type, or all of the app's if none is given.
+raft::expected<std::vector<std::string>, failure> find_workflows(session& s,
+                                                                 const actor_arguments& given) {
   const auto target = "/actors/v1/" + http::percent_encode(given.app) + "/openapi.json";
   const auto document = send_for_values(s, {"GET", target, {}, {}, true});
   if (!document) return raft::unexpected<failure>(document.error());
-  const auto status = '/' + given.type + "/{key}/status";
+  constexpr std::string_view status = "/{key}/status";
+  std::vector<std::string> types;
   for (const auto& [path, operations] : document->at("paths").items()) {
-    if (path.ends_with(status) && operations.at("post").contains("x-troupe-workflow")) return {};
+    if (!path.ends_with(status) || !operations.at("post").contains("x-troupe-workflow")) continue;
+    const auto rest = path.substr(0, path.size() - status.size());
+    auto type = rest.substr(rest.rfind('/') + 1);
+    if (given.type.empty() || type == given.type) types.push_back(std::move(type));
   }
+  if (!types.empty()) return types;
   return raft::unexpected<failure>(
       {exit_refused, "app " + given.app + " has no workflow " + printable(given.type)});
 }
 
+/// Before a command, so that an ordinary actor with a handler of the same name never gets it.
+outcome require_workflow(session& s, const actor_arguments& given) {
+  const auto types = find_workflows(s, given);
+  if (!types) return raft::unexpected<failure>(types.error());
+  return {};
+}
+
 outcome list_runs(session& s, const actor_arguments& given) {
-  if (auto found = require_workflow(s, given); !found) return found;
+  const auto types = find_workflows(s, given);
+  if (!types) return raft::unexpected<failure>(types.error());
   auto wanted = given;
   wanted.wants_states = true;
   auto runs = json::array();
-  table lines({"KEY", "PHASE", "VERSION", "ERROR"});
+  const bool shows_types = given.type.empty();
+  table lines({shows_types ? "TYPE/KEY" : "KEY", "PHASE", "VERSION", "ERROR"});
   const auto add = [&](const json& key, const json& state) {
+    --wanted.limit;
     json run{{"key", key}};
+    if (shows_types) run["type"] = wanted.type;
     for (const auto* field : {"phase", "version", "error"}) {
       run[field] = state.is_object() ? state.value(field, json()) : json();
     }
     if (s.output == output_format::json) return runs.push_back(std::move(run));
-    lines.add({printable(cell(key)), cell(run["phase"]), cell(run["version"]),
-               printable(cell(run["error"]), 80)});
+    lines.add({printable((shows_types ? wanted.type + '/' : "") + cell(key)), cell(run["phase"]),
+               cell(run["version"]), printable(cell(run["error"]), 80)});
   };
-  if (auto listed = visit_actors(s, wanted, add); !listed) return listed;
+  for (const auto& type : *types) {
+    if (wanted.limit == 0) break;
+    wanted.type = type;
+    if (auto listed = visit_actors(s, wanted, add); !listed) return listed;
+  }
   if (s.output == output_format::json) return report(s, {{"runs", std::move(runs)}}, {});
   lines.print(std::cout);
   return {};
@@ -148,6 +169,7 @@ void add_workflow_commands(CLI::App& app, command& selected) {
   };
 
   const auto list = add("list", "list the runs of a workflow", list_runs);
+  list.first->get_option("type")->required(false)->description("the workflow (default: all)");
   add_list_options(*list.first, *list.second);
   const auto set_phase = [given = list.second](const std::string& phase) {
     given->conditions = {"phase=" + phase};
