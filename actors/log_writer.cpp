@@ -34,6 +34,7 @@ struct writer_state {
   bool failed = false;
   bool is_waiting = false;         ///< for room, memory or descriptors, with what is queued
   clock::time_point next_attempt;  ///< then
+  bool lacks_space = false;        ///< that is why it waits
   clock::time_point slow_told_until{};
 };
 
@@ -115,17 +116,30 @@ void give_up(writer_state& state, const persistence::status& why) {
 void look_at_disk(self_pointer self) {
   const auto& o = self->state.options;
   if (!o.space) return;
-  const auto space = o.space();
-  const auto was = o.room->note(space, self->clock().now());
+  auto space = o.space();
+  auto blocked = o.states->is_out_of_space() ? disk_room::blocked::state : disk_room::blocked::none;
+  if ((self->state.is_waiting && self->state.lacks_space) ||
+      o.room->last_probe == persistence::status_code::no_space) {
+    blocked = disk_room::blocked::all;
+  }
+  const bool was_short = o.room->is_short();
+  // With a margin, or readiness would flap with every file that is written and deleted.
+  const auto resume_bytes = disk_room::reserve_of(space) / 4 * 5;
+  if (was_short && space.free_bytes < resume_bytes) {
+    space.free_bytes = std::min(space.free_bytes, disk_room::reserve_of(space) - 1);
+  }
+  const auto was = o.room->note(space, self->clock().now(), blocked);
   const auto is = disk_room::level_of(space);
   const auto mib = [](std::uint64_t bytes) { return bytes >> 20U; };
-  if (is >= disk_room::level::short_ && was < disk_room::level::short_) {
+  if (o.room->is_short() && !was_short && is < disk_room::level::short_) {
+    log_error("the disk is full, or over its quota: this node rejects writes until they succeed");
+  } else if (o.room->is_short() && !was_short) {
     log_error("the disk is full ({} MiB free): this node rejects writes until {} MiB are free",
-              mib(space.free_bytes), mib(disk_room::reserve_of(space)));
+              mib(space.free_bytes), mib(resume_bytes));
   } else if (is == disk_room::level::low && was == disk_room::level::ample) {
     log_warning("the disk has {} MiB left: below {} MiB this node rejects writes",
                 mib(space.free_bytes), mib(disk_room::reserve_of(space)));
-  } else if (is < disk_room::level::short_ && was >= disk_room::level::short_) {
+  } else if (!o.room->is_short() && was_short) {
     log_info("the disk has free space again: this node accepts writes");
   }
 }
@@ -143,6 +157,7 @@ bool write_as_owner(self_pointer self) {
   auto& state = self->state;
   const auto begun = self->clock().now();
   const auto written = append_queued(state);
+  state.lacks_space = written.code() == persistence::status_code::no_space;
   if (persistence::is_shortage(written.code())) {
     if (!state.is_waiting) log_error("the log cannot be written yet: {}", written.message());
     return false;
@@ -168,9 +183,9 @@ void write_queued(self_pointer self) {
   const auto now = self->clock().now();
   if (state.queued.empty() || state.failed || (state.is_waiting && now < state.next_attempt))
     return;
-  look_at_disk(self);
   // Whoever looks meanwhile sees for how long the disk has kept us.
   if (!state.is_waiting) state.options.watch->begin(now);
+  look_at_disk(self);
   bool is_done = true;
   state.options.fence->run_as(state.epoch, [&] { is_done = write_as_owner(self); });
   if (!is_done) {
@@ -223,8 +238,12 @@ loaded_member load(self_pointer self, const load_job& job) {
 /// Also where nothing is written: others may fill the disk, or make room.
 void keep_looking(self_pointer self) {
   tell_of_left_out_lines();
-  if (!self->state.options.space) return;
+  const auto& state = self->state;
+  if (!state.options.space) return;
+  // A lost network volume does not even report its free space.
+  if (!state.is_waiting) state.options.watch->begin(self->clock().now());
   look_at_disk(self);
+  if (!state.is_waiting) state.options.watch->end();
   self->delayed_send(writer_actor(self), look_pause, woken{});
 }
 
@@ -232,6 +251,7 @@ writer_actor::behavior_type make_writer(self_pointer self, log_writer_options op
   persistence::name_this_thread("log_writer");
   self->state.options = std::move(options);
   self->state.epoch = self->state.options.fence->take_over();
+  self->state.options.room->log_write.set(self->state.options.watch);
   keep_looking(self);
   return {
       [=](append_jobs& batch) {

@@ -35,6 +35,8 @@ class request_gate {
   /// no stamp; after no_leader the others wait as they do during an election.
   [[nodiscard]] virtual error stamp(std::vector<raft::bytes>& commands) = 0;
   [[nodiscard]] virtual bool needs_stamp(std::string_view /*command*/) const { return true; }
+  /// True if the command should pass a full disk, because it deletes data or is needed for that.
+  [[nodiscard]] virtual bool frees_space(std::string_view /*command*/) const { return false; }
   /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
   [[nodiscard]] virtual bool allows_sessions() const { return false; }
 

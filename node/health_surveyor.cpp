@@ -1,5 +1,6 @@
 #include "node/health_surveyor.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/aside.hpp"
@@ -32,6 +33,7 @@ struct own_state {
   std::vector<std::string> not_ready;
   bool has_directory_leader = false;
   health::node_set silent;  ///< they have not responded to a probe
+  bool is_disk_slow = false;
 };
 
 /// A connection stays open for several election timeouts after its link has broken.
@@ -55,7 +57,18 @@ health::node_report own_report(const node::internals& inside, const own_state& o
   report.commit = codec::release_commit();
   report.has_directory_leader = own.has_directory_leader;
   report.machine.time_ms = system_now_ms();
-  report.machine.is_disk_full = inside.room->is_short();
+  const auto fault = disk_fault(*inside.room, clock::now());
+  // Every release leaves such a node out of its quorums, whatever the fault is.
+  report.machine.is_disk_full = !fault.empty() || own.is_disk_slow;
+  const std::string reason(fault.empty() ? health::disk_failing_reason : fault);
+  if (report.machine.is_disk_full && std::ranges::count(report.not_ready, reason) == 0) {
+    report.not_ready.push_back(reason);
+  }
+  // As last measured, because asking a disk that hangs would hold up the report.
+  if (const auto disk = inside.room->space(); disk.all_bytes != UINT64_MAX) {
+    report.machine.disk_bytes = disk.all_bytes;
+    report.machine.disk_free_bytes = disk.free_bytes;
+  }
   return report;
 }
 
@@ -80,6 +93,7 @@ std::shared_ptr<health_surveyor> health_surveyor::open(node& running) {
 void health_surveyor::start(describer describe) {
   const std::lock_guard lock(guard_);
   describe_ = std::move(describe);
+  timer_.start(node_->inside().system(), [this](auto now) { return do_due(now); });
 }
 
 void health_surveyor::leave() {
@@ -88,10 +102,53 @@ void health_surveyor::leave() {
 }
 
 void health_surveyor::stop() {
+  timer_.stop_and_wait();
   std::vector<listener> dropped;
+  decltype(later_) dropped_work;
   const std::lock_guard lock(guard_);
   describe_ = nullptr;
   dropped.swap(waiting_);
+  dropped_work.swap(later_);
+}
+
+void health_surveyor::do_later(std::function<void()> work) {
+  const std::lock_guard lock(guard_);
+  if (!describe_) return;
+  later_.emplace_back(clock::now() + probe_timeout, std::move(work));
+  timer_.wake();
+}
+
+clock::time_point health_surveyor::do_due(clock::time_point now) {
+  std::function<void()> work;
+  {
+    const std::lock_guard lock(guard_);
+    if (later_.empty()) return actors::loop_actor::idle;
+    if (now < later_.front().first) return later_.front().first;
+    work = std::move(later_.front().second);
+    later_.pop_front();
+  }
+  work();
+  return now;
+}
+
+void health_surveyor::probe_disk(std::function<void(bool)> done) {
+  const auto once = [done = std::move(done),
+                     is_done = std::make_shared<std::atomic<bool>>()](bool has_written) {
+    if (!is_done->exchange(true)) done(has_written);
+  };
+  auto& inside = node_->inside();
+  // The probe has a file of its own, so it may pass a log write that hangs.
+  const auto began = clock::now();
+  const auto has_log_written = [room = inside.room, began] {
+    const auto now = clock::now();
+    return room->log_write_time(now) < std::max<clock::duration>(now - began, probe_timeout / 2);
+  };
+  const auto is_probed = std::make_shared<std::atomic<bool>>();
+  do_later([=] { once(*is_probed && has_log_written()); });
+  inside.disk.after_probe([=] {
+    *is_probed = true;
+    if (has_log_written()) once(true);
+  });
 }
 
 void health_surveyor::do_aside(std::function<void()> work) {
@@ -124,7 +181,11 @@ void health_surveyor::report(bool probes_links, completion done) {
       describe(actors::gather<health::node_report>(send, own_report(self->node_->inside(), state)));
     });
   });
-  if (probes_links) probe_links(*node_->inside().others, own);
+  if (probes_links) {
+    probe_links(*node_->inside().others, own);
+    probe_disk(
+        own.callback([](own_state& to, bool has_written) { to.is_disk_slow = !has_written; }));
+  }
   node_->readiness(own.callback([](own_state& to, auto why) { to.not_ready = std::move(why); }));
   node_->status(own.callback([](own_state& to, auto status) { to.status = std::move(status); }));
   node_->status_of(std::string(codec::directory_group_name),
@@ -160,10 +221,15 @@ void health_surveyor::begin_survey() {
   const std::shared_ptr<void> turn(nullptr, [self](void*) {
     actors::contained("surveying the health", [&self] { self->begin_survey(); });
   });
+  const auto finish = [turn, listeners](const health::survey& seen) {
+    const auto verdict = health::diagnose(seen);
+    for (const auto& done : listeners) done(seen, verdict);
+  };
   const actors::gather<answers> all(
-      [self, turn, listeners](answers got) {
-        self->do_aside(
-            [self, turn, listeners, got = std::move(got)] { self->finish_survey(got, listeners); });
+      [self, finish](answers got) {
+        self->do_aside([self, finish, got = std::move(got)] {
+          self->watch_followers(self->survey_of(got), finish);
+        });
       },
       {.asked_ms = system_now_ms()});
   const auto& inside = node_->inside();
@@ -185,7 +251,7 @@ void health_surveyor::begin_survey() {
                   });
 }
 
-void health_surveyor::finish_survey(const answers& all, const std::vector<listener>& listeners) {
+health::survey health_surveyor::survey_of(const answers& all) const {
   const auto& inside = node_->inside();
   health::survey seen;
   for (const auto& other : inside.others->others()) {
@@ -208,8 +274,35 @@ void health_surveyor::finish_survey(const answers& all, const std::vector<listen
   seen.placement = health::summary_of(inside.facts->self, *inside.cluster->snapshot(),
                                       all.placement, inside.cluster->now_ms());
   if (seen.placement && all.is_directory_stale) seen.placement->is_current = false;
-  const auto verdict = health::diagnose(seen);
-  for (const auto& done : listeners) done(seen, verdict);
+  return seen;
+}
+
+void health_surveyor::watch_followers(health::survey seen,
+                                      std::function<void(const health::survey&)> done) {
+  // From level 4 on, every node reports on its own disk.
+  const bool may_have_older_nodes =
+      node_->inside().facts->nodes->agreed() < codec::group_level::level_4;
+  if (!may_have_older_nodes || health::find_stalled(seen, seen.nodes).empty()) return done(seen);
+  const auto self = shared_from_this();
+  const auto first = std::make_shared<health::survey>(std::move(seen));
+  const auto compare = [first, done = std::move(done)](const node_replies& replies) {
+    std::vector<health::node_report> later;
+    for (const auto& [id, reply] : replies) {
+      if (!reply) continue;
+      if (auto report = health::decode_report(reply->data.view())) {
+        later.push_back(*std::move(report));
+      }
+    }
+    first->stalled = health::find_stalled(*first, later);
+    done(*first);
+  };
+  do_later([self, compare] {
+    const auto& inside = self->node_->inside();
+    ask_all(*inside.others, inside.facts->self, asked_nodes::connected, health_part, {},
+            probe_timeout, [self, compare](node_replies replies) {
+              self->do_aside([compare, replies = std::move(replies)] { compare(replies); });
+            });
+  });
 }
 
 }  // namespace troupe::groups

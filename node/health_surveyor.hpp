@@ -8,12 +8,14 @@
 
 #include <atomic>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <vector>
 
 #include "actors/gather.hpp"
+#include "actors/loop_actor.hpp"
 #include "cluster/health/verdict.hpp"
 #include "troupe/group.hpp"
 
@@ -42,16 +44,24 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   void stop();
 
   /// Nodes that are not connected are not asked, and the others have two seconds. With
-  /// `needs_current`, the directory is read linearizably if it has a leader, and a link counts only
-  /// if it carries a probe within a second.
+  /// `needs_current`, the directory is read linearizably if it has a leader, and a link or a disk
+  /// counts only if it completes a probe within a second. Below feature level 4, a follower that
+  /// is behind prolongs the survey by a second; see health::find_stalled().
   void survey(bool needs_current, listener done);
 
  private:
   struct answers;
 
   void report(bool probes_links, completion done);
+  /// Calls `done` once, with whether the disk has completed a write in time.
+  void probe_disk(std::function<void(bool)> done);
   void begin_survey();
-  void finish_survey(const answers& all, const std::vector<listener>& listeners);
+  [[nodiscard]] health::survey survey_of(const answers& all) const;
+  /// Asks the nodes a second time if that is needed to fill in `stalled`.
+  void watch_followers(health::survey seen, std::function<void(const health::survey&)> done);
+  /// Calls `work` in a second, on an I/O thread. Does nothing after stop().
+  void do_later(std::function<void()> work);
+  actors::loop_actor::time_point do_due(actors::loop_actor::time_point now);
   /// Does nothing after stop().
   void do_aside(std::function<void()> work);
 
@@ -63,6 +73,9 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   bool is_surveying_ = false;
   std::vector<listener> waiting_;
   bool needs_current_ = false;
+  /// In order of time. At most one for each report and survey of the last second.
+  std::deque<std::pair<actors::loop_actor::time_point, std::function<void()>>> later_;
+  actors::loop_actor timer_{"health_timer", actors::loop_actor::runs::on_io_threads};
 };
 
 }  // namespace troupe::groups

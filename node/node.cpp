@@ -249,6 +249,8 @@ void node::content(const std::string& group, std::function<void(content_result)>
 
 void node::readiness(std::function<void(std::vector<std::string>)> done) {
   auto scope = groups::scope_of_readiness(*internals_, internals_->replicas->unaccounted());
+  const auto fault = groups::disk_fault(*internals_->room, actors::clock::now());
+  if (!fault.empty()) scope.missing.emplace_back(fault);
   collect(*internals_, scope.replicas,
           [done = std::move(done), missing = std::move(scope.missing),
            without = internals_->dispensable](replica_statuses found) {

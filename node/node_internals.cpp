@@ -130,6 +130,7 @@ std::optional<start_failure> node::internals::start() {
   if (auto failed = listen()) return failed;
   start_registry();
   start_replica_keeper();
+  start_disk_keeper();
   groups::start_planner(planner_, *system_, *this, others);
   return std::nullopt;
 }
@@ -342,6 +343,7 @@ void node::internals::stop() {
   }
   if (backend) backend->stop();
   planner_.stop_and_wait();
+  disk.stop();
   if (backend) backend->stop_timer();
   if (replicas) replicas->stop();
   end_registry();

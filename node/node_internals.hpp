@@ -15,6 +15,7 @@
 #include "actors/loop_actor.hpp"
 #include "groups/address.hpp"
 #include "groups/requests/inbound_service.hpp"
+#include "node/disk_keeper.hpp"
 #include "node/node.hpp"
 #include "node/node_simulator.hpp"
 #include "node/registry/registry.hpp"
@@ -70,6 +71,7 @@ class node::internals : public groups::registry_options,
   std::shared_ptr<groups::replica_keeper> replicas;  ///< null without a directory
   std::shared_ptr<groups::directory_keeper> upkeep;
   std::shared_ptr<groups::inbound_service> inbound;
+  groups::disk_keeper disk;
   std::unique_ptr<actors::peer_listener> listener;
   const std::size_t threads;
   boost::asio::io_context io;
@@ -81,6 +83,7 @@ class node::internals : public groups::registry_options,
   std::optional<start_failure> check();
   [[nodiscard]] std::shared_ptr<const groups::node_facts> make_facts() const;
   std::optional<start_failure> open_stores();
+  void start_disk_keeper();
   std::optional<start_failure> look_for_copy();
   raft::expected<std::unique_ptr<persistence::state_store>, persistence::status> open_states();
   [[nodiscard]] bool is_one_of_several() const;

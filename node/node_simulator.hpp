@@ -6,6 +6,7 @@
 
 #include "actors/links/peer_dialer.hpp"
 #include "actors/links/peer_listener.hpp"
+#include "persistence/status.hpp"
 
 namespace caf {
 class actor_system;
@@ -39,6 +40,8 @@ class node_simulator {
   virtual std::unique_ptr<actors::link_socket> dial(actors::dialer_options options,
                                                     actors::dialer_events events) = 0;
   virtual rocksdb::Env& log_files() = 0;
+  /// In place of persistence::probe_write().
+  virtual persistence::status probe_disk() { return {}; }
 };
 
 }  // namespace troupe

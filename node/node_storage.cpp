@@ -14,6 +14,7 @@
 #include "persistence/condemned_state.hpp"
 #include "persistence/copied_directory.hpp"
 #include "persistence/remedy.hpp"
+#include "persistence/write_probe.hpp"
 
 namespace troupe {
 namespace {
@@ -74,6 +75,15 @@ std::optional<start_failure> node::internals::open_stores() {
   return std::nullopt;
 }
 
+void node::internals::start_disk_keeper() {
+  disk.start(system(), *this, [this] {
+    if (simulator_ != nullptr) return simulator_->probe_disk();
+    // Either may be a link to another disk.
+    const auto of_log = persistence::probe_write(directory_->log_path());
+    return of_log.ok() ? persistence::probe_write(directory_->state_path()) : of_log;
+  });
+}
+
 std::optional<start_failure> node::internals::look_for_copy() {
   const auto& path = options.data_directory;
   auto in_doubt = log->groups_with_history();
@@ -115,6 +125,10 @@ raft::expected<std::unique_ptr<persistence::state_store>, persistence::status>
 node::internals::open_states() {
   persistence::state_store_options wanted;
   wanted.path = directory_->state_path();
+  wanted.disk_bytes = persistence::free_space_at(options.data_directory).all_bytes;
+  wanted.writing = [watched = room](bool has_begun) {
+    has_begun ? watched->state_write.begin(actors::clock::now()) : watched->state_write.end();
+  };
   const bool has_others = is_one_of_several();
   wanted.damaged = [this, has_others, path = wanted.path](const persistence::status& damage) {
     if (has_others && persistence::condemn_state(path).ok()) {

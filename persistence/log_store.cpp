@@ -82,6 +82,7 @@ class log_store::impl {
   raft::expected<raft::entries, status> read(raft::group_id group, log_index first, log_index last,
                                              std::uint64_t bytes_max);
   status compact(raft::group_id group, log_index index);
+  raft::expected<bool, status> reclaim(std::uint64_t free_bytes);
   status erase(raft::group_id group, const raft::configuration& initial);
   status reset_replicas(const replica_records& records);
   [[nodiscard]] std::shared_ptr<const replica_record> replica(raft::group_id group);
@@ -113,6 +114,7 @@ class log_store::impl {
   status write_frame(std::uint64_t number);
   void note_written() noexcept;
   status make_room(std::uint64_t bytes, std::uint64_t number);
+  status start_segment(std::uint64_t number);
   /// Calls `write` with the write lock held, then deletes the segments that became unneeded.
   template <class Write>
   status shrink(const Write& write);
@@ -228,6 +230,10 @@ status log_store::impl::write_frame(std::uint64_t number) {
 
 status log_store::impl::make_room(std::uint64_t bytes, std::uint64_t number) {
   if (writer_ && writer_->bytes() + bytes <= segment_bytes_) return {};
+  return start_segment(number);
+}
+
+status log_store::impl::start_segment(std::uint64_t number) {
   auto made = segment_writer::create(
       env_, directory_, {next_segment_, number, salts_segments_ ? draw_salt() : segment_salt{0}});
   if (!made) return made.error();
@@ -277,6 +283,22 @@ status log_store::impl::shrink(const Write& write) {
 
 status log_store::impl::compact(raft::group_id group, log_index index) {
   return shrink([&] { return write_compaction(group, index); });
+}
+
+raft::expected<bool, status> log_store::impl::reclaim(std::uint64_t free_bytes) {
+  constexpr std::uint64_t step_bytes = 1U << 20U;
+  segment_number last = 0;
+  auto done = shrink([&]() -> status {
+    last = reclaiming_.hurry(contents_, free_bytes);
+    if (last == 0) return {};
+    if (!writer_ || writer_->number() <= last) {
+      if (auto started = start_segment(last_batch_ + 1); !started.ok()) return started;
+    }
+    if (auto begun = start_frame(step_bytes); !begun.ok()) return begun;
+    return commit_shrinking();
+  });
+  if (!done.ok()) return unexpected(std::move(done));
+  return last != 0;
 }
 
 status log_store::impl::erase(raft::group_id group, const raft::configuration& initial) {
@@ -443,6 +465,10 @@ raft::expected<raft::entries, status> log_store::read(raft::group_id group, log_
 
 status log_store::compact(raft::group_id group, log_index index) {
   return impl_->compact(group, index);
+}
+
+raft::expected<bool, status> log_store::reclaim(std::uint64_t free_bytes) {
+  return impl_->reclaim(free_bytes);
 }
 
 status log_store::erase(raft::group_id group, const raft::configuration& initial) {

@@ -71,6 +71,10 @@ class log_store {
   /// Forgets entries up to and including `index`, which must be in the durable state. Nothing to do
   /// when they are forgotten already; corrupt behind the end of the log.
   status compact(raft::group_id group, raft::log_index index);
+  /// One short step towards deleting the files that hold mostly forgotten entries, which otherwise
+  /// waits until there are several. For a disk that has only `free_bytes` left. True if another
+  /// step should follow. Fails like append().
+  raft::expected<bool, status> reclaim(std::uint64_t free_bytes);
   /// Forgets the group's entries and hard state, durably: it counts as never written. The group
   /// must not be running. Releases without this function read an empty log that begins with
   /// `initial`.

@@ -82,6 +82,32 @@ status without_commits(group_ownership& owner, std::unique_lock<std::mutex>& loc
   return work();
 }
 
+/// A compaction needs as much free space as it rewrites, and what is held must fit as well. The
+/// usual sizes suit the reserve of a disk of 4 GiB, and a smaller disk gets smaller ones.
+std::uint64_t fitted(std::uint64_t usual_bytes, const state_store_options& wanted) {
+  constexpr std::uint64_t bytes_min = 4U << 20U;
+  return std::min(usual_bytes, std::max(wanted.disk_bytes / 64, bytes_min));
+}
+
+/// A write or flush that fails for lack of space may leave the database unwritable.
+status check_room_to_flush(rocksdb::DB& db) {
+  constexpr std::uint64_t margin_bytes = 1U << 20U;
+  std::uint64_t memtable_bytes = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &memtable_bytes);
+  std::uint64_t free_bytes = 0;
+  const auto known = db.GetEnv()->GetFreeSpace(db.GetName(), &free_bytes);
+  if (!known.ok() || free_bytes >= memtable_bytes + margin_bytes) return {};
+  return {status_code::no_space, "flush " + db.GetName() + ": No space left on device"};
+}
+
+/// Frees the space of what is deleted in the range. If this fails, a later compaction does.
+void compact_range(rocksdb::DB& db, const rocksdb::Slice& from, const rocksdb::Slice& to) {
+  rocksdb::CompactRangeOptions how;
+  how.exclusive_manual_compaction = false;
+  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  db.CompactRange(how, &from, &to).PermitUncheckedError();
+}
+
 rocksdb::Options options_for(const state_store_options& wanted) {
   rocksdb::Options options;
   set_common_options(options);
@@ -91,7 +117,7 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   // RocksDB's threads keep the normal priority: every read needs a mutex that they take, too.
   // Otherwise the last reader of an obsolete table deletes it, and that may be a processor.
   options.avoid_unnecessary_blocking_io = true;
-  options.write_buffer_size = wanted.write_buffer_bytes;
+  options.write_buffer_size = fitted(wanted.write_buffer_bytes, wanted);
   options.max_write_buffer_number = 4;
   // A Bloom filter, so that looking up a new key does not search the memtables.
   options.memtable_whole_key_filtering = true;
@@ -103,8 +129,14 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   options.level0_file_num_compaction_trigger = 8;
   // Those files are small, and random keys overlap all of every level. With a smaller first level
   // and smaller steps than the defaults, a key is rewritten a third less often.
-  options.max_bytes_for_level_base = 64U << 20U;
+  constexpr std::uint64_t first_level_bytes = 64U << 20U;
+  options.max_bytes_for_level_base = fitted(first_level_bytes, wanted);
   options.max_bytes_for_level_multiplier = 4;
+  if (options.max_bytes_for_level_base < first_level_bytes) {
+    options.target_file_size_base = options.max_bytes_for_level_base;
+    options.max_compaction_bytes = 4 * options.target_file_size_base;
+    options.level0_file_num_compaction_trigger = 2;
+  }
   options.table_properties_collector_factories.push_back(compact_range_deletions());
   // So many tables are more than anybody has, and what stays open is found sooner.
   constexpr std::size_t many_tables = 2'000;
@@ -126,8 +158,9 @@ class state_store::impl {
   impl(std::shared_ptr<rocksdb::DB> db, const state_store_options& options)
       : db_(db),
         writer_(std::make_shared<write_back>(
-            std::move(db), write_back_options{options.held_bytes_max, options.write_pause_max,
-                                              options.write_table_bytes_min})),
+            std::move(db), write_back_options{fitted(options.held_bytes_max / 2, options) * 2,
+                                              options.write_pause_max,
+                                              options.write_table_bytes_min, options.writing})),
         table_bytes_(options.snapshot_table_bytes),
         damage_(std::make_shared<damage_watch>(options.damaged)) {
     if (options.damaged) check_.emplace(db_, damage_);
@@ -141,6 +174,7 @@ class state_store::impl {
   [[nodiscard]] raft::expected<pinned_state, status> pin(raft::group_id group) const;
   void distrust(raft::group_id group);
   status erase(std::span<const raft::group_id> groups);
+  void reclaim(bool is_needed);
   status install_snapshot(raft::group_id group, const std::string& directory);
   [[nodiscard]] raft::expected<content, status> content_of(raft::group_id group) const;
   [[nodiscard]] std::uint64_t estimated_bytes(raft::group_id group) const;
@@ -171,6 +205,7 @@ class state_store::impl {
   /// Its mutex is held.
   static bool may_replace(const group_ownership& owner, raft::log_index snapshot);
   static status check_ahead(const group_ownership& owner, const raft::snapshot_point& point);
+  status abandon_held(std::span<const raft::group_id> groups);
   status switch_to(group_ownership& owner, const raft::snapshot_point& point);
   [[nodiscard]] std::shared_ptr<group_ownership> find(raft::group_id group) const;
   /// The group's current generation, of which RocksDB has all that is committed by now.
@@ -216,6 +251,7 @@ status state_store::impl::flush() {
   auto done = writer_->write_all();
   rocksdb::FlushOptions options;
   options.wait = true;
+  if (done.ok()) done = check_room_to_flush(*db_);
   if (done.ok()) done = to_status(db_->Flush(options), "flush", db_->GetName());
   damage_->note(done);
   if (done.ok()) {
@@ -314,15 +350,34 @@ void state_store::impl::distrust(raft::group_id group) {
   owner->is_wrong = true;
 }
 
-status state_store::impl::erase(std::span<const raft::group_id> groups) {
-  // A write or flush that fails for lack of space would leave the database unwritable.
-  constexpr std::uint64_t room_bytes_min = 16U << 20U;
-  std::uint64_t free_bytes = 0;
-  if (db_->GetEnv()->GetFreeSpace(db_->GetName(), &free_bytes).ok() &&
-      free_bytes < room_bytes_min) {
-    return {status_code::no_space,
-            "erasing a group needs 16 MiB of free space in " + db_->GetName()};
+/// Afterwards nothing that the groups have committed is written any more. One that is opened again
+/// starts from what the database has, as after a crash.
+status state_store::impl::abandon_held(std::span<const raft::group_id> groups) {
+  for (const auto group : groups) {
+    const std::lock_guard guard(mutex_);
+    if (const auto owner = groups_.extract(group)) owner.mapped()->held->is_abandoned = true;
   }
+  const auto written = writer_->write_all();
+  return written.code() == status_code::no_space ? status() : written;
+}
+
+void state_store::impl::reclaim(bool is_needed) {
+  const auto erased = writer_->take_erased();
+  if (!erased || !is_needed || !check_room_to_flush(*db_).ok()) return;
+  // In steps that fit: each frees its input before the next begins.
+  constexpr std::uint64_t step_bytes = 64U << 20U;
+  const auto usual_bytes = db_->GetOptions().max_compaction_bytes;
+  const auto limit_steps = [this, usual_bytes](std::uint64_t bytes) {
+    if (usual_bytes <= step_bytes) return;
+    db_->SetOptions({{"max_compaction_bytes", std::to_string(bytes)}}).PermitUncheckedError();
+  };
+  limit_steps(step_bytes);
+  compact_range(*db_, erased->first, erased->last);
+  limit_steps(usual_bytes);
+}
+
+status state_store::impl::erase(std::span<const raft::group_id> groups) {
+  if (auto room = check_room_to_flush(*db_); !room.ok()) return room;
   const auto end_of = [](raft::group_id group) {
     return generation_prefix({group, raft::log_index{UINT64_MAX}});
   };
@@ -338,7 +393,10 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
     const auto added = ranges.DeleteRange(generation_key(group), end_of(group));
     if (!added.ok()) return to_status(added, "write state in", db_->GetName());
   }
-  if (auto written = writer_->write_all(); !written.ok()) return written;
+  auto written = writer_->write_all();
+  // A full disk must not have to take the very data that is to be erased.
+  if (written.code() == status_code::no_space) written = abandon_held(groups);
+  if (!written.ok()) return written;
   rocksdb::WriteOptions writes;
   writes.sync = true;
   auto erased = to_status(db_->Write(writes, &ranges), "write state in", db_->GetName());
@@ -348,9 +406,6 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
     groups_.erase(group);
     durable_.erase(group);
   }
-  rocksdb::CompactRangeOptions how;
-  how.exclusive_manual_compaction = false;
-  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   for (const auto group : groups) {
     const auto begin = generation_key(group);
     const auto end = end_of(group);
@@ -361,8 +416,7 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
     const rocksdb::Range keys(from, to);
     std::uint64_t bytes = 0;
     if (db_->GetApproximateSizes(&keys, 1, &bytes).ok() && bytes < compacted_bytes_min) continue;
-    // If this fails, a later compaction frees the space.
-    db_->CompactRange(how, &from, &to).PermitUncheckedError();
+    compact_range(*db_, from, to);
   }
   return {};
 }
@@ -469,6 +523,10 @@ raft::expected<snapshot_manifest, status> state_store::export_snapshot(
 
 raft::expected<pinned_state, status> state_store::pin(raft::group_id group) const {
   return impl_->pin(group);
+}
+
+void state_store::reclaim(bool is_needed) {
+  impl_->reclaim(is_needed);
 }
 
 void state_store::distrust(raft::group_id group) {

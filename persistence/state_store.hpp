@@ -40,6 +40,10 @@ struct state_store_options {
   /// Hears once, from any thread, that stored data are damaged: all tables are read after opening,
   /// and some later for somebody. Empty: reads say so to whoever makes them, and nobody else does.
   std::function<void(const status& damage)> damaged = {};
+  /// Called on the store's own thread before and after it writes what is held.
+  std::function<void(bool has_begun)> writing = {};
+  /// The size of the disk. On a small one, buffers and tables are smaller too.
+  std::uint64_t disk_bytes = UINT64_MAX;
 };
 
 /// A group's state as it was at one entry. Each key starts with the letter of its state_space.
@@ -90,6 +94,9 @@ class state_store {
   status erase(raft::group_id group) { return erase_all({&group, 1}); }
   /// The same with one sync for all.
   status erase_all(std::span<const raft::group_id> groups);
+  /// Call it periodically. If `is_needed`, it frees the space of the keys that were erased since
+  /// the last call, and blocks meanwhile. Otherwise that is left to later compactions.
+  void reclaim(bool is_needed);
   /// Tells replicas apart that ought to be the same.
   raft::expected<content, status> content_of(raft::group_id group) const;
   /// RocksDB's estimate for an open group, otherwise 0. Reads no data, but may read table indexes.

@@ -9,7 +9,6 @@
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/worker_host.hpp"
 #include "http/metrics/process_figures.hpp"
-#include "persistence/free_space.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -131,10 +130,6 @@ void describe_machine(const http::server_options& options, const http::server& w
   machine.connections = web.connections();
   machine.connections_max = web.connections_max();
   if (options.tls) machine.certificate_expiry_ms = options.tls->expires_at_s() * 1'000;
-  const auto disk = persistence::free_space_at(options.data_directory);
-  if (disk.all_bytes == persistence::free_space{}.all_bytes) return;
-  machine.disk_bytes = disk.all_bytes;
-  machine.disk_free_bytes = disk.free_bytes;
 }
 
 }  // namespace

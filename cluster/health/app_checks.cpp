@@ -29,6 +29,20 @@ std::string seconds_text(std::uint64_t ms) {
   return std::to_string(ms / 1'000) + " s";
 }
 
+/// The arguments of `troupectl actor VERB` for an actor that is given as TYPE/KEY.
+std::vector<std::string> actor_command(const char* verb, const std::string& app,
+                                       const std::string& actor) {
+  const auto slash = actor.find('/');
+  const auto key = actor.substr(slash + 1);
+  if (key.starts_with('-')) return {"actor", verb, "--", app, actor.substr(0, slash), key};
+  return {"actor", verb, app, actor.substr(0, slash), key};
+}
+
+/// A report may leave the actor out, and no command line can hold a NUL.
+bool can_be_named(const std::string& actor) {
+  return actor.find('/') != std::string::npos && actor.find('\0') == std::string::npos;
+}
+
 class app_check {
  public:
   app_check(std::string name, findings& out) : name_(std::move(name)), out_(&out) {}
@@ -132,8 +146,10 @@ class app_check {
     const bool is_stopped = is_restoring || total(&shard_report::is_stopped) != 0;
     if (is_restoring) {
       note(kind_named("restore_unfinished"), "its restore is unfinished, so it rejects all calls",
-           remedy("wait for the restore. If its node is lost, run troupectl rescue if a group has "
-                  "no leader, and then: troupectl restore --replace FILE"));
+           remedy().ctl("wait for the restore. If its node is lost, restore the same file again "
+                        "with --replace, as in docs/how-to/restore.md; every group needs a leader "
+                        "for that: ",
+                        {"status"}));
     } else if (is_stopped) {
       note(kind_named("app_stopped"), "it was restored and is stopped",
            remedy().offer("if this cluster should run its timers and effects: ",
@@ -165,21 +181,20 @@ class app_check {
 
   void check_queues() const {
     const auto check = [this](std::uint64_t shard_report::*since_ms, std::uint64_t ms_max,
-                              const char* what, const std::string& advice) {
+                              const char* what, const remedy& fix) {
       const auto ms = longest_ms(since_ms);
       if (ms <= ms_max) return;
-      note(kind_named("backlog"), what + (" (the oldest by " + seconds_text(ms) + ")"),
-           remedy(advice));
+      note(kind_named("backlog"), what + (" (the oldest by " + seconds_text(ms) + ")"), fix);
     };
-    const char* slow =
+    const remedy slow(
         "look for slow handlers, or actors that message each other without end, in "
-        "the metric troupe_app_handler_runs_total";
+        "the metric troupe_app_handler_runs_total");
     check(&shard_report::oldest_message_ms, work_late_ms_max, "messages are late", slow);
     check(&shard_report::next_tick_ms, work_late_ms_max, "timers are late", slow);
     check(&shard_report::oldest_outgoing_ms, work_late_ms_max, "messages to other shards are late",
-          "check that every shard has a leader: troupectl placement show");
+          remedy().ctl("check that every shard has a leader: ", {"placement", "show"}));
     check(&shard_report::oldest_effect_ms, effect_age_ms_max, "effects are late",
-          "list them with their errors: troupectl app effects " + name_);
+          remedy().ctl("list them with their errors: ", {"app", "effects", name_}));
   }
 
   /// Of the shards whose work waits while no worker has their version; null if there is none. That
@@ -199,24 +214,26 @@ class app_check {
          "work waits, and no worker of version " + version + " is running (waiting actors: " +
              std::to_string(total(&shard_report::waiting_actors)) + "; the first for " +
              seconds_text(longest.waiting_ms) + ")",
-         remedy("start a worker of version " + version +
-                ", and check that it appears: troupectl app workers " + name_));
+         remedy().ctl("start a worker of version " + version + ", and check that it appears: ",
+                      {"app", "workers", name_}));
   }
 
   void check_turns() const {
     if (const auto* late = highest(&shard_report::waiting_ms, work_late_ms_max)) {
-      note(
-          kind_named("backlog"),
-          "its workers are behind (work has waited for " + seconds_text(late->waiting_ms) + ")",
-          remedy("start more workers, or look for a slow handler: troupectl app workers " + name_));
+      note(kind_named("backlog"),
+           "its workers are behind (work has waited for " + seconds_text(late->waiting_ms) + ")",
+           remedy().ctl("start more workers, or look for a slow handler: ",
+                        {"app", "workers", name_}));
     }
     if (const auto* late = highest(&shard_report::retried_ms, effect_age_ms_max)) {
+      remedy fix("read the workers' logs, and check the service that it calls");
+      if (can_be_named(late->retried_actor)) {
+        fix.ctl(". To see the item: ", actor_command("show", name_, late->retried_actor));
+      }
       note(kind_named("backlog"),
            "a handler of " + late->retried_actor + " has asked for retries for " +
                seconds_text(late->retried_ms),
-           remedy("read the workers' logs, and check the service that it calls. To see the item: "
-                  "troupectl actor show " +
-                  name_ + " TYPE KEY"));
+           fix);
     }
   }
 
@@ -224,13 +241,15 @@ class app_check {
     const auto letters = total(&shard_report::dead_letters);
     if (letters == 0) return;
     note(kind_named("dead_letters"), "it has dead letters (" + std::to_string(letters) + ")",
-         remedy("troupectl app dead-letters " + name_ + "; then retry or drop them"));
+         remedy().ctl("", {"app", "dead-letters", name_}).say("; then retry or drop them"));
     // This count never falls, so it is a fault only until the remaining letters are resolved.
     if (const auto lost = total(&shard_report::dead_letters_dropped); lost != 0) {
       note(kind_named("dead_letters"),
            "dead letters were lost for lack of space (" + std::to_string(lost) +
                " since the app was created)",
-           remedy("fix their cause, then make room: troupectl app retry|drop " + name_ + " --all"));
+           remedy()
+               .ctl("fix their cause, then run them again: ", {"app", "retry", name_, "--all"})
+               .ctl("; or delete them: ", {"app", "drop", name_, "--all"}, true));
     }
   }
 
@@ -254,17 +273,24 @@ class app_check {
       const auto detail = " (" + std::to_string(all.count) + " in all; " + all.actor +
                           (all.actor.empty() ? "for " : " for ") + seconds_text(all.longest_ms) +
                           ")";
-      remedy fix("list them: troupectl app paused " + name_);
+      remedy fix;
+      fix.ctl("list them: ", {"app", "paused", name_});
       if (reason == "operator") {
-        note(kind_named("paused"), "an operator has paused actors" + detail,
-             fix.say("; then: troupectl actor resume " + name_ + " TYPE KEY"));
+        fix.say("; then resume each");
+        if (can_be_named(all.actor)) fix.ctl(": ", actor_command("resume", name_, all.actor));
+        note(kind_named("paused"), "an operator has paused actors" + detail, fix);
       } else if (all.longest_ms > pause_ms_max && longest_without_worker() == nullptr) {
         fix.offer("; deploy a fix and run ", {action::resume_app, {}, name_});
+        if (can_be_named(all.actor)) {
+          fix.ctl("; or discard the actor's inbox: ", actor_command("purge", name_, all.actor),
+                  true)
+              .ctl("; or the whole actor: ", actor_command("delete", name_, all.actor), true);
+        }
         note(kind_named("paused"),
              (reason == "own_sends" ? "actors are paused because too many of their sends wait"
                                     : "actors are paused because their shard is full") +
                  detail,
-             fix.say(", or discard the work: troupectl actor purge|delete " + name_ + " TYPE KEY"));
+             fix);
       }
     }
   }
@@ -285,23 +311,23 @@ class app_check {
       note(kind_named("effect_failing"),
            "an effect has not succeeded in " + std::to_string(shard->oldest_effect_attempts) +
                " attempts: " + shard->oldest_effect_error,
-           remedy("check the service that it calls: troupectl app effects " + name_));
+           remedy().ctl("check the service that it calls: ", {"app", "effects", name_}));
       break;
     }
     if (const auto waiting = total(&shard_report::undeclared_results); waiting != 0) {
       note(kind_named("undeclared_results"),
            "results of effects wait for the active version's schema (" + std::to_string(waiting) +
                ")",
-           remedy("finish the upgrade on every node, or run troupectl group unpin " + name_));
+           remedy().ctl("finish the upgrade on every node, or run ", {"group", "unpin", name_}));
     }
   }
 
   void check_workflows() const {
     if (const auto stuck = total(&shard_report::stuck_runs); stuck != 0) {
       note(kind_named("workflow_stuck"), "workflow runs are stuck (" + std::to_string(stuck) + ")",
-           remedy("list them: troupectl workflow list " + name_ +
-                  " TYPE --phase stuck; fix the cause, then: troupectl workflow resume " + name_ +
-                  " TYPE KEY"));
+           remedy()
+               .ctl("list them: ", {"workflow", "list", name_, "--phase", "stuck"})
+               .say("; fix the cause, then resume each, as in docs/reference/workflows.md"));
     }
     if (const auto runs = runs_without_support(); !runs.nodes.empty()) {
       const auto version = std::to_string(runs.version);

@@ -66,6 +66,14 @@ std::string subject_of(const std::string& reason) {
   return reason.substr(0, std::min(reason.find(": "), reason.find(" (")));
 }
 
+bool is_about_disk(const std::string& reason) {
+  return reason == disk_full_reason || reason == disk_failing_reason;
+}
+
+bool cannot_write(const node_report& node) {
+  return node.machine.is_disk_full || std::ranges::any_of(node.not_ready, is_about_disk);
+}
+
 bool is_removed(const node_report& node) {
   return std::ranges::any_of(
       node.not_ready, [](const std::string& reason) { return reason.ends_with(": removed"); });
@@ -89,6 +97,7 @@ std::uint64_t rescues_of(const node_report& node) {
 }
 
 cluster_picture::cluster_picture(const survey& seen) : placement_(&no_placement) {
+  for (const auto& [id, groups] : seen.stalled) stalled_.insert(id);
   find_given_up(seen);
   find_outsiders(seen);
   find_second_processes(seen);
@@ -295,7 +304,7 @@ bool cluster_picture::is_unready(const node_report& node, const std::string& gro
 /// A link that is up says nothing about a replica, and an idle leader does not notice that one has
 /// gone. So the node's own report decides.
 service cluster_picture::service_of(const node_report& node, const std::string& group) const {
-  if (node.machine.is_disk_full) return service::none;
+  if (cannot_write(node) || is_stalled(node.id)) return service::none;
   if (group != codec::directory_group_name) {
     const auto* replica = lookup(node.replicas, group);
     if (replica == nullptr || !replica->is_available || replica->leader.is_none() ||
@@ -314,7 +323,7 @@ bool cluster_picture::has_majority_without(const std::string& group, node_id id)
   std::erase_if(absent, [&](node_id member) {
     const auto* progress = lookup(leader.progress, member);
     const auto* node = find(member);
-    return member != id && progress != nullptr && progress->responds &&
+    return member != id && progress != nullptr && progress->responds && !is_stalled(member) &&
            (node == nullptr || service_of(*node, group) != service::none);
   });
   return raft::has_quorum_without(leader.peers, absent);

@@ -71,6 +71,8 @@ class cluster_picture {
 
   /// Whether one of the node's readiness reasons is about the group.
   [[nodiscard]] bool is_unready(const node_report& node, const std::string& group) const;
+  /// One log holds all groups of a node, so this is about all of them.
+  [[nodiscard]] bool is_stalled(node_id id) const { return stalled_.contains(id); }
   [[nodiscard]] service service_of(const node_report& node, const std::string& group) const;
 
   /// Whether every group has a leader other than `id` that reported, with intact data and a
@@ -93,6 +95,7 @@ class cluster_picture {
   std::map<node_id, member_report> members_;
   std::map<node_id, node_verdict> states_;
   const placement_summary* placement_;
+  node_set stalled_;
   std::map<std::string, const replica_report*> leaders_;
   std::set<std::string> led_;
   std::map<node_id, std::set<std::string>> unready_;
@@ -106,6 +109,9 @@ bool has_data(const node_report& node);
 bool has_problem(const replica_report& replica, std::string_view kind);
 /// The group or app that a readiness reason is about.
 std::string subject_of(const std::string& reason);
+bool is_about_disk(const std::string& reason);
+/// Whether its disk is full, over its quota, failing or hanging.
+bool cannot_write(const node_report& node);
 bool is_removed(const node_report& node);
 bool waits_to_be_added(const node_report& node);
 /// Whether the node has proof of a later rescue, and has therefore stopped serving.

@@ -85,6 +85,8 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
 
     {"clock", "clock"},
     {"disk", "disk"},
+    {"cannot_write", "disk", severity::critical},
+    {"no_space", "disk", severity::critical},
     {"descriptors", "descriptors"},
     {"connections", "connections"},
     {"certificate", "certificate"},

@@ -45,9 +45,10 @@ remedy remedy_for_outsider(const outsider& o, const cluster_picture& cluster) {
                      {action::fix_program, o.id});
   }
   if (o.reason == "disputed") {
-    return fix.say(
+    return fix.ctl(
         "keep every data directory. If that node was rescued, the others are a second cluster and "
-        "must stop; to find out, run troupectl doctor with all nodes in --endpoints");
+        "must stop; to find out, list all nodes in TROUPE_ENDPOINTS and run: ",
+        {"doctor"});
   }
   if (!cluster.is_complete_without(o.id)) {
     return fix.say(no_complete_copy)
@@ -149,7 +150,7 @@ void check_member(node_id id, const member_report& report, const cluster_picture
   std::ranges::set_difference(cluster.led_groups(), report.groups, std::back_inserter(missing));
   const step add{action::add_member, id, {}, report.address};
   note(" lags in ", report.lagging,
-       remedy("check its disk and network if the lag does not shrink: troupectl top"));
+       remedy().ctl("check its disk and network if the lag does not shrink: ", {"top"}));
   note(" is not a voter in ", report.learner, remedy().offer("if it should be: ", add));
   note(" is not a member of ", missing,
        remedy().offer("", add).offer("; or, if it was being removed: ",
@@ -190,8 +191,9 @@ remedy remedy_for_no_leader(const node_report& node, const std::vector<std::stri
   }
   if (mentions(reasons, "(a copy): no leader")) {
     return fix.say(
-        ". To go back to earlier data, use troupectl restore on new nodes; to continue with the "
-        "copy and lose later writes: touch DATA-DIR/accept-copy, and restart");
+        ". To go back to earlier data, restore a backup on new nodes; to continue with the copy "
+        "and "
+        "lose later writes, create the file accept-copy in its data directory, and restart");
   }
   if (absent.empty()) {
     return fix.offer(": check that they can reach each other's addresses", network);
@@ -249,6 +251,7 @@ void check_readiness(const node_report& node, const cluster_picture& cluster, fi
   auto reasons = node.not_ready;
   // These have findings that say more.
   std::erase_if(reasons, [&node](const std::string& reason) {
+    if (is_about_disk(reason)) return true;
     const auto* replica = lookup(node.replicas, subject_of(reason));
     if (replica == nullptr) return false;
     const auto* app = lookup(node.apps, replica->app);

@@ -103,8 +103,8 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
   } else if (!absent.empty()) {
     fix = start_or_rescue(cluster, absent);
   } else {
-    fix.offer("check that their voters reach each other: troupectl placement show",
-              {action::fix_network});
+    fix.offer("check that their voters reach each other", {action::fix_network})
+        .ctl(": ", {"placement", "show"});
   }
   out.push_back(about(cluster.placement(), groups, kind_named("no_leader"),
                       "groups without a leader: ", fix));
@@ -166,7 +166,8 @@ void check_planner(const placement_summary& placement, findings& out) {
       fix.offer(node_name(id) + " is drained and takes no replica: ", {action::cancel_drain, id});
       fix.say("; or ");
     }
-    fix.say(advice == std::string::npos ? "troupectl placement plan" : message.substr(advice + 2));
+    if (advice != std::string::npos) fix.say(message.substr(advice + 2)).say("; ");
+    fix.ctl("to see what the planner waits for: ", {"placement", "plan"});
     out.push_back(about(placement, groups, kind_named("placement"), "cannot place ", fix));
     out.back().evidence += ": " + message.substr(0, advice);
   }
@@ -188,7 +189,7 @@ void check_redundancy(const cluster_picture& cluster, findings& out) {
     if (!stopped.empty()) {
       fix.offer("start " + node_names(stopped) + "; or, ", action::start_node, stopped);
     }
-    fix.say("to see what the repair waits for: troupectl placement plan");
+    fix.ctl("to see what the repair waits for: ", {"placement", "plan"});
     out.push_back(about(placement, missing, kind_named("missing_replica"),
                         "groups with a missing replica: ", fix));
   }
@@ -220,8 +221,8 @@ void check_zone_spread(const placement_summary& placement, findings& out) {
   if (groups.empty()) return;
   out.push_back(
       about(placement, groups, kind_named("zone"), "one zone holds a majority of the voters of ",
-            remedy("the planner spreads them when it can; to see what it waits for: troupectl "
-                   "placement plan")));
+            remedy().ctl("the planner spreads them when it can; to see what it waits for: ",
+                         {"placement", "plan"})));
 }
 
 /// Zones that promise more than they can do.

@@ -7,15 +7,37 @@
 namespace troupe::health {
 namespace {
 
-/// An address is whatever a peer has claimed, so it may hold anything.
+/// For text that a terminal would not show, or not copy, as it is.
+std::string escaped_word(const std::string& text) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string quoted = "$'";
+  for (const unsigned char c : text) {
+    if (c >= ' ' && c <= '~' && c != '\'' && c != '\\') {
+      quoted += static_cast<char>(c);
+    } else {
+      quoted.append("\\x").append(1, digits[c >> 4U]).append(1, digits[c & 15U]);
+    }
+  }
+  return quoted + "'";
+}
+
+/// An address is whatever a peer has claimed, and a key is a user's, so they may hold anything.
 std::string shell_word(const std::string& text) {
   const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '.' || c == ':' || c == '_' || c == '-';
+    return std::isalnum(c) != 0 || c == '.' || c == ':' || c == '_' || c == '-' || c == '/';
   };
-  if (std::ranges::all_of(text, is_plain)) return text;
+  const auto is_printable = [](unsigned char c) { return c >= ' ' && c <= '~'; };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
+  if (!std::ranges::all_of(text, is_printable)) return escaped_word(text);
   std::string quoted = "'";
   for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
   return quoted + "'";
+}
+
+bool destroys_data(action what) {
+  using enum action;
+  return what == remove_member || what == replace_member || what == rescue ||
+         what == keep_replica || what == skip_entry || what == remove_group || what == remove_app;
 }
 
 std::string arguments_of(const step& s) {
@@ -86,13 +108,29 @@ remedy& remedy::say(std::string_view words) {
   return *this;
 }
 
+remedy& remedy::run(std::string_view words, const std::vector<std::string>& arguments,
+                    bool is_destructive) {
+  std::string line;
+  for (const auto& each : arguments) line.append(line.empty() ? "" : " ").append(shell_word(each));
+  commands.push_back({line, is_destructive});
+  return say(words).say(line);
+}
+
+remedy& remedy::ctl(std::string_view words, std::vector<std::string> arguments,
+                    bool is_destructive) {
+  arguments.insert(arguments.begin(), "troupectl");
+  return run(words, arguments, is_destructive);
+}
+
 remedy& remedy::offer(std::string_view words, step first) {
   options.emplace_back();
   return then(words, std::move(first));
 }
 
 remedy& remedy::then(std::string_view words, step next) {
-  say(words).say(command_of(next));
+  const auto line = command_of(next);
+  say(words).say(line);
+  if (!line.empty()) commands.push_back({line, destroys_data(next.what)});
   options.back().push_back(std::move(next));
   return *this;
 }

@@ -54,8 +54,17 @@ struct step {
 /// The troupectl command, with its arguments quoted for a shell; empty if there is none.
 std::string command_of(const step& to_take);
 
+/// A complete command line, safe to paste into a shell.
+struct command {
+  std::string line;
+  bool is_destructive = false;  ///< it deletes data, or may give up acknowledged writes
+};
+
 struct remedy {
   std::string text;
+  /// Those in `text`, in order. Only these are offered for copying, because the rest of the text
+  /// may quote what a user or a peer has written.
+  std::vector<command> commands;
   /// Alternatives, the preferred one first. Each is a sequence of steps. A later one may give up
   /// data, and applies only under the condition that `text` states.
   std::vector<std::vector<step>> options;
@@ -64,6 +73,12 @@ struct remedy {
   explicit remedy(std::string words) : text(std::move(words)) {}
 
   remedy& say(std::string_view words);
+  /// Appends `words`, and then a command that is no step. Each of its arguments is quoted.
+  remedy& run(std::string_view words, const std::vector<std::string>& arguments,
+              bool is_destructive = false);
+  /// The same for troupectl.
+  remedy& ctl(std::string_view words, std::vector<std::string> arguments,
+              bool is_destructive = false);
   /// Starts another option. Appends `words`, and then the step's command.
   remedy& offer(std::string_view words, step first);
   /// The same, but continues the last option.

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "raft/configuration.hpp"
@@ -119,6 +120,11 @@ struct app_report {
   std::uint32_t oldest_version = 0;              ///< that this node's program supports
 };
 
+// The readiness reasons of a node that cannot write. No group's name has a space.
+inline constexpr std::string_view disk_full_reason =
+    "data directory: the disk is full or over its quota";
+inline constexpr std::string_view disk_failing_reason = "data directory: writes do not complete";
+
 /// 0 means unknown.
 struct machine_report {
   std::uint64_t time_ms = 0;
@@ -127,7 +133,7 @@ struct machine_report {
   std::uint64_t answered_ms = 0;
   std::uint64_t disk_bytes = 0;
   std::uint64_t disk_free_bytes = 0;
-  bool is_disk_full = false;  ///< the node rejects commands
+  bool is_disk_full = false;  ///< or it has the disk_failing_reason
   std::uint64_t syncs = 0;
   std::uint64_t sync_total_ms = 0;
   std::uint64_t open_files = 0;
@@ -217,7 +223,8 @@ struct survey {
   /// Two processes may claim the same id, and they may belong to different clusters.
   std::vector<node_report> nodes{};
   std::map<node_id, missing_report> missing{};
-  std::optional<placement_summary> placement{};  ///< none without a directory
+  std::optional<placement_summary> placement{};           ///< none without a directory
+  std::map<node_id, std::vector<std::string>> stalled{};  ///< see find_stalled()
 
   // Only a client that contacts the nodes itself has these.
   std::vector<std::string> unanswered{};            ///< why, for each endpoint

@@ -104,7 +104,8 @@ class group_quorum {
       return service::none;
     }
     if (const auto* node = cluster_.find(id)) return cluster_.service_of(*node, name_);
-    const bool is_excluded = is_unknown(id) || cluster_.is_outsider(id) || is_without_program(id);
+    const bool is_excluded = is_unknown(id) || cluster_.is_outsider(id) ||
+                             cluster_.is_stalled(id) || is_without_program(id);
     return is_excluded ? service::none : service::works;
   }
 

@@ -29,10 +29,9 @@ void check_machine(const node_report& node, findings& out) {
     return most != 0 && used * 100 / most > used_percent_max;
   };
   using std::to_string;
-  if (m.disk_free_bytes < std::min(m.disk_bytes / 100 * disk_free_percent_min, disk_ample_bytes)) {
-    note(kind_named("disk"),
-         to_string(m.disk_free_bytes >> 20U) + " MiB left" +
-             (m.is_disk_full ? ", and rejects writes" : ""),
+  if (m.disk_free_bytes < std::min(m.disk_bytes / 100 * disk_free_percent_min, disk_ample_bytes) &&
+      !cannot_write(node)) {
+    note(kind_named("disk"), to_string(m.disk_free_bytes >> 20U) + " MiB left",
          "free up space on its data directory's disk; to see the usage: du -xh -d 2 /");
   }
   if (m.syncs >= syncs_min && m.sync_total_ms / m.syncs > sync_ms_max) {
@@ -59,8 +58,7 @@ void check_machine(const node_report& node, findings& out) {
           ? " has expired"
           : " expires in " + to_string((end_ms - m.answered_ms + day_ms / 2) / day_ms) + " days";
   out.push_back({kind_named("certificate"), "the certificate of " + node_name(node.id) + when,
-                 remedy("renew it with troupectl certificates and replace the old files"),
-                 node.id});
+                 remedy("renew it and replace the old files, as in docs/how-to/tls.md"), node.id});
 }
 
 // ---- comparing nodes ---------------------------------------------------------------------------
@@ -135,8 +133,8 @@ void check_endpoints(const survey& seen, findings& out) {
                    remedy("check on the nodes with getent hosts; correct DNS or --members")});
   }
   for (const auto& why : seen.unexamined) {
-    out.push_back(
-        {kind_named("not_examined"), why, remedy("once the node is less busy: troupectl doctor")});
+    out.push_back({kind_named("not_examined"), why,
+                   remedy().ctl("once the node is less busy: ", {"doctor"})});
   }
 }
 
@@ -149,8 +147,9 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
   for (const auto& [id, node] : cluster.states()) {
     if (node.has_reported || node.state == node_state::down || cluster.is_outsider(id)) continue;
     const auto* missing = lookup(seen.missing, id);
-    remedy fix(
-        "it is running; ask it directly: troupectl --endpoints HOST:PORT,HOST:PORT,… doctor");
+    remedy fix;
+    fix.ctl("it is running; add its HTTP address to TROUPE_ENDPOINTS, and ask it directly: ",
+            {"doctor"});
     if (node.state == node_state::unknown) {
       fix = remedy().offer("start it", {action::start_node, id});
       fix.offer("; if it is running, check the network", {action::fix_network, id});
@@ -177,7 +176,16 @@ void resume_placement_first(remedy& fix) {
     option.insert(first, resume);
     is_needed = true;
   }
-  if (is_needed) fix.say(" (placement is paused; first run: " + command_of(resume) + ")");
+  if (is_needed) fix.ctl("; placement is paused, so first run: ", {"placement", "resume"});
+}
+
+/// An operator in a hurry copies the command that is there, without reading its condition.
+void offer_check_first(remedy& fix) {
+  if (fix.commands.empty() || !fix.commands.front().is_destructive) return;
+  remedy check;
+  check.ctl("first check the current state: ", {"status"});
+  fix.text = check.text + "; " + fix.text;
+  fix.commands.insert(fix.commands.begin(), check.commands.front());
 }
 
 }  // namespace
@@ -228,6 +236,7 @@ verdict diagnose(const survey& seen) {
   check_membership(seen, cluster, out);
   check_coverage(seen, cluster, out);
   check_links(cluster, out);
+  check_disks(seen, cluster, out);
   check_processors(cluster, out);
   check_apps(cluster, out);
   check_placement(cluster, out);
@@ -237,6 +246,7 @@ verdict diagnose(const survey& seen) {
   if (cluster.placement().is_paused) {
     for (auto& found : out) resume_placement_first(found.remedy);
   }
+  for (auto& found : out) offer_check_first(found.remedy);
 
   auto nodes = cluster.states();
   for (const auto& node : seen.nodes) {

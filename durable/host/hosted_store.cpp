@@ -90,6 +90,10 @@ class store_replica final : public hosted_store, public shard_gate, private stor
   [[nodiscard]] bool needs_stamp(std::string_view command) const override {
     return operation_of(command).has_value();
   }
+  [[nodiscard]] bool frees_space(std::string_view command) const override {
+    const auto* const store = dynamic_cast<const deleting_store*>(store_.get());
+    return store != nullptr && store->only_deletes(command);
+  }
   [[nodiscard]] bool allows_sessions() const override { return true; }
   [[nodiscard]] bool is_unused() const override { return false; }
   [[nodiscard]] std::string not_ready() const override { return {}; }

@@ -40,6 +40,13 @@ class store_listener {
   virtual void leadership_changed(bool is_leading) = 0;
 };
 
+/// A store's processor may implement this, so that its deletions pass a full disk. Thread-safe.
+class deleting_store {
+ public:
+  virtual ~deleting_store() = default;
+  [[nodiscard]] virtual bool only_deletes(std::string_view command) const = 0;
+};
+
 /// See hosted_app. Requests are trusted, and fail with refused below feature level 2.
 class hosted_store {
  public:

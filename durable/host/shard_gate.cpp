@@ -145,6 +145,20 @@ error shard_gate::stamp(std::vector<raft::bytes>& commands) {
   return {};
 }
 
+bool shard_gate::frees_space(std::string_view command) const {
+  const auto what = operation_of(command);
+  if (what == operation::cancel_effect) return true;
+  // Other commands can be large, and need no decoding.
+  if (what != operation::control && what != operation::resolve && what != operation::resolve_all) {
+    return false;
+  }
+  const auto sent = decode_command(command);
+  if (!sent) return false;
+  if (const auto* one = std::get_if<resolve_command>(&sent->command)) return !one->retry;
+  if (const auto* all = std::get_if<resolve_all_command>(&sent->command)) return !all->retry;
+  return std::get<control_command>(sent->command).action != actor_action::resume;
+}
+
 std::string shard_gate::cluster_key_prefix() const {
   return app_->shard_count > 1 ? row_key(row_kind::restore) : std::string();
 }

@@ -45,7 +45,8 @@ std::optional<raft::log_index> log_compaction::start_if_requested(const raft::co
 
 std::optional<raft::log_index> log_compaction::start_if_long(const raft::core& core,
                                                              raft::log_index applied,
-                                                             const node_facts& limits) {
+                                                             const node_facts& limits,
+                                                             std::uint64_t disk_bytes_max) {
   // A slow but responsive follower may let the log grow to this multiple of its limits.
   constexpr std::uint64_t slack = 4;
   const auto first = core.first();
@@ -53,10 +54,11 @@ std::optional<raft::log_index> log_compaction::start_if_long(const raft::core& c
   const auto entries = raft::distance(first, applied);
   const auto node_bytes = total_->bytes.load(std::memory_order_relaxed);
   // If every replica keeps to half of its share, the node is well below its limit.
-  const auto bytes_max =
-      node_bytes > limits.node_log_bytes_max
-          ? std::min(limits.log_bytes_max, limits.node_log_bytes_max / (2 * total_->replicas))
-          : limits.log_bytes_max;
+  const auto share_of = [&](std::uint64_t all_max) {
+    return node_bytes > all_max ? all_max / (2 * total_->replicas) : UINT64_MAX;
+  };
+  const auto bytes_max = std::min({limits.log_bytes_max, share_of(limits.node_log_bytes_max),
+                                   std::max(share_of(disk_bytes_max), small_log_bytes)});
   const bool is_large = log_bytes_ > bytes_max;
   if (!is_large && entries <= limits.log_entries_max) return std::nullopt;
   auto entries_kept = limits.log_entries_kept;

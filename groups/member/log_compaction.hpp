@@ -17,6 +17,8 @@ namespace troupe::groups {
 class log_compaction {
  public:
   static constexpr std::size_t requests_max = 1'024;
+  /// A full disk does not shorten a log below this: followers would need snapshots for no gain.
+  static constexpr std::uint64_t small_log_bytes = 256U << 10U;
 
   log_compaction() = default;
   log_compaction(const log_compaction&) = delete;
@@ -29,12 +31,14 @@ class log_compaction {
   /// Queues an operator's request. False if `requests_max` are already waiting.
   [[nodiscard]] bool enqueue(const snapshot_request& r);
 
-  /// Both return the index up to which the caller must compact now, if any.
+  /// Both return the index up to which the caller must compact now, if any. `disk_bytes_max` is
+  /// actors::disk_room::log_bytes_max().
   [[nodiscard]] std::optional<raft::log_index> start_if_requested(const raft::core& core,
                                                                   raft::log_index applied);
   [[nodiscard]] std::optional<raft::log_index> start_if_long(const raft::core& core,
                                                              raft::log_index applied,
-                                                             const node_facts& limits);
+                                                             const node_facts& limits,
+                                                             std::uint64_t disk_bytes_max);
   /// True if the caller must wake the node's replicas, because the logs exceed the node's limit
   /// and the long ones may be idle. For one caller per second.
   [[nodiscard]] bool start_sweep(const node_facts& limits, clock::time_point now);

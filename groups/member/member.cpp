@@ -52,11 +52,21 @@ std::uint64_t draw_lineage(const node_facts& facts, raft::group_id group, raft::
   return std::max<std::uint64_t>(drawn, 1);
 }
 
-bool brings_commands(const raft::message& m) {
+/// The disk's reserve is for the commands that free space.
+bool may_use_reserve(const services& node, const group_spec& spec, const raft::bytes& command,
+                     bool in_session) {
+  if (!spec.gate || !node.room->can_delete()) return false;
+  if (!in_session) return spec.gate->frees_space(command.view());
+  const auto inner = codec::decode_session(command);
+  return inner && spec.gate->frees_space(inner->command.view());
+}
+
+bool needs_free_space(const services& node, const group_spec& spec, const raft::message& m) {
   const auto* append = std::get_if<raft::append_request>(&m.body);
-  return append != nullptr &&
-         std::any_of(append->entries.begin(), append->entries.end(), [](const auto& e) {
-           return e->type == raft::entry_type::data || e->type == raft::entry_type::session;
+  return append != nullptr && std::ranges::any_of(append->entries, [&](const auto& e) {
+           const bool in_session = e->type == raft::entry_type::session;
+           return (in_session || e->type == raft::entry_type::data) &&
+                  !may_use_reserve(node, spec, e->data, in_session);
          });
 }
 
@@ -134,7 +144,8 @@ void member::advance(clock::time_point now) {
   writes_.poll(*core_);
   const bool is_stalled = candidacy_->look_at_disk(node_.writing->under_way(now));
   const bool leads = core_->soft().role == raft::role::leader;
-  const bool yields = candidacy_->yields_to_full_disk(node_.room->is_short(), leads, now);
+  const bool cannot_write = node_.room->is_short() || node_.room->is_failing(now);
+  const bool yields = candidacy_->yields_to_full_disk(cannot_write, leads, now);
   core_->storage_stalled(is_stalled || yields);
   if (const auto ticks = ticks_->elapsed(now); ticks > 0) core_->tick(ticks);
 }
@@ -143,7 +154,7 @@ void member::arrived(actors::peer_messages& m) {
   if (is_fenced()) return;
   for (auto& message : m.messages) {
     // As if it were lost on the way: the leader sends it again until there is room.
-    if (node_.room->is_spent() && brings_commands(message)) continue;
+    if (node_.room->is_spent() && needs_free_space(node_, spec_, message)) continue;
     if (founding_.is_foreign_election(message)) continue;
     if (const auto* prepared = prepared_in(message)) {
       if (may_take(message, core_->status(), level_.level())) return install(*prepared);
@@ -180,11 +191,14 @@ void member::query(query_request&& r) {
 void member::propose_collected(clock::time_point now) {
   if (node_.room->is_short() && core_->soft().role == raft::role::leader) {
     for (auto& r : std::exchange(proposals_, {})) {
+      if (may_use_reserve(node_, spec_, r.command, r.in_session)) {
+        proposals_.push_back(std::move(r));
+        continue;
+      }
       r.done->fail(error_code::disk_full, "group '" + spec_.name +
                                               "' rejects writes: the disk of node " +
                                               to_string(node_.facts->self) + " is full");
     }
-    return;
   }
   std::vector<propose_request> together;
   together.reserve(proposals_.size());
@@ -530,12 +544,10 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
 }
 
 void member::make_way(raft::node_id successor, clock::time_point now) {
-  const auto why =
-      node_.room->is_short()
-          ? std::string("the disk is full")
-          : "log write stalled for " +
-                std::to_string(node_.writing->under_way(now) / std::chrono::milliseconds{1}) +
-                " ms";
+  auto why = "log write stalled for " +
+             std::to_string(node_.writing->under_way(now) / std::chrono::milliseconds{1}) + " ms";
+  if (node_.room->is_failing(now)) why = "the disk does not complete writes";
+  if (node_.room->is_short()) why = "the disk is full";
   actors::log_warning("group {}: {}; transferring leadership to node {}", spec_.name, why,
                       to_string(successor));
   candidacy_->make_way();

@@ -161,7 +161,8 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
 }
 
 void member::compact_if_long() {
-  compact_up_to(compaction_.start_if_long(*core_, applied_, *node_.facts));
+  compact_up_to(
+      compaction_.start_if_long(*core_, applied_, *node_.facts, node_.room->log_bytes_max()));
 }
 
 void member::compact_up_to(std::optional<raft::log_index> limit) {

@@ -13,6 +13,10 @@ Json describe_verdict(const health::verdict& verdict) {
   const auto text = [](const std::string& value) { return value.empty() ? Json() : Json(value); };
   auto findings = Json::array();
   for (const auto& found : verdict.findings) {
+    auto commands = Json::array();
+    for (const auto& each : found.remedy.commands) {
+      commands.push_back({{"command", each.line}, {"destructive", each.is_destructive}});
+    }
     findings.push_back({{"kind", found.kind.name},
                         {"severity", name_of(found.kind.level)},
                         {"topic", found.kind.topic},
@@ -21,7 +25,8 @@ Json describe_verdict(const health::verdict& verdict) {
                         {"group", text(found.group)},
                         {"app", text(found.app)},
                         {"evidence", found.evidence},
-                        {"remedy", found.remedy.text}});
+                        {"remedy", found.remedy.text},
+                        {"commands", commands}});
     if (found.groups.size() > 1) findings.back()["groups"] = found.groups;
   }
   auto nodes = Json::array();

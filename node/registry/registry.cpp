@@ -159,10 +159,8 @@ void start_log_writer(self_pointer self) {
       std::move(watch),
       [figures = o.figures](auto took) { figures->stages.sync.add(took); },
       o.raise_level};
-  writer.space = [data = persistence::parent_of(o.roster_path), states = o.states] {
-    auto space = persistence::free_space_at(data);
-    if (states->is_out_of_space()) space.free_bytes = 0;
-    return space;
+  writer.space = [data = persistence::parent_of(o.roster_path)] {
+    return persistence::free_space_at(data);
   };
   writer.room = o.room;
   const auto started =

@@ -65,6 +65,11 @@ std::uint64_t held_writes::end_writing() {
   return written->bytes();
 }
 
+std::uint64_t held_writes::bytes() const {
+  const std::lock_guard guard(mutex_);
+  return added_->bytes() + (being_written_ ? being_written_->bytes() : 0);
+}
+
 std::uint64_t held_writes::clear() {
   auto dropped = std::make_shared<change_log>();
   const std::lock_guard guard(mutex_);

@@ -52,9 +52,11 @@ class held_writes {
   std::uint64_t end_writing();
   /// As if nothing were held, but for what is being written. Answers how many bytes fewer are.
   std::uint64_t clear();
+  [[nodiscard]] std::uint64_t bytes() const;
 
   /// Whoever writes to the database knows of this group: set and reset by it alone.
   std::atomic<bool> is_waiting = false;
+  std::atomic<bool> is_abandoned = false;  ///< what it holds is dropped instead of written
   /// Of the group's whole state. seen() is the place to read its version.
   const std::shared_ptr<state_gaps> gaps = std::make_shared<state_gaps>();
 

@@ -285,7 +285,7 @@ status stored_write::commit(const applied_change& at) {
   if (auto turn = check_turn(at); !turn.ok()) {
     return turn;
   }
-  if (auto admitted = batch_.writer().admits(); !admitted.ok()) {
+  if (auto admitted = batch_.writer().admits(*owner.held); !admitted.ok()) {
     return admitted;
   }
   put_point(at);

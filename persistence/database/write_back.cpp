@@ -56,12 +56,15 @@ write_back::~write_back() {
   thread_.join();
 }
 
-status write_back::admits() {
+status write_back::admits(const held_writes& group) {
   {
     const std::lock_guard guard(mutex_);
     if (!failed_.ok()) return failed_;
   }
   if (held_bytes_ < options_.held_bytes_max) return {};
+  // The group that has filled the disk must not block the one that records its removal.
+  constexpr std::uint64_t little_bytes = 64U << 10U;
+  if (is_out_of_space_ && group.bytes() < little_bytes) return {};
   return {status_code::stalled, "writes to the state store are stalled"};
 }
 
@@ -96,6 +99,22 @@ status write_back::write_all() {
   return failed_.ok() ? lacking_ : failed_;
 }
 
+std::optional<key_span> write_back::take_erased() {
+  const std::lock_guard guard(mutex_);
+  return std::exchange(erased_, std::nullopt);
+}
+
+void write_back::note_erased(const std::vector<change>& sorted) {
+  const auto is_erased = [](const change& c) { return c.is_erased; };
+  const auto first = std::find_if(sorted.begin(), sorted.end(), is_erased);
+  if (first == sorted.end()) return;
+  key_span span{std::string(first->key()),
+                std::string(std::find_if(sorted.rbegin(), sorted.rend(), is_erased)->key())};
+  const std::lock_guard guard(mutex_);
+  if (erased_) span = {std::min(span.first, erased_->first), std::max(span.last, erased_->last)};
+  erased_ = std::move(span);
+}
+
 void write_back::run() {
   name_this_thread("write_back");
   std::unique_lock lock(mutex_);
@@ -109,7 +128,9 @@ void write_back::run() {
     const auto began = clock::now();
     if (is_tried) {
       lock.unlock();
+      if (options_.writing) options_.writing(true);
       auto outcome = write_round(held);
+      if (options_.writing) options_.writing(false);
       lock.lock();
       round_ended(std::move(outcome), held);
     }
@@ -175,7 +196,10 @@ status write_back::write(const groups& held) {
   std::vector<std::string> discarded;
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < held.size(); ++i) {
-    if (const auto log = held[i]->begin_writing()) {
+    if (held[i]->is_abandoned) {
+      held_bytes_ -= held[i]->clear();
+      if (held[i]->begin_writing()) held_bytes_ -= held[i]->end_writing();
+    } else if (const auto log = held[i]->begin_writing()) {
       of_groups.push_back(log->newest());
       bytes += bytes_of(of_groups.back());
       for (auto& prefix : log->discarded(log->size())) discarded.push_back(std::move(prefix));
@@ -194,10 +218,11 @@ status write_back::write(const groups& held) {
 
 /// RocksDB does not come back from a write that a full disk has cut short: it is not to meet one.
 status write_back::check_room(std::uint64_t bytes) {
-  constexpr std::uint64_t left_for_compactions = 16U << 20U;
+  // Less after a small write, such as a deletion that is to free space.
+  const auto left_for_compactions = std::clamp<std::uint64_t>(16 * bytes, 2U << 20U, 16U << 20U);
   std::uint64_t free_bytes = 0;
   const auto known = db_->GetEnv()->GetFreeSpace(db_->GetName(), &free_bytes);
-  if (!known.ok() || free_bytes >= 2 * bytes + left_for_compactions) return {};
+  if (!known.ok() || free_bytes >= bytes + left_for_compactions) return {};
   return {status_code::no_space, "write state in " + db_->GetName() + ": No space left on device"};
 }
 
@@ -209,10 +234,13 @@ status write_back::write_part(std::vector<std::vector<change>> of_groups,
   std::vector<change> sorted;
   for (const auto& group : of_groups) sorted.insert(sorted.end(), group.begin(), group.end());
   const auto bytes = bytes_of(sorted);
-  if (auto room = check_room(bytes); !room.ok()) return room;
   const bool is_table = bytes >= table_bytes_min_for(*db_, options_.table_bytes_min) &&
                         discarded.empty() && !is_crowded(*db_);
-  return is_table ? write_table(*db_, sorted) : write_batch(sorted, discarded);
+  // A batch is stored twice: in the write-ahead log, and then in a table.
+  if (auto room = check_room(is_table ? bytes : 2 * bytes); !room.ok()) return room;
+  auto written = is_table ? write_table(*db_, sorted) : write_batch(sorted, discarded);
+  if (written.ok()) note_erased(sorted);
+  return written;
 }
 
 /// May wait for RocksDB to flush and compact: that is how writers learn to wait.

@@ -19,8 +19,10 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -40,6 +42,12 @@ struct write_back_options {
   std::uint64_t held_bytes_max = 64U << 20U;
   std::chrono::milliseconds pause_max{2000};
   std::uint64_t table_bytes_min = 1U << 20U;
+  std::function<void(bool has_begun)> writing = {};  ///< see state_store_options
+};
+
+struct key_span {
+  std::string first;
+  std::string last;
 };
 
 class write_back {
@@ -51,13 +59,15 @@ class write_back {
   write_back& operator=(const write_back&) = delete;
 
   /// Whether a group may commit now: stalled while too much is held, or the failure of a write.
-  [[nodiscard]] status admits();
+  [[nodiscard]] status admits(const held_writes& group);
   /// Takes the changes over; or, where that throws, none of them.
   void add(const std::shared_ptr<held_writes>& group, change_log& committed);
   /// What the group holds will never be needed again.
   void drop(held_writes& group);
   /// Returns when the database has what is held now; blocks.
   status write_all();
+  /// Covers the keys whose erasure was written since the last call.
+  std::optional<key_span> take_erased();
   [[nodiscard]] std::uint64_t held_bytes() const { return held_bytes_; }
   [[nodiscard]] std::uint64_t held_bytes_max() const { return options_.held_bytes_max; }
   /// Whether the last round failed for lack of disk space. A quota or a copy-on-write file system
@@ -76,6 +86,7 @@ class write_back {
   status check_room(std::uint64_t bytes);
   status write_part(std::vector<std::vector<change>> of_groups,
                     const std::vector<std::string>& discarded);
+  void note_erased(const std::vector<change>& sorted);
   status write_batch(const std::vector<change>& sorted, const std::vector<std::string>& discarded);
   void pause(std::unique_lock<std::mutex>& lock, std::chrono::steady_clock::duration took);
 
@@ -93,6 +104,7 @@ class write_back {
   std::uint64_t rounds_answered_ = 0;
   bool is_pressed_ = false;  ///< the next round comes without a pause
   bool is_ending_ = false;
+  std::optional<key_span> erased_;
   status failed_;
   status lacking_;  ///< why the last round has to be made again
 

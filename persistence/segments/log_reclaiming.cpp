@@ -26,8 +26,26 @@ segment_number log_reclaiming::first_needed(const log_contents& log, segment_num
   return needed == log.segments.begin() || needed == log.segments.end() ? 0 : needed->first;
 }
 
+segment_number log_reclaiming::hurry(const log_contents& log, std::uint64_t free_bytes) {
+  constexpr std::uint64_t gain_bytes_min = 1U << 20U;
+  if (!log.segments.empty() && log.segments.begin()->first <= hurried_through_) {
+    return hurried_through_;
+  }
+  hurried_through_ = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t live = 0;
+  for (const auto& [number, segment] : log.segments) {
+    bytes += segment.bytes;
+    live += segment.live;
+    if (live > free_bytes / 2) break;
+    if (bytes >= 2 * live + gain_bytes_min) hurried_through_ = number;
+  }
+  return hurried_through_;
+}
+
 bool log_reclaiming::is_wanted(const log_contents& log, segment_number written) const {
   if (log.segments.empty() || log.segments.begin()->first >= written) return false;
+  if (log.segments.begin()->first <= hurried_through_) return true;
   std::uint64_t bytes = 0;
   for (const auto& [number, segment] : log.segments) {
     bytes += std::max(segment.bytes, segment_bytes_ / least_part);

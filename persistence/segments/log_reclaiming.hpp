@@ -21,6 +21,11 @@ class log_reclaiming {
   /// one that is written.
   [[nodiscard]] static segment_number first_needed(const log_contents& log, segment_number written);
 
+  /// For a disk with little space: from now on the oldest segments are copied forward however few
+  /// there are, as far as most of them is dead and the rest fits well into `free_bytes`. Returns
+  /// the last of those that are left, which may be the one that is written; 0 if there is none.
+  segment_number hurry(const log_contents& log, std::uint64_t free_bytes);
+
   /// Where dead records outweigh live ones, stages about so many bytes of what lives in the oldest
   /// segment, from where the last slice ended.
   status stage_slice(log_contents& log, segment_number written, std::uint64_t bytes,
@@ -43,6 +48,7 @@ class log_reclaiming {
 
   std::string directory_;
   std::uint64_t segment_bytes_;
+  segment_number hurried_through_ = 0;
   position done_;
   position staged_;
 };

@@ -1,5 +1,6 @@
 #include "processors/kv/store.hpp"
 
+#include <algorithm>
 #include <stdexcept>
 #include <utility>
 
@@ -60,6 +61,19 @@ reply store::apply(const troupe::command& entry, state_batch& batch) {
     after_plain(entry, replied, batch);
   }
   return replied;
+}
+
+bool store::only_deletes(std::string_view request) const {
+  if (!durable::operation_of(request)) return is_erase(request);
+  const auto sent = durable::decode_command(request);
+  const auto* const call = sent ? std::get_if<durable::call_command>(&sent->command) : nullptr;
+  if (call == nullptr || call->name != transaction_call) return false;
+  const auto wanted = decode_transaction(call->message);
+  const auto has = [&wanted](step_kind kind) {
+    return std::ranges::count(wanted->then, kind, &step::kind) > 0 ||
+           std::ranges::count(wanted->otherwise, kind, &step::kind) > 0;
+  };
+  return wanted && has(step_kind::erase) && !has(step_kind::put);
 }
 
 void store::after_plain(const troupe::command& entry, const reply& replied, state_batch& batch) {

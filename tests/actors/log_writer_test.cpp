@@ -366,6 +366,9 @@ TEST_CASE("a disk that fills up is known before it is full, also where nothing i
   space.free_bytes = gib / 10;
   r.t.pass(1s);
   CHECK(r.options.room->is_spent());
+  space.free_bytes = gib / 4 + 1;  // just above the reserve
+  r.t.pass(1s);
+  CHECK(r.options.room->is_short());
   space.free_bytes = gib;
   r.t.pass(1s);
   CHECK_FALSE(r.options.room->is_short());

@@ -93,6 +93,7 @@ raft::log_index state_store::durable_applied(raft::group_id) const {
   return {};
 }
 void state_store::distrust(raft::group_id) {}
+void state_store::reclaim(bool) {}
 std::uint64_t state_store::estimated_bytes(raft::group_id) const {
   return 0;
 }

@@ -111,13 +111,14 @@ class scripted_group {
     for (std::uint64_t n : {2, 3}) node.links->put(raft::node_id{n}, spawn_link(t, links[n]));
   }
 
-  void start() {
+  void start(std::shared_ptr<groups::request_gate> gate = nullptr) {
     member = t.keep(groups::spawn_group(
         *t.system, node,
-        {"orders", codec::group_id_of("orders"),
-         [this](caf::actor_system& s, const std::shared_ptr<persistence::group_state>&) {
-           return spawn_yes(s, applied);
-         }}));
+        {.name = "orders",
+         .id = codec::group_id_of("orders"),
+         .make_processor = [this](caf::actor_system& s,
+                                  const auto& /*state*/) { return spawn_yes(s, applied); },
+         .gate = std::move(gate)}));
     t.run();
   }
   /// Says that everything written so far is durable, and lets the replies go.

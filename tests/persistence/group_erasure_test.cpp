@@ -125,6 +125,30 @@ TEST_CASE("erasing a state on a full disk is rejected, and the store stays writa
   CHECK(states.store->flush().ok());
 }
 
+TEST_CASE("a state is erased although the disk has no room for what it still holds") {
+  fault_env env;
+  state_fixture states(&env);
+  states.apply_up_to(5);
+  REQUIRE(states.store->flush().ok());
+  env.set_space_left(4U << 20U);
+  auto batch = states.state->begin();
+  batch->put("large", std::string(65U << 20U, 'x'));
+  REQUIRE(batch->commit({raft::log_index{6}, raft::term{1}, {}}).ok());
+  batch.reset();
+  REQUIRE(states.store->flush().code() == status_code::no_space);
+  // Although the limit of what may be held is reached, another group can record the removal.
+  auto removal = (*states.store->open_group(other, voters_of({1})))->begin();
+  CHECK(removal->commit({raft::log_index{1}, raft::term{1}, {}}).ok());
+  removal.reset();
+  CHECK(states.store->erase(state_fixture::group).ok());
+  CHECK(states.store->held_bytes() == 0);
+  CHECK_FALSE(states.store->is_out_of_space());
+  env.set_space_left(std::nullopt);
+  states.reopen();
+  CHECK(states.state->applied().is_none());
+  CHECK_FALSE(states.state->view()->get("large"));
+}
+
 TEST_CASE("a torn line in the file of group names costs only that name") {
   const scratch_directory scratch;
   const auto path = scratch.path() + "/group-names";

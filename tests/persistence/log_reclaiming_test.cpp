@@ -177,4 +177,26 @@ TEST_CASE("reclaiming: reads beside it find every entry whole") {
 }
 
 }  // namespace
+TEST_CASE("reclaiming: with little space, even the only segment is given back") {
+  fault_env env;
+  log_fixture log(&env, 64U << 20U);
+  const auto append = [&log](raft::group_id group, const raft::write& w) {
+    const group_write one{group, &w};
+    REQUIRE(log.store().load(group, three));
+    REQUIRE(log.store().append({&one, 1}).ok());
+  };
+  const raft::hard_state hard{term{2}, raft::node_id{2}};
+  append(quiet, log_fixture::write_of(1, {1, 2}, hard, 3000));
+  append(busy, log_fixture::write_of(1, {1, 1, 1}, hard, 1U << 20U));
+  CHECK_FALSE(*log.store().reclaim(1U << 30U));  // all of it is needed
+  REQUIRE(log.store().compact(busy, log_index{3}).ok());
+  CHECK_FALSE(*log.store().reclaim(4'000));  // the copy would not fit
+  for (int steps = 0; *log.store().reclaim(1U << 20U); ++steps) REQUIRE(steps < 10);
+  CHECK_FALSE(std::filesystem::exists(log.path() + "/0000000000000001.segment"));
+  log.reopen();
+  CHECK(all_terms(log.store(), quiet, 2) == std::vector<std::uint64_t>{1, 2});
+  CHECK(log.store().load(quiet, three)->hard == hard);
+  CHECK(log.store().load(busy, three)->snapshot.index == log_index{3});
+}
+
 }  // namespace troupe::persistence::log_reclaiming_test

@@ -5,7 +5,7 @@ import unittest
 from console_case import PHONE, WIDE, ConsoleCase, label
 
 EVIDENCE = "threw <img src=x onerror=alert(1)> " + "x" * 200
-REMEDY = "troupectl group skip '<b>kv</b>' 7"
+REMEDY = "troupectl group skip '<b>kv</b>; a' 7"
 # Replaces what the node reports; the console polls, so it shows this after its next request.
 REPLACE_VERDICT = """
 const verdict = arguments[0];
@@ -30,7 +30,7 @@ window.fetch = async (target, ...more) => {
 
 def finding(severity, evidence, **more):
     return {"kind": "some_kind", "severity": severity, "node": None, "group": None, "app": None,
-            "evidence": evidence, "remedy": "", **more}
+            "evidence": evidence, "remedy": "", "commands": [], **more}
 
 
 def verdict(status, findings=(), state="up"):
@@ -42,7 +42,8 @@ FAULTY = verdict("critical", [
     finding("unknown", "no report", node=1),
     finding("warning", "no processor", group="orders_old"),
     finding("warning", "dead letters", app="shop"),
-    finding("critical", EVIDENCE, group="kv", remedy=f"fix it, or: {REMEDY}; then wait")],
+    finding("critical", EVIDENCE, group="kv", commands=[{"command": REMEDY}],
+            remedy=f"fix it, or: {REMEDY}; then wait")],
     state="unknown")
 
 

@@ -75,8 +75,9 @@ class DoctorAdviceTest(unittest.TestCase):
         return found["remedy"]
 
     def run_command(self, remedy, which=0):
-        """Runs one of the troupectl commands in a remedy, as written."""
-        self.ctl(*re.findall(r"troupectl ([^;]+)", remedy)[which].split(), stdin=b"yes\n")
+        """Runs one of the troupectl commands in a remedy, as written, apart from the check."""
+        commands = [each for each in re.findall(r"troupectl ([^;]+)", remedy) if each != "status"]
+        self.ctl(*commands[which].split(), stdin=b"yes\n")
 
     def start(self, node):
         node.start()

@@ -54,7 +54,7 @@ class DoctorTest(unittest.TestCase):
             found, = wait_until(lambda: [each for each in findings(left, "member")
                                          if "member remove" in each["remedy"]], "the advice")
             self.assertIn(f"node 3 at {gone.peer_address} does not respond", found["fault"])
-            done = ctl(cluster.endpoints(), *found["remedy"].split("troupectl ")[1].split())
+            done = ctl(cluster.endpoints(), *found["commands"][-1]["command"].split()[1:])
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertEqual(findings(left, "member"), [])
 

@@ -1,6 +1,7 @@
 // failing_files: preloaded into a node, makes operations on some of its files fail.
 // While the file $FAILING_RULE holds "ERRNO OPERATION PATTERN", that operation ("write", "sync" or
-// "create") fails on each path that matches the shell pattern.
+// "create") fails on each path that matches the shell pattern. With ERRNO 0 it hangs instead, until
+// the file is deleted.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -29,8 +30,9 @@ static int fails(const char* operation, int descriptor, const char* path) {
   snprintf(text, sizeof text, "/proc/self/fd/%d", descriptor);
   if (path == NULL && readlink(text, target, sizeof target - 1) <= 0) return 0;
   if (strcmp(operation, failing) != 0 || fnmatch(pattern, path ? path : target, 0) != 0) return 0;
+  while (error == 0 && access(getenv("FAILING_RULE"), F_OK) == 0) usleep(10000);
   errno = error;
-  return 1;
+  return error != 0;
 }
 
 ssize_t write(int file, const void* bytes, size_t size) {

@@ -5,10 +5,12 @@ import contextlib
 import errno
 import os
 import pathlib
+import shutil
 import subprocess
 import unittest
 
 from cluster import KV, Cluster
+from ctl import ctl
 from http_client import kv_target
 from waiting import wait_until
 
@@ -97,6 +99,28 @@ class FullDiskTest(unittest.TestCase):
         for node in self.cluster.nodes:
             os.remove(ballast_of(node))
         wait_until(lambda: self.writes(self.cluster.nodes[0], "after"), "writes go on")
+
+    def test_disks_that_the_cluster_has_filled_are_emptied_by_deleting_keys(self):
+        first = self.cluster.nodes[0]
+        # Leaves room for about 30 MiB beside the reserve.
+        for node in self.cluster.nodes:
+            ballast_of(node).write_bytes(bytes(100 << 20))
+        stored = []
+
+        def stays_full():
+            while self.ask(first, "PUT", f"k{len(stored)}", os.urandom(1 << 19)).status == 200:
+                stored.append(f"k{len(stored)}")
+            # The log first takes as much as the state, and must give that back.
+            return len(stored) > 30 and not any(node.is_ready() for node in self.cluster.nodes)
+
+        wait_until(stays_full, "the state fills the disks")
+        self.assertEqual(ctl(self.cluster.endpoints(), "status", "--check").returncode, 1)
+        for key in stored:
+            wait_until(lambda gone=key: self.ask(first, "DELETE", gone).status in (200, 404), key)
+        for node in self.cluster.nodes:
+            wait_until(lambda freed=node: shutil.disk_usage(ballast_of(freed)).free > 70 << 20,
+                       "the space is free again")
+        wait_until(lambda: self.writes(first, "after"), "writes go on")
 
 
 if __name__ == "__main__":

@@ -7,8 +7,6 @@ import { command, h, long, number, table, tag } from "../page.js";
 /** @typedef {import("../health.js").Finding} Finding */
 
 const FINDINGS_MAX = 50;
-/** At the start or after a colon, up to the end of its clause. */
-const COMMAND = /(?<=^|: )(troupectl .*?)(?:$|[;,.:] )/;
 const WORST_FIRST = ["critical", "warning", "unknown"];
 
 /**
@@ -45,15 +43,21 @@ function affectedBy({ kind, node, group, app }) {
 }
 
 /**
- * A remedy is advice with commands in it. Only the commands are offered for copying.
- * @param {string} remedy
+ * A remedy is advice with commands in it. Only those that the server lists are offered for copying.
+ * @param {Finding} finding
  */
-const remedyOf = (remedy) =>
-  h(
-    "div",
-    { lang: "en" },
-    remedy.split(COMMAND).map((part, at) => part && (at % 2 ? command(part) : h("p", {}, part))),
-  );
+function remedyOf({ remedy, commands }) {
+  /** @param {string} text */
+  const advice = (text) => text && h("p", {}, text);
+  let rest = remedy;
+  const parts = commands.flatMap((each) => {
+    const at = rest.indexOf(each.command);
+    const before = rest.slice(0, at);
+    rest = rest.slice(at + each.command.length).replace(/^[;,.:] /, "");
+    return [advice(before), command(each.command)];
+  });
+  return h("div", { lang: "en" }, parts, advice(rest));
+}
 
 /**
  * The verdict reports a cause once: a lost quorum is a finding about nodes, and not about each
@@ -78,7 +82,7 @@ export function findingsTable(concerns) {
         healthTag(finding.severity),
         affectedBy(finding),
         [h("div", { lang: "en" }, finding.evidence), h("code", { class: "dim" }, finding.kind)],
-        finding.remedy && remedyOf(finding.remedy),
+        finding.remedy && remedyOf(finding),
       ],
     }));
   const hidden = findings.length - rows.length;

@@ -142,7 +142,7 @@ TEST_CASE("removing a node is suggested only while the others have a complete co
     CHECK_THAT(only_finding(seen), Contains("troupectl member replace 3 h:3"));
     seen.nodes[1].replicas["leaderless"] = {};
   }
-  CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
+  CHECK_THAT(lines_of(seen), Contains("keep every data") && !Contains("troupectl member"));
 }
 
 TEST_CASE("removing a lost node is also suggested in a cluster that has only apps") {
@@ -350,9 +350,9 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
              })),
              Contains("workflow_version") && Contains("at most 2"));
   CHECK_THAT(with_value(&s::last_gap_ms, 89'000'000), Contains("(to shop:0 from shard 0)"));
-  CHECK_THAT(with_pause("operator", {1, 90'000'000}), Contains("actor resume shop"));
+  CHECK_THAT(with_pause("operator", {1, 90'000'000, "t/k"}), Contains("resume shop t k"));
   CHECK_THAT(with_pause("own_sends", {2, 89'939'000, "t/k"}), Contains("(2 in all; t/k for 61 s)"));
-  CHECK_THAT(with_pause("shard_full", {1, 5}), Contains("actor purge|delete shop"));
+  CHECK_THAT(with_pause("shard_full", {1, 5, "t/k"}), Contains("actor purge shop t k"));
   CHECK(with_pause("own_sends", {1, 89'940'000}).empty());
   CHECK(lines_of(with([](auto&, s& old) { old.dead_letters_dropped = old.last_gap_ms = 5; })) ==
         "");
@@ -361,7 +361,7 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
   CHECK_THAT(only_finding(with([](auto&, s& x) { x = {.is_stopped = true, .time_ms = 5}; })),
              Contains("troupectl app start shop"));
   CHECK_THAT(only_finding(with([](auto&, s& x) { x.is_stopped = x.is_restore_unfinished = true; })),
-             Contains("restore --replace") && !Contains("app start"));
+             Contains("with --replace") && !Contains("app start"));
   CHECK_THAT(only_finding(with([](app_report& app, auto&) {
                app = {"x differs", true};
              })),
@@ -422,7 +422,7 @@ TEST_CASE("a node that runs without its data is not merely to be started") {
     seen.nodes[0].rejections = {{two, "h:2", false, "lost_data", "other data"}};
     auto leaderless = seen;
     for (auto& node : leaderless.nodes) lose_leader(node, "shop:0");
-    CHECK_THAT(lines_of(leaderless), Contains("shop:0; start node 2 with the previous data"));
+    CHECK_THAT(lines_of(leaderless), Contains("status; start node 2 with the previous data"));
   }
   CHECK_THAT(lines_of(seen), Contains("missing replica: shop:0; to see what the repair waits"));
 }
