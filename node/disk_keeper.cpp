@@ -63,8 +63,9 @@ class deletion_compactor {
     constexpr int pause_per_compaction = 5;
     const auto& room = *node.room;
     if (room.is_short()) until_ = now + cleanup_time;
-    if (now >= until_ || !room.is_low()) return node.states->reclaim(false);
-    if (!room.can_delete() || (now < next_at_ && !room.is_short())) return;
+    if (!room.is_low()) return node.states->reclaim(false);
+    // The store remembers what is deleted meanwhile.
+    if (now >= until_ || !room.can_delete() || (now < next_at_ && !room.is_short())) return;
     node.states->reclaim(true);
     next_at_ = now + (clock::now() - now) * pause_per_compaction;
   }

@@ -5,12 +5,10 @@ import contextlib
 import errno
 import os
 import pathlib
-import shutil
 import subprocess
 import unittest
 
 from cluster import KV, Cluster
-from ctl import ctl
 from http_client import kv_target
 from waiting import wait_until
 
@@ -111,16 +109,14 @@ class FullDiskTest(unittest.TestCase):
             while self.ask(first, "PUT", f"k{len(stored)}", os.urandom(1 << 19)).status == 200:
                 stored.append(f"k{len(stored)}")
             # The log first takes as much as the state, and must give that back.
-            return len(stored) > 30 and not any(node.is_ready() for node in self.cluster.nodes)
+            return len(stored) > 40 and not any(node.is_ready() for node in self.cluster.nodes)
 
         wait_until(stays_full, "the state fills the disks")
-        self.assertEqual(ctl(self.cluster.endpoints(), "status", "--check").returncode, 1)
         for key in stored:
             wait_until(lambda gone=key: self.ask(first, "DELETE", gone).status in (200, 404), key)
-        for node in self.cluster.nodes:
-            wait_until(lambda freed=node: shutil.disk_usage(ballast_of(freed)).free > 70 << 20,
-                       "the space is free again")
-        wait_until(lambda: self.writes(first, "after"), "writes go on")
+        for key in stored[:30]:
+            wait_until(lambda new=f"new-{key}": self.ask(first, "PUT", new, os.urandom(1 << 19))
+                       .status == 200, "the space is used again")
 
 
 if __name__ == "__main__":

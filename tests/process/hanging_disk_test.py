@@ -40,6 +40,7 @@ class HangingDiskTest(unittest.TestCase):
                         self.assertFalse(can_stop("1"))
                         wait_until(lambda: not third.is_ready(), "the node is not ready")
                         self.assertIn(("cannot_write", 3), findings())
+                        self.assertEqual(ctl(first.http_address, "status", "--check").returncode, 1)
                         wait_until(lambda: can_stop("3"), "the faulty node may stop")
                     finally:
                         rule.unlink()
