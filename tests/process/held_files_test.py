@@ -29,6 +29,8 @@ INCOMING = "snapshots/incoming"
 def is_held(operation):
     """All operations except those of a write itself: appending to the log and reading the state."""
     if operation.path.startswith("log"):
+        if operation.thread == "disk_keeper":  # its probe is a deleted file, but no segment
+            return False
         return operation.name == "unlink" or operation.path.endswith("(deleted)")
     if not operation.path.startswith("state"):
         return operation.path.startswith("snapshots")
