@@ -94,7 +94,7 @@ class HealthTest(unittest.TestCase):
         cluster.wait_settled()
         cluster.ctl("node", "drain", 1)
         cluster.node(4).kill()
-        advice = re.compile(r"troupectl (node drain[^;]*)")
+        advice = re.compile(r"troupectl (node drain[^;']*)")
         command = wait_until(lambda: advice.search(str(doctor(cluster.node(2)))), "the advice")[1]
         cluster.ctl(*command.split())
         cluster.wait_converged(lambda shown: all(group["voters"] == [1, 2, 3]
