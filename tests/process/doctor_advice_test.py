@@ -152,7 +152,10 @@ class DoctorAdviceTest(unittest.TestCase):
         self.assertNotRegex(json.dumps(self.findings()), "--data-dir|begin-incomplete|replace")
         self.run_command(remedy)
         for node in (second, third):
-            self.run_command(self.advice(f"not ready: node {node.id}: .*waits to be added"))
+            fault = f"not ready: node {node.id}: .*waits to be added"
+            # The command is offered only while every group has a leader and a working majority.
+            self.run_command(wait_until(
+                lambda fault=fault: re.search("troupectl .*", self.advice(fault)), "a command")[0])
         self.assert_repaired()
 
     def test_a_clone_keeps_running(self):
