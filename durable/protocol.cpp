@@ -169,7 +169,7 @@ void fields(auto& f, codec::is<resync_command> auto& m) {
 }
 
 template <class Empty>
-requires std::is_empty_v<Empty>
+  requires std::is_empty_v<Empty>
 void fields(auto& /*f*/, Empty& /*m*/) {}
 
 void fields(auto& f, codec::is<actor_query> auto& m) {
@@ -318,9 +318,9 @@ constexpr std::size_t command_header_bytes = 18;
 // The alternatives of each variant are in the order of their operations.
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
-static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
+static_assert(first_command + std::variant_size_v < shard_command > -1 ==
               static_cast<std::size_t>(operation::turn_done));
-static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
+static_assert(first_query + std::variant_size_v < shard_query > -1 ==
               static_cast<std::size_t>(operation::list_versions));
 
 /// Which alternative of `Variant` the bytes claim to be.

@@ -497,16 +497,16 @@ std::string_view name_of(pause_reason reason);
 struct backlog {
   actor_address actor{};
   queue_size inbox{};
-  std::uint64_t first = 0;       ///< the number of the inbox's first item
-  std::uint64_t purged_to = 0;   ///< an operator has purged the items below this number
-  std::uint64_t deleted_to = 0;  ///< likewise, by deleting the actor
-  std::uint64_t turn = 0;        ///< its number in the queue of turns; 0 if it is not queued
+  std::uint64_t first = 0;           ///< the number of the inbox's first item
+  std::uint64_t purged_to = 0;       ///< an operator has purged the items below this number
+  std::uint64_t deleted_to = 0;      ///< likewise, by deleting the actor
+  std::uint64_t turn = 0;            ///< its number in the queue of turns; 0 if it is not queued
   std::uint64_t message_bytes = 0;   ///< of its messages and requests that are not handled yet
   std::uint64_t response_bytes = 0;  ///< of the responses in its inbox
-  std::uint64_t effect_bytes = 0;  ///< of its pending effects
-  std::uint64_t awaited = 0;       ///< requests and effects whose result it has not handled yet
-  std::uint64_t destroyed_id = 0;  ///< it was destroyed after it had issued the IDs below this
-  bool is_revived = false;         ///< since then, a new actor with this key has issued IDs
+  std::uint64_t effect_bytes = 0;    ///< of its pending effects
+  std::uint64_t awaited = 0;         ///< requests and effects whose result it has not handled yet
+  std::uint64_t destroyed_id = 0;    ///< it was destroyed after it had issued the IDs below this
+  bool is_revived = false;           ///< since then, a new actor with this key has issued IDs
   pause_reason pause = pause_reason::none;
   std::uint64_t paused_position = 0;  ///< shard_status::position when the pause began
   std::uint64_t paused_ms = 0;

@@ -148,7 +148,7 @@ struct found_turns {
   /// How many of the wanted actors were looked at. The others did not fit.
   std::uint32_t searched = 0;
   std::vector<actor_address> listed{};
-  std::string next{};  ///< `list_from` for the next page; empty after the last
+  std::string next{};             ///< `list_from` for the next page; empty after the last
   std::vector<held_work> held{};  ///< of the wanted actors
 };
 

@@ -26,8 +26,9 @@ enum class problem_kind : std::uint8_t {
 
 /// In the order of problem_kind. They appear in JSON and as metric labels: never rename.
 inline constexpr std::array<std::string_view, 10> problem_names{
-    "not_founded", "conflict", "diverged",            "no_majority", "replies_differ",
-    "suspended",   "stuck",    "unsupported_version", "unregistered", "faulty_query"};
+    "not_founded",    "conflict",    "diverged", "no_majority",
+    "replies_differ", "suspended",   "stuck",    "unsupported_version",
+    "unregistered",   "faulty_query"};
 
 constexpr std::string_view name_of(problem_kind kind) {
   return problem_names.at(static_cast<std::size_t>(kind));

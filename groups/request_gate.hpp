@@ -37,6 +37,9 @@ class request_gate {
   [[nodiscard]] virtual bool needs_stamp(std::string_view /*command*/) const { return true; }
   /// True if the command should pass a full disk, because it deletes data or is needed for that.
   [[nodiscard]] virtual bool frees_space(std::string_view /*command*/) const { return false; }
+  /// Whether it may erase what such a command has only marked. It may also write, so it gets half
+  /// of the reserve.
+  [[nodiscard]] virtual bool finishes_deletion(std::string_view /*command*/) const { return false; }
   /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
   [[nodiscard]] virtual bool allows_sessions() const { return false; }
 

@@ -86,8 +86,11 @@ std::string_view disk_fault(const actors::disk_room& room, clock::time_point now
 }
 
 void disk_keeper::start(caf::actor_system& system, node_parts node, prober probe) {
-  loop_.start(system, [this, node = std::move(node), probe = std::move(probe),
-                       deletions = deletion_compactor()](auto now) mutable {
+  compactor_.start(system, [node, deletions = deletion_compactor()](auto now) mutable {
+    deletions.run(node, now);
+    return now + keeper_interval;
+  });
+  loop_.start(system, [this, node = std::move(node), probe = std::move(probe)](auto now) {
     auto& room = *node.room;
     const auto is_faulty = [&room] { return room.last_probe != persistence::status_code::ok; };
     const auto waiting = waiting_.take();
@@ -96,9 +99,7 @@ void disk_keeper::start(caf::actor_system& system, node_parts node, prober probe
       probe_at_ = now + (is_faulty() ? keeper_interval : probe_interval);
     }
     for (const auto& done : waiting) done();
-    if (free_log_space(node)) return now;
-    deletions.run(node, now);
-    return now + keeper_interval;
+    return free_log_space(node) ? now : now + keeper_interval;
   });
 }
 

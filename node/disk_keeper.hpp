@@ -2,7 +2,7 @@
 // and frees space while there is little. Its results are in the node's disk_room. Independent of
 // what follows from them. Thread-safe.
 //
-//   blocks   yes, on the disk: its loop is detached
+//   blocks   yes, on the disk: its loops are detached
 //   bound    64 callers wait for a probe; further ones are not called
 #pragma once
 
@@ -23,7 +23,10 @@ class disk_keeper {
   using prober = std::function<persistence::status()>;
 
   void start(caf::actor_system& system, node_parts node, prober probe);
-  void stop() { loop_.stop_and_wait(); }
+  void stop() {
+    loop_.stop_and_wait();
+    compactor_.stop_and_wait();
+  }
   /// Calls `done` after a probe that begins after this call; never if the disk hangs.
   void after_probe(std::function<void()> done);
 
@@ -34,6 +37,8 @@ class disk_keeper {
   clock::time_point probe_at_{};
   actors::loop_actor loop_{"disk_keeper", actors::loop_actor::runs::detached};
   actors::inbox<waiters> waiting_{loop_};
+  /// A compaction can take minutes, and must not delay the probes.
+  actors::loop_actor compactor_{"disk_compactor", actors::loop_actor::runs::detached};
 };
 
 }  // namespace troupe::groups

@@ -21,7 +21,7 @@ error missing_app_in(const cluster_directory& cluster, raft::node_id self,
   bool exists = false;
   cluster.read([&](const placement::directory& state) {
     exists = state.apps.contains(name) || std::ranges::any_of(state.nodes, [&](const auto& node) {
-               return node.second.description.shard_counts.contains(name);
+               return !node.second.is_down() && node.second.description.shard_counts.contains(name);
              });
   });
   if (!exists) return no_such_app(name);

@@ -362,8 +362,9 @@ status state_store::impl::abandon_held(std::span<const raft::group_id> groups) {
 }
 
 void state_store::impl::reclaim(bool is_needed) {
+  if (is_needed && !check_room_to_flush(*db_).ok()) return;
   const auto erased = writer_->take_erased();
-  if (!erased || !is_needed || !check_room_to_flush(*db_).ok()) return;
+  if (!erased || !is_needed) return;
   // In steps that fit: each frees its input before the next begins.
   constexpr std::uint64_t step_bytes = 64U << 20U;
   const auto usual_bytes = db_->GetOptions().max_compaction_bytes;

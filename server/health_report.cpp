@@ -55,6 +55,23 @@ void add_turns_to(health::shard_report& out, const durable::shard_turns& turns) 
   if (turns.retried_ms != 0) out.retried_actor = turns.retried.type + '/' + turns.retried.key;
 }
 
+health::workers_report health_of_workers(const durable::turns_report& turns) {
+  health::workers_report out;
+  for (const auto& shard : turns.shards) {
+    out.version = std::max(out.version, shard.version);
+    out.unserved_ms = std::max(out.unserved_ms, shard.unserved_ms);
+    out.held_actors += shard.held_actors;
+    if (shard.held_actors == 0) continue;
+    out.held_actor = shard.held.actor.type + '/' + shard.held.actor.key;
+    out.held_for = shard.held.lacked;
+  }
+  for (const auto& worker : turns.workers) {
+    if (worker.problem.empty() || worker.problem == durable::superseded_problem) continue;
+    out.hung[worker.name] = worker.problem;
+  }
+  return out;
+}
+
 /// Asks a shard that this node leads for its oldest effect and its longest pauses.
 void add_shard_details(const std::shared_ptr<durable::hosted_app>& app,
                        const durable::shard_report& shard, const std::string& group,
@@ -109,14 +126,17 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
     out.overdue.push_back({one.name, one.node, one.count, one.longest_ms});
   }
   const auto workers = app->workers();
-  const auto turns = workers ? workers->report().shards : std::vector<durable::shard_turns>{};
+  const auto turns = workers ? workers->report() : durable::turns_report{};
   for (const auto& shard : here.shards) {
     auto& added = out.shards[group_of(shard)] = health_of_shard(shard);
-    const auto led = std::ranges::find(turns, shard.shard, &durable::shard_turns::shard);
-    if (led != turns.end()) add_turns_to(added, *led);
+    const auto led = std::ranges::find(turns.shards, shard.shard, &durable::shard_turns::shard);
+    if (led != turns.shards.end()) add_turns_to(added, *led);
     if (shard.clock.state == durable::clock_state::disagreeing) out.do_clocks_disagree = true;
   }
-  report.update([&](health::node_report& all) { all.apps[name] = std::move(out); });
+  report.update([&](health::node_report& all) {
+    all.apps[name] = std::move(out);
+    if (!turns.shards.empty()) all.workers[name] = health_of_workers(turns);
+  });
   for (const auto& shard : here.shards) {
     if (shard.is_leading) add_shard_details(app, shard, group_of(shard), report);
   }

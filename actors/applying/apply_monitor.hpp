@@ -39,8 +39,8 @@ struct version_range {
 struct peer_advice {
   raft::node_id successor{};         ///< a healthy voter that can lead instead of a faulty replica
   bool is_majority_healthy = false;  ///< the group can serve without this faulty replica
-  std::uint32_t version_to_activate = 0;  ///< 0: none
-  std::set<entry_id> suspended{};         ///< entries at which some replica is suspended
+  std::uint32_t version_to_activate = 0;     ///< 0: none
+  std::set<entry_id> suspended{};            ///< entries at which some replica is suspended
   std::set<raft::node_id> out_of_service{};  ///< peers; filled only for a faulty replica
   std::set<raft::log_index> skipped{};       ///< each healthy peer's last skip; likewise
   friend bool operator==(const peer_advice&, const peer_advice&) = default;

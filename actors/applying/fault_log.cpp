@@ -75,7 +75,7 @@ std::uint64_t program_hash() {
         const auto id = build_id_of(*object);
         out += id;
         const char* path = *object->dlpi_name == '\0' ? "/proc/self/exe" : object->dlpi_name;
-        struct stat file {};
+        struct stat file{};
         if (id.empty() && ::stat(path, &file) == 0) {
           out += std::to_string(file.st_size) + " " + std::to_string(file.st_mtime);
         }

@@ -116,7 +116,7 @@ void processor_call::report_crash() const noexcept {
 void report_processor_crashes() {
   static std::once_flag once;
   std::call_once(once, [] {
-    struct sigaction ours {};
+    struct sigaction ours{};
     ours.sa_sigaction = on_fatal_signal;
     ours.sa_flags = SA_SIGINFO | SA_ONSTACK;
     sigemptyset(&ours.sa_mask);

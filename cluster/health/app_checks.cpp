@@ -17,6 +17,8 @@ constexpr std::uint64_t effect_attempts_max = 3;
 constexpr std::uint64_t time_ahead_ms_max = 10'000;
 /// A shorter pause by a shard is ordinary flow control.
 constexpr std::uint64_t pause_ms_max = 60'000;
+/// After a change of leader or version, a running worker has reached the shard by then.
+constexpr std::uint64_t unserved_ms_max = 10'000;
 /// A gap cannot be repaired, so it is reported for a limited time.
 constexpr std::uint64_t gap_age_ms_max = 86'400'000;
 
@@ -53,8 +55,7 @@ class app_check {
     for (const auto& [group, shard] : app.shards) {
       // A replica with a problem is behind, and check_processors() explains why.
       const auto* replica = lookup(node.replicas, group);
-      if (replica != nullptr &&
-          std::ranges::any_of(replica->problems, &replica_problem::impairs_replica)) {
+      if (replica != nullptr && replica->is_impaired()) {
         has_faulty_replica = true;
         continue;
       }
@@ -67,6 +68,7 @@ class app_check {
     if (!app.problem.empty() && !has_faulty_replica) {
       problems_[{app.has_schema_conflict, app.problem}].insert(node.id);
     }
+    if (const auto* workers = lookup(node.workers, name_)) add(*workers);
     oldest_versions_[node.id] = app.oldest_version;
     for (const auto& one : app.overdue) overdue_[{one.effect, one.node}] = &one;
     do_clocks_disagree_ = do_clocks_disagree_ || app.do_clocks_disagree;
@@ -83,7 +85,9 @@ class app_check {
            remedy("start any node that is down, and on each machine: timedatectl set-ntp true"));
     }
     if (!check_state()) return;
+    check_workers();
     if (const auto* shard = longest_without_worker()) return note_no_worker(*shard);
+    if (workers_.unserved_ms > unserved_ms_max) note_no_worker();
     check_queues();
     check_turns();
   }
@@ -103,6 +107,16 @@ class app_check {
   }
 
  private:
+  void add(const workers_report& one) {
+    workers_.version = std::max(workers_.version, one.version);
+    workers_.unserved_ms = std::max(workers_.unserved_ms, one.unserved_ms);
+    workers_.hung.insert(one.hung.begin(), one.hung.end());
+    workers_.held_actors += one.held_actors;
+    if (one.held_actors == 0) return;
+    workers_.held_actor = one.held_actor;
+    workers_.held_for = one.held_for;
+  }
+
   void note(finding_kind kind, const std::string& what, const remedy& fix,
             const node_set& on = {}) const {
     const auto where = on.empty() ? "" : " on " + node_names(on);
@@ -115,14 +129,14 @@ class app_check {
   }
 
   template <class Number>
-  [[nodiscard]] std::uint64_t total(Number shard_report::*count) const {
+  [[nodiscard]] std::uint64_t total(Number shard_report::* count) const {
     std::uint64_t sum = 0;
     for (const auto& [group, shard] : shards_) sum += shard->*count;
     return sum;
   }
 
   /// The longest that any shard has been waiting since this time.
-  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::*since_ms) const {
+  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::* since_ms) const {
     std::uint64_t longest = 0;
     for (const auto& [group, shard] : shards_) {
       longest = std::max(longest, ms_between(shard->*since_ms, shard->cluster_time_ms));
@@ -131,7 +145,7 @@ class app_check {
   }
 
   /// The shard with the highest value; null unless that is above `limit`.
-  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::*value,
+  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::* value,
                                             std::uint64_t limit) const {
     const shard_report* found = nullptr;
     for (const auto& [group, shard] : shards_) {
@@ -180,7 +194,7 @@ class app_check {
   }
 
   void check_queues() const {
-    const auto check = [this](std::uint64_t shard_report::*since_ms, std::uint64_t ms_max,
+    const auto check = [this](std::uint64_t shard_report::* since_ms, std::uint64_t ms_max,
                               const char* what, const remedy& fix) {
       const auto ms = longest_ms(since_ms);
       if (ms <= ms_max) return;
@@ -208,14 +222,40 @@ class app_check {
     return longest;
   }
 
+  [[nodiscard]] remedy start_worker(const std::string& version) const {
+    return remedy().ctl("start a worker of version " + version + ", and check that it appears: ",
+                        {"app", "workers", name_});
+  }
+
   void note_no_worker(const shard_report& longest) const {
-    const auto version = std::to_string(longest.version);
+    const auto version = std::to_string(workers_.version == 0 ? longest.version : workers_.version);
     note(kind_named("no_worker"),
          "work waits, and no worker of version " + version + " is running (waiting actors: " +
              std::to_string(total(&shard_report::waiting_actors)) + "; the first for " +
              seconds_text(longest.waiting_ms) + ")",
-         remedy().ctl("start a worker of version " + version + ", and check that it appears: ",
-                      {"app", "workers", name_}));
+         start_worker(version));
+  }
+
+  void note_no_worker() const {
+    const auto version = std::to_string(workers_.version);
+    note(kind_named("no_worker"),
+         "it cannot handle calls, because it has had no worker of version " + version + " for " +
+             seconds_text(workers_.unserved_ms),
+         start_worker(version));
+  }
+
+  void check_workers() const {
+    for (const auto& [worker, why] : workers_.hung) {
+      note(kind_named("worker_hung"), "worker " + worker + " gets no work, because " + why,
+           remedy().ctl("read its log, and restart it. To see its turns: ",
+                        {"app", "workers", name_}));
+    }
+    if (workers_.held_actors == 0) return;
+    note(kind_named("held_work"),
+         "work waits for " + workers_.held_for + ", which version " +
+             std::to_string(workers_.version) + " lacks (actors: " +
+             std::to_string(workers_.held_actors) + "; one is " + workers_.held_actor + ")",
+         remedy().ctl("deploy or activate a version that has it: ", {"app", "versions", name_}));
   }
 
   void check_turns() const {
@@ -359,6 +399,7 @@ class app_check {
   std::map<std::pair<bool, std::string>, node_set> problems_;  ///< true: a schema conflict
   std::map<std::pair<std::string, node_id>, const overdue_report*> overdue_;
   std::map<node_id, std::uint32_t> oldest_versions_;
+  workers_report workers_;
   bool do_clocks_disagree_ = false;
 };
 

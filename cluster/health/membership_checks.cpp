@@ -105,7 +105,7 @@ std::vector<std::string> unexplained(std::vector<std::string> groups, const node
   if (node == nullptr || node->replicas.empty()) return groups;
   std::erase_if(groups, [node](const std::string& group) {
     const auto* replica = lookup(node->replicas, group);
-    return replica == nullptr || !replica->problems.empty();
+    return replica == nullptr || replica->is_impaired();
   });
   return groups;
 }
@@ -256,8 +256,7 @@ void check_readiness(const node_report& node, const cluster_picture& cluster, fi
     if (replica == nullptr) return false;
     const auto* app = lookup(node.apps, replica->app);
     return (app != nullptr && app->has_schema_conflict && reason.ends_with(app->problem)) ||
-           std::ranges::any_of(replica->problems,
-                               [](const auto& p) { return p.kind != "replies_differ"; });
+           replica->is_impaired();
   });
   if (reasons.empty()) return;
   auto evidence = node_name(node.id) + ": " + first_few(reasons);

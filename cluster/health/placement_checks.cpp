@@ -66,7 +66,7 @@ std::optional<std::vector<node_id>> leaderless_voters(const cluster_picture& clu
   for (const auto* node : cluster.nodes()) {
     const auto* replica = lookup(node->replicas, name);
     if (replica == nullptr) continue;
-    if (!replica->leader.is_none() || replica->is_electing || !replica->problems.empty() ||
+    if (!replica->leader.is_none() || replica->is_electing || replica->is_impaired() ||
         (app == nullptr && cluster.is_unready(*node, name))) {
       return std::nullopt;
     }
@@ -257,7 +257,7 @@ void check_app_versions(const cluster_picture& cluster, findings& out) {
   std::set<std::string> explained;  // pinned on purpose, or reported as a problem
   for (const auto* node : cluster.nodes()) {
     for (const auto& [name, replica] : node->replicas) {
-      if (replica.pinned_version != 0 || !replica.problems.empty()) explained.insert(replica.app);
+      if (replica.pinned_version != 0 || replica.is_impaired()) explained.insert(replica.app);
     }
   }
   for (const auto& [name, app] : cluster.placement().apps) {

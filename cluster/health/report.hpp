@@ -3,6 +3,7 @@
 // report keeps its default, which no rule takes for a fault.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -54,6 +55,10 @@ struct replica_report {
   std::uint32_t highest_version = 1;              ///< of the processor; 0: it only stores the log
   std::uint32_t pinned_version = 0;
   std::vector<replica_problem> problems{};
+
+  [[nodiscard]] bool is_impaired() const {
+    return std::ranges::any_of(problems, &replica_problem::impairs_replica);
+  }
 };
 
 /// A groups::rejection.
@@ -120,6 +125,16 @@ struct app_report {
   std::uint32_t oldest_version = 0;              ///< that this node's program supports
 };
 
+/// About the shards of a worker app that the node leads; see durable::turns_report.
+struct workers_report {
+  std::uint32_t version = 0;      ///< the active one
+  std::uint64_t unserved_ms = 0;  ///< the longest that one of them has had no worker
+  std::uint64_t held_actors = 0;
+  std::string held_actor{};                   ///< TYPE/KEY of one of them
+  std::string held_for{};                     ///< what the active version lacks for it
+  std::map<std::string, std::string> hung{};  ///< why each of these workers gets no work
+};
+
 // The readiness reasons of a node that cannot write. No group's name has a space.
 inline constexpr std::string_view disk_full_reason =
     "data directory: the disk is full or over its quota";
@@ -161,6 +176,7 @@ struct node_report {
   std::map<std::string, std::string> fingerprints{};  ///< of the secret ones
   std::map<std::string, app_report> apps{};           ///< that its program adds
   machine_report machine{};
+  std::map<std::string, workers_report> workers{};  ///< by app; sent only from `level` 4
 };
 
 // ---- the directory -----------------------------------------------------------------------------

@@ -103,6 +103,15 @@ void fields(auto& f, codec::is<app_report> auto& m) {
   f("oldest_version", m.oldest_version);
 }
 
+void fields(auto& f, codec::is<workers_report> auto& m) {
+  f("version", m.version);
+  f("unserved_ms", m.unserved_ms);
+  f("held_actors", m.held_actors);
+  f("held_actor", m.held_actor, as::binary{});
+  f("held_for", m.held_for, as::binary{});
+  f("hung", m.hung, map_of(as::binary{}));
+}
+
 void fields(auto& f, codec::is<machine_report> auto& m) {
   f("time_ms", m.time_ms);
   f("disk_bytes", m.disk_bytes);
@@ -134,6 +143,8 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("fingerprints", m.fingerprints, map_of());
   f("apps", m.apps, map_of(as::tuple{6}));
   f("machine", m.machine, as::tuple{11});
+  // After the array of 16, which is all that the releases without level 4 can read.
+  if (m.level >= 4) f("workers", m.workers, map_of(as::tuple{6}));
 }
 
 std::string encode_report(const node_report& report) {

@@ -94,8 +94,8 @@ std::string without_unknown(const schema& earlier, const schema_type& type, std:
 }
 
 /// Finds the old element from which each element of a changed list has come. Elements have no
-/// identity, so it pairs equal ones, then those with a field that identifies them, and then the rest
-/// by their place.
+/// identity, so it pairs equal ones, then those with a field that identifies them, and then the
+/// rest by their place.
 class element_origins {
  public:
   static constexpr std::size_t none = SIZE_MAX;

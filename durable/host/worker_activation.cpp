@@ -41,8 +41,9 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
 
   void start() {
     if (!host_->has_level_4()) {
-      return refuse("activating a version needs feature level 4. Upgrade every node, then run "
-                    "troupectl finish-upgrade");
+      return refuse(
+          "activating a version needs feature level 4. Upgrade every node, then run "
+          "troupectl finish-upgrade");
     }
     host_->versions([self = shared_from_this()](raft::expected<versions_reply, error> all) {
       if (!all) return self->fail(all.error());
@@ -108,10 +109,10 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
                      by_.account.empty() ? "" : ", " + printable(by_.account));
     const actors::gather<error> all([self = shared_from_this()](const error& why) {
       if (why.code == error_code::ok) return self->done_(self->outcome_);
-      self->fail({error_code::outcome_unknown,
-                  self->name() + " is active in some shards, but: " + why.message +
-                      ". Repeat the command",
-                  {}});
+      self->fail(
+          {error_code::outcome_unknown,
+           self->name() + " is active in some shards, but: " + why.message + ". Repeat the command",
+           {}});
     });
     const auto note = [](error& first, const result& r) {
       if (!r && first.code == error_code::ok) first = r.error();

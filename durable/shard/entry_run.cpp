@@ -37,8 +37,8 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
       w_(w),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
-      scope_{app, active, w.batch, w.record, w.limits, entry_id_, w.unrecorded, w.decoded,
-             w.earlier},
+      scope_{app,       active,       w.batch,   w.record, w.limits,
+             entry_id_, w.unrecorded, w.decoded, w.earlier},
       work_(scope_, active, w, is_skipped),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;

@@ -27,8 +27,8 @@ std::string lacked_for_item(const state_view& view, const schema& earlier, const
   const auto handler = find_handler(earlier, type, item.name);
   if (!handler) return name;
   if (item.failure.code != error_code::ok) return {};
-  const auto found = known_part_of(
-      earlier, is_response ? (*handler)->result : (*handler)->message, item.payload);
+  const auto found =
+      known_part_of(earlier, is_response ? (*handler)->result : (*handler)->message, item.payload);
   if (found.has_unknown_name) return "an enum value for " + name;
   return found.has_unknown_field && !is_response ? "a parameter of " + name : "";
 }

@@ -176,8 +176,9 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (const auto needs = level_of(sent->command);
       needs > std::max(entry.level, codec::group_level::level_2)) {
     // Retriable: its sender has seen that level elsewhere, so this shard is about to follow.
-    return failed_reply(error_code::no_leader, "the shard is not at feature level " +
-                                                   std::to_string(static_cast<int>(needs)) + " yet");
+    return failed_reply(
+        error_code::no_leader,
+        "the shard is not at feature level " + std::to_string(static_cast<int>(needs)) + " yet");
   }
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");

@@ -88,9 +88,10 @@ raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const a
   if (scope.earlier != nullptr) {
     const auto lacked = lacked_for_state(*scope.earlier, query.actor.type, read.state);
     if (!lacked.empty()) {
-      return raft::unexpected(error{
-          error_code::refused,
-          "version " + std::to_string(read.basis.version) + " does not know " + lacked, {}});
+      return raft::unexpected(
+          error{error_code::refused,
+                "version " + std::to_string(read.basis.version) + " does not know " + lacked,
+                {}});
     }
   }
   read.basis.items = 1;

@@ -30,7 +30,8 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   if (scope_.earlier != nullptr && !keeps_state && record_.revision != 0) {
     const auto& type = scope_.earlier->actors.at(actor_.type).state;
     state = keep_unknown_fields(*scope_.earlier, type, record_.state, state);
-    const auto why = check_value_size("the state, with the fields of later versions,", state.size());
+    const auto why =
+        check_value_size("the state, with the fields of later versions,", state.size());
     if (why.code != error_code::ok) return {how::failed, as_final(why)};
   }
   try {

@@ -111,8 +111,8 @@ class dispatcher {
     std::uint32_t shard = 0;
     turn_basis basis{};
     std::size_t bytes = 0;
-    std::size_t in_transit = 0;   ///< see worker_load::add(); 0 once it has left the window
-    std::uint64_t listed_ms = 0;  ///< at first, when it should have arrived
+    std::size_t in_transit = 0;        ///< see worker_load::add(); 0 once it has left the window
+    std::uint64_t listed_ms = 0;       ///< at first, when it should have arrived
     std::uint64_t lost_ms = never_ms;  ///< when it ends, unless it is listed
     std::uint64_t timeout_ms = 0;
     std::uint64_t deadline_ms = 0;

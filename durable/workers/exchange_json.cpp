@@ -364,9 +364,8 @@ raft::expected<parsed_exchange, error> parse_exchange(
     };
     each(in.list("running", running_turns_max),
          [&](const nlohmann::json& one) { request.running.push_back(named_in(one, "running")); });
-    each(in.list("finished", finished_turns_max), [&](const nlohmann::json& one) {
-      read_finished({one, "finished"}, out);
-    });
+    each(in.list("finished", finished_turns_max),
+         [&](const nlohmann::json& one) { read_finished({one, "finished"}, out); });
     if (const auto* const alone = in.find("alone")) {
       each({alone, 1}, [&](const nlohmann::json& one) { request.alone = named_in(one, "alone"); });
     }

@@ -136,7 +136,7 @@ class relay {
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;
     std::uint64_t gone_ms = never_ms;  ///< unless it connects again before
-    bool has_news = false;  ///< for the worker
+    bool has_news = false;             ///< for the worker
     bool is_gone = false;
     std::size_t committing = 0;  ///< proposals
   };

@@ -92,8 +92,7 @@ void fields(auto& f, codec::is<turns_report> auto& m) {
   f("finished_ms", m.finished_ms);
   f("lost_turns", m.lost_turns);
   f("timed_out_turns", m.timed_out_turns);
-  const bool has_details =
-      final_part(f, m.has_details && !(m.workers.empty() && m.shards.empty()));
+  const bool has_details = final_part(f, m.has_details && !(m.workers.empty() && m.shards.empty()));
   f.set(m.has_details, has_details);
   if (!has_details) return;
   for (auto& worker : m.workers) {

@@ -86,6 +86,10 @@ struct worker_report {
   std::string problem{};  ///< why it gets no turns
 };
 
+/// The only worker_report::problem that is no fault.
+inline constexpr std::string_view superseded_problem =
+    "it was superseded, and stops when its turns have ended";
+
 /// A turn or query that a worker has.
 struct running_turn {
   actor_address actor{};

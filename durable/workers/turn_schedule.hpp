@@ -92,7 +92,7 @@ class turn_schedule {
   std::optional<std::string> scan_from_ = "";
   bool is_scanning_ = false;
   std::size_t read_since_scan_ = 0;  ///< actors
-  bool has_overflowed_ = false;  ///< since the scan began
+  bool has_overflowed_ = false;      ///< since the scan began
 };
 
 }  // namespace troupe::durable

@@ -19,7 +19,7 @@ std::string known_worker::problem() const {
     return "its event loop has been blocked for " + std::to_string(blocked.ms / 1'000) + " s" +
            (blocked.place.empty() ? "" : " at " + blocked.place);
   }
-  if (is_superseded) return "it was superseded, and stops when its turns have ended";
+  if (is_superseded) return std::string(superseded_problem);
   if (!is_suspect) return {};
   return std::to_string(timeouts) + " of its turns have timed out, and none of another worker";
 }

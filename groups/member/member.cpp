@@ -56,7 +56,10 @@ std::uint64_t draw_lineage(const node_facts& facts, raft::group_id group, raft::
 bool may_use_reserve(const services& node, const group_spec& spec, const raft::bytes& command,
                      bool in_session) {
   if (!spec.gate || !node.room->can_delete()) return false;
-  if (!in_session) return spec.gate->frees_space(command.view());
+  if (!in_session) {
+    return spec.gate->frees_space(command.view()) ||
+           (!node.room->is_spent() && spec.gate->finishes_deletion(command.view()));
+  }
   const auto inner = codec::decode_session(command);
   return inner && spec.gate->frees_space(inner->command.view());
 }

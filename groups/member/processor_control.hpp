@@ -44,7 +44,8 @@ class processor_control {
   replica of_;
   std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
   clock::time_point next_hand_over_{};               ///< of a faulty replica, at the earliest
-  /// The term in which the replicas were asked to halt, until the decision is applied or has failed.
+  /// The term in which the replicas were asked to halt, until the decision is applied or has
+  /// failed.
   std::weak_ptr<const raft::term> halt_round_;
 };
 

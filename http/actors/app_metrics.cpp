@@ -159,7 +159,7 @@ void add_app_table(std::span<const metrics::metric_of<local_app>> table,
 }
 
 metrics::MetricFamily queue_family(const named_reports& reports, const char* name, const char* help,
-                                   std::uint64_t durable::queue_size::*measure) {
+                                   std::uint64_t durable::queue_size::* measure) {
   using status = durable::shard_status;
   constexpr std::pair<const char*, durable::queue_size status::*> queues[] = {
       {"messages", &status::messages},

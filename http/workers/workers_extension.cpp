@@ -158,15 +158,15 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
   }
   request.account = call->user();
   watch_connection(*call, *host, request.worker);
-  const auto current = std::make_shared<const worker_call>(
-      worker_call{call,
-                  host,
-                  {.worker = request.worker,
-                   .app = request.app,
-                   .account = request.account,
-                   .held_bytes_max = request.held_bytes_max,
-                   .blocked = request.blocked},
-                  std::move(parsed.problems)});
+  const auto current =
+      std::make_shared<const worker_call>(worker_call{call,
+                                                      host,
+                                                      {.worker = request.worker,
+                                                       .app = request.app,
+                                                       .account = request.account,
+                                                       .held_bytes_max = request.held_bytes_max,
+                                                       .blocked = request.blocked},
+                                                      std::move(parsed.problems)});
   const bool may_wait = request.capacity != 0;
   auto abandon = host->exchange(std::move(request), [current](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
@@ -211,8 +211,8 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
   if (!host) return not_registered(call);
   const bool is_inline = call->request().body.size() <= inline_json_bytes_max;
   const auto work = [call, name, on, host, may_fetch, is_inline] {
-    auto parsed = durable::parse_exchange(
-        call->request().body, [&](const std::string& key) { return host->find(key); });
+    auto parsed = durable::parse_exchange(call->request().body,
+                                          [&](const std::string& key) { return host->find(key); });
     if (!parsed) return call->respond(answer_of(parsed.error()));
     if (!parsed->request.app) {
       return may_fetch ? fetch_registration(call, name, on, host, *parsed) : not_registered(call);

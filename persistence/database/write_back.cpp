@@ -207,6 +207,8 @@ status write_back::write(const groups& held) {
       logs.push_back(log);
     }
     if ((i + 1 < held.size() && bytes < part_bytes) || staged.empty()) continue;
+    // The time limit is for a part, because a round has no limit on its size.
+    if (options_.writing) options_.writing(true);
     auto outcome = write_part(std::exchange(of_groups, {}), std::exchange(discarded, {}));
     if (!outcome.ok()) return outcome;
     for (const auto& group : std::exchange(staged, {})) held_bytes_ -= group->end_writing();

@@ -48,18 +48,17 @@ class WorkerStatusTest(unittest.TestCase):
         name = f'{name}{{app="{self.app}"{rest}}}'
         return [found[name] for found in map(app_series, self.cluster.nodes) if name in found]
 
-    def test_only_work_without_a_worker_is_a_finding_and_no_node_is_unready(self):
+    def test_an_app_without_a_worker_is_critical_and_no_node_is_unready(self):
         worker = self.register("waiting")
         self.cluster.wait_ready()
         wait_until(lambda: self.series("running") == [1] * 3, "the shards")
-        self.assertEqual(self.findings(), [])
         self.assertEqual(self.series("workers"), [0] * 3)
         runs = {"type": "Counter", "handler": "add", "outcome": "returned"}
         self.assertEqual(self.series("handler_runs_total", **runs), [0] * 3)
 
         self.send("a")
         finding, = wait_until(self.findings, "the finding")
-        self.assertEqual((finding["kind"], finding["severity"]), ("no_worker", "warning"))
+        self.assertEqual((finding["kind"], finding["severity"]), ("no_worker", "critical"))
         self.assertIn("start a worker of version 1", self.printed("doctor"))
         self.assertRegex(self.printed("app", "list"), r"waiting .* no worker\n")
         self.assertEqual(sum(self.series("waiting_actors")), 1)
@@ -95,7 +94,8 @@ class WorkerStatusTest(unittest.TestCase):
 
             shown = wait_until(settled, "one running turn")
             self.assertEqual(shown["workers"],
-                             [{"name": name, "version": 1, "node": 2, "running_turns": 1}])
+                             [{"name": name, "version": 1, "node": 2, "running_turns": 1,
+                               "problem": None}])
             turn, = shown["turns"]
             self.assertEqual((turn["actor"], turn["handler"], turn["worker"]),
                              ({"type": "Counter", "key": "a"}, "add", name))

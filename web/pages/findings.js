@@ -46,7 +46,7 @@ function affectedBy({ kind, node, group, app }) {
  * A remedy is advice with commands in it. Only those that the server lists are offered for copying.
  * @param {Finding} finding
  */
-function remedyOf({ remedy, commands }) {
+function remedyOf({ remedy, commands = [] }) {
   /** @param {string} text */
   const advice = (text) => text && h("p", {}, text);
   let rest = remedy;

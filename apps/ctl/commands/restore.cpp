@@ -64,7 +64,7 @@ class restore_run {
   outcome run() {
     if (auto whole = check_whole_apps(given_.groups); !whole) return whole;
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
-    struct stat found {};
+    struct stat found{};
     if (input_ < 0 || ::fstat(input_, &found) != 0) {
       return file_fails(given_.file, "cannot be read");
     }
@@ -179,12 +179,8 @@ class restore_run {
     backup_ = hash_text(codec::checksum64(codec::backup_writer().begin(head), groups.dump()));
     // The cluster that was backed up ran without them, so this one may, too.
     if (given_.groups.empty()) optional_ = head.unregistered;
-    json body{{"backup", backup_},
-              {"groups", std::move(groups)},
-              {"replace", given_.replace},
-              {"optional", optional_},
-              {"level", head.level},
-              {"reshard", true}};
+    json body{{"backup", backup_},     {"groups", std::move(groups)}, {"replace", given_.replace},
+              {"optional", optional_}, {"level", head.level},         {"reshard", true}};
     for (const auto& app : head.apps) {
       if (!is_selected(app.name)) continue;
       apps_.push_back(app);
@@ -439,12 +435,12 @@ class restore_run {
   std::uint64_t read_ = 0;
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
-  std::string backup_;                 ///< identifies the backup and the chosen groups
+  std::string backup_;                   ///< identifies the backup and the chosen groups
   std::vector<codec::backup_app> apps_;  ///< the selected ones
-  std::vector<std::string> optional_;  ///< groups that the cluster need not have
-  std::vector<std::string> left_out_;  ///< those of them that it does not have
-  bool is_repeated_ = false;           ///< an earlier command has restored this backup
-  std::optional<json> listed_apps_;    ///< after the restore
+  std::vector<std::string> optional_;    ///< groups that the cluster need not have
+  std::vector<std::string> left_out_;    ///< those of them that it does not have
+  bool is_repeated_ = false;             ///< an earlier command has restored this backup
+  std::optional<json> listed_apps_;      ///< after the restore
   progress_line line_;
 };
 

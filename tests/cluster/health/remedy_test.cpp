@@ -82,6 +82,7 @@ std::vector<fault> faults_of_apps() {
       [](survey& s) { s.nodes[0].apps["shop"].has_schema_conflict = true; },
       [](survey& s) { s.nodes[0].apps["shop"].overdue = {{"pay", two, 1, 9}}; },
       [](survey& s) { s.nodes[0].apps["shop"].oldest_version = 2; },
+      [](survey& s) { s.nodes[0].workers["shop"] = {1, day_ms, 1, "t/k", "f", {{"w", "why"}}}; },
       in_shard([](auto& s) { s.is_stopped = true; }),
       in_shard([](auto& s) { s.is_restore_unfinished = true; }),
       in_shard([](auto& s) { s.time_ms = now_ms + day_ms; }),

@@ -54,7 +54,12 @@ TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
   report.apps["shop"].overdue = {{"pay", two, 1, 2}};
   report.apps["shop"].shards["shop:0"].pauses["operator"] = {1, 2, "t/k"};
   report.apps["shop"].shards["shop:0"].retried_actor = "t/\xff";
+  const auto of_level_3 = encode_report(report);
+  report.workers["shop"] = {2, 3, 4, "t/\xff", "handler t.f", {{"web-1", "why"}}};
+  CHECK(encode_report(report) == of_level_3);
+  report.level = 4;
   const auto bytes = encode_report(report);
+  CHECK(decode_report(bytes).value().workers.at("shop").hung.at("web-1") == "why");
   CHECK(encode_report(decode_report(bytes).value()) == bytes);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     REQUIRE_FALSE(decode_report(bytes.substr(0, size)));

@@ -16,7 +16,7 @@ TEST_CASE("a healthy cluster has no finding, even if an older node omits its mac
 }
 
 TEST_CASE("a finding names the node whose machine is out of bounds") {
-  const auto with = [](std::uint64_t machine_report::*field, std::uint64_t value) {
+  const auto with = [](std::uint64_t machine_report::* field, std::uint64_t value) {
     auto seen = healthy();
     seen.nodes[1].machine.*field = value;
     return only_finding(seen);
@@ -327,7 +327,7 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
     }
     return seen;
   };
-  const auto with_value = [&with](std::uint64_t shard_report::*field, std::uint64_t value) {
+  const auto with_value = [&with](std::uint64_t shard_report::* field, std::uint64_t value) {
     return only_finding(with([&](auto&, auto& shard) { shard.*field = value; }));
   };
   const auto with_pause = [&with](const char* reason, const pause_report& pause) {
@@ -362,15 +362,11 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
              Contains("troupectl app start shop"));
   CHECK_THAT(only_finding(with([](auto&, s& x) { x.is_stopped = x.is_restore_unfinished = true; })),
              Contains("with --replace") && !Contains("app start"));
-  CHECK_THAT(only_finding(with([](app_report& app, auto&) {
-               app = {"x differs", true};
-             })),
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) { app = {"x differs", true}; })),
              Contains("schema_conflict: app shop on nodes 1, 2, 3: x"));
   CHECK_THAT(only_finding(with([](app_report& app, auto&) { app.do_clocks_disagree = true; })),
              Contains("set-ntp"));
-  CHECK_THAT(only_finding(with([](app_report& app, auto&) {
-               app.overdue = {{"pay", two, 1, 9}};
-             })),
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) { app.overdue = {{"pay", two, 1, 9}}; })),
              Contains("attempts of pay are overdue on node 2"));
 }
 
@@ -400,6 +396,26 @@ TEST_CASE("a worker app is reported only if its work waits for no worker, or for
   CHECK_THAT(only_finding(with(sender, receiver)), Contains("no_worker"));
   sender.pauses["operator"] = {1, 5};
   CHECK_THAT(lines_of(with(sender, receiver)), Contains("an operator has paused"));
+}
+
+TEST_CASE("the leaders' reports on an app's workers are combined") {
+  const auto with = [](const workers_report& first, const workers_report& second = {}) {
+    auto seen = placed();
+    seen.nodes[0].apps["shop"] = seen.nodes[1].apps["shop"] = {};
+    seen.nodes[0].workers["shop"] = first;
+    seen.nodes[1].workers["shop"] = second;
+    return seen;
+  };
+  CHECK(lines_of(with({.version = 2, .unserved_ms = 10'000})).empty());
+  const auto idle = with({.version = 2}, {.version = 2, .unserved_ms = 11'000});
+  CHECK_THAT(only_finding(idle), Contains("no_worker") && Contains("version 2 for 11 s"));
+  CHECK(diagnose(idle).findings.at(0).kind.level == severity::critical);
+  const workers_report hung{.hung = {{"web-1", "it is blocked"}}};
+  CHECK_THAT(only_finding(with(hung, hung)),
+             Contains("worker_hung") && Contains("web-1 gets no work, because it is blocked"));
+  const workers_report held{1, 0, 2, "t/k", "handler t.f"};
+  CHECK_THAT(only_finding(with(held, held)),
+             Contains("held_work") && Contains("handler t.f, which version 1 lacks (actors: 4"));
 }
 
 TEST_CASE("a shard's leader is believed over a follower that is behind") {

@@ -48,9 +48,9 @@ class test_worker {
       : app_(std::make_shared<durable::registration>(
             durable::parse_registration("tallies", described).value())) {
     REQUIRE(eventually([&] {
-      return awaited<groups::registration_result>([&](const auto& done) {
-               groups::register_worker_app(on, {"tallies", 1}, done);
-             }).has_value();
+      return awaited<groups::registration_result>(
+                 [&](const auto& done) { groups::register_worker_app(on, {"tallies", 1}, done); })
+          .has_value();
     }));
     host_ = durable::find_app(on, "tallies")->workers();
     REQUIRE(eventually([&] {

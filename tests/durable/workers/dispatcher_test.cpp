@@ -180,7 +180,8 @@ TEST_CASE("an item that blocks every worker without being named becomes a dead l
   n.call("a");
   for (int i = 0; i < 8; ++i) {
     const auto worker = std::to_string(i);
-    const auto turn = n.send({.worker = worker, .capacity = 1, .timeouts = {{"Log", 900}}}).turns.at(0);
+    const auto turn =
+        n.send({.worker = worker, .capacity = 1, .timeouts = {{"Log", 900}}}).turns.at(0);
     CHECK(turn.is_alone == (i >= 3));
     n.send({.worker = worker, .alone = turn.is_alone ? turn.lease : 0, .blocked = {1'000}});
     n.wait(900);

@@ -70,9 +70,9 @@ json after_version_1(const char* stored, const char* changed) {
   described["structs"]["Item"]["tag"] = {{"type", "string"}};
   const auto newest = registered(described)->schema;
   const auto& type = earlier.actors.at("A").state;
-  const auto merged = keep_unknown_fields(earlier, type,
-                                          value_from_json(newest, type, stored).value(),
-                                          value_from_json(earlier, type, changed).value());
+  const auto merged =
+      keep_unknown_fields(earlier, type, value_from_json(newest, type, stored).value(),
+                          value_from_json(earlier, type, changed).value());
   const auto text = value_to_json(newest, type, merged).value();
   CHECK(value_from_json(newest, type, text).value() == merged);
   return json::parse(text);
@@ -145,7 +145,8 @@ TEST_CASE("unknown fields in a list follow their elements") {
 TEST_CASE("work that the earlier version cannot run waits, and other work overtakes it") {
   upgraded_shard s;
   const auto is_parameter = GENERATE(false, true);
-  const auto unknown = is_parameter ? send_to("a", "copy", {{"twice", true}}) : send_to("a", "audit");
+  const auto unknown =
+      is_parameter ? send_to("a", "copy", {{"twice", true}}) : send_to("a", "audit");
   s.handle("sender", {{"actions", {unknown, send_to("a", "copy", {{"line", "second"}})}}});
   s.advance(0);
   REQUIRE(s.activate(s.first).success);
