@@ -101,6 +101,18 @@ run_sdks() {
 
 test_sdk() { run_sdks "apps checks" "$@"; }
 
+# After test_sdk and test_clients.
+test_uptime() {
+  local language
+  if [ "$(id -u)" -ne 0 ] || [ ! -d build/nginx/usr ]; then
+    skip "a bank behind nginx" "it needs root and nginx"
+    return
+  fi
+  for language in python typescript; do
+    sdk_check "$language: uptime" . "$SDK_BIN/python" tests/sdk/uptime_test.py "$language"
+  done | count_lines
+}
+
 # on_runtime PACKAGE: the tests of an SDK with that Python or Node.js from conda-forge.
 on_runtime() {
   local prefix=$TROUPE_ROOT/build/runtimes/${1/=/-} name

@@ -88,6 +88,7 @@ tier_all() {
   stage "long tests with sanitizers" run_ctest asan -R "$(slow_with_sanitizers)"
   stage "unit tests without sanitizers" run_tier sanitized -L ^sanitized
   stage "other clients" test_clients "${SLOWEST_CLIENTS[@]}"
+  stage "a bank behind nginx" test_uptime
   stage "SDKs on other runtimes" test_runtimes
   stage "threads under load" test_stress
   stage "thread sanitizer" test_tsan

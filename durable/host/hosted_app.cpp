@@ -60,7 +60,8 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   [[nodiscard]] std::shared_ptr<worker_host> workers() const override { return shared_.workers; }
   [[nodiscard]] std::shared_ptr<const schema> active_schema(std::uint32_t shard) const override;
   [[nodiscard]] bool knows_schema(std::uint32_t shard) const override;
-  void fetch_schema(std::uint32_t shard, std::function<void(error)> done) override;
+  void fetch_schema(std::uint32_t shard, std::chrono::milliseconds timeout,
+                    std::function<void(error)> done) override;
   void propose(std::uint32_t shard, const shard_command& command, const propose_options& options,
                completion done) override;
   void query(std::uint32_t shard, const shard_query& query, const query_options& options,
@@ -102,7 +103,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   // For a worker app.
   std::atomic<std::shared_ptr<const schema>> newest_fetched_;
   std::atomic<std::uint64_t> refetch_ms_{0};  ///< monotonic
-  std::vector<std::string> groups_;  ///< by shard; constant
+  std::vector<std::string> groups_;           ///< by shard; constant
 
   mutable std::mutex mutex_;
   std::vector<shard_slot> slots_;  ///< by shard
@@ -218,9 +219,11 @@ void app_on_node::keep_schema(std::uint32_t shard, std::shared_ptr<const schema>
   refetch_ms_ = now_ms + 1'000;
 }
 
-void app_on_node::fetch_schema(std::uint32_t shard, std::function<void(error)> done) {
+void app_on_node::fetch_schema(std::uint32_t shard, std::chrono::milliseconds timeout,
+                               std::function<void(error)> done) {
   query(shard, schema_query{},
-        {.consistency = app_->has_workers ? consistency::linearizable : consistency::local},
+        {.timeout = timeout,
+         .consistency = app_->has_workers ? consistency::linearizable : consistency::local},
         [self = shared_from_this(), shard, done = std::move(done)](const result& r) {
           if (!r) return done(r.error());
           if (r->data.size() == 0) {

@@ -4,6 +4,7 @@
 // Thread-safe and non-blocking. Requests are trusted: check permissions and set `caller` first.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -83,7 +84,8 @@ class hosted_app {
   [[nodiscard]] virtual std::shared_ptr<const schema> active_schema(std::uint32_t shard) const = 0;
   /// False if active_schema() needs fetch_schema() first.
   [[nodiscard]] virtual bool knows_schema(std::uint32_t shard) const = 0;
-  virtual void fetch_schema(std::uint32_t shard, std::function<void(error)> done) = 0;
+  virtual void fetch_schema(std::uint32_t shard, std::chrono::milliseconds timeout,
+                            std::function<void(error)> done) = 0;
 
   /// One attempt, forwarded to the shard's leader. Decode the response with decode_reply(). Below
   /// feature level 2 it fails with refused.

@@ -10,7 +10,6 @@
 #include "http/wire/on_strand.hpp"
 #include "http/wire/request_trace.hpp"
 
-
 namespace troupe::http {
 
 namespace {
@@ -85,9 +84,10 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
     const bool is_newer = newest && active->version > called.active->version;
     respond_to_call(call, is_newer ? called_handler{active, *newest} : called, wide)(std::move(r));
   };
-  return [app, shard = app->shard_of(path.actor), respond = std::move(respond)](result r) {
+  return [app, shard = app->shard_of(path.actor), timeout = schema_timeout(call->request()),
+          respond = std::move(respond)](result r) {
     if (!r || app->knows_schema(shard)) return respond(std::move(r));
-    app->fetch_schema(shard, [respond, r](const error& /*failure*/) { respond(r); });
+    app->fetch_schema(shard, timeout, [respond, r](const error& /*failure*/) { respond(r); });
   };
 }
 
@@ -156,9 +156,11 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
 void reject_call(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                  late_checks late, const error& why) {
   if (!late.may_be_behind) return call->respond(answer_of(why));
-  app->fetch_schema(app->shard_of(path.actor), [call, app, path, late](const error& /*failure*/) {
-    call->post([call, app, path, late] { call_by_schema(call, app, path, {late.door}); });
-  });
+  app->fetch_schema(
+      app->shard_of(path.actor), schema_timeout(call->request()),
+      [call, app, path, late](const error& /*failure*/) {
+        call->post([call, app, path, late] { call_by_schema(call, app, path, {late.door}); });
+      });
 }
 
 /// On the connection's strand.

@@ -62,7 +62,7 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   }
   const auto shard = shard_for(*app, *path);
   if (app->knows_schema(shard)) return serve_actor_request(door, call, app, *path);
-  app->fetch_schema(shard, [&door, call, app, path = *path](const error& why) {
+  app->fetch_schema(shard, schema_timeout(r), [&door, call, app, path = *path](const error& why) {
     if (why.code != error_code::ok) return call->respond(answer_of(why));
     call->post([&door, call, app, path] { serve_actor_request(door, call, app, path); });
   });

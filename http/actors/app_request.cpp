@@ -45,6 +45,12 @@ or_refusal<read_parameters> parameters_of_read(const request& r) {
   return read_parameters{*std::move(query), *options, *wide};
 }
 
+std::chrono::milliseconds schema_timeout(const request& r) {
+  const auto usual = query_options{}.timeout;
+  const auto query = read_query(r, usual);
+  return query ? query->timeout : usual;  // the route reports the error
+}
+
 std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::uint32_t shard) {
   if (app->definition().has_workers || app->knows_schema(shard)) return app->active_schema(shard);
   return {app, &app->definition().schema};

@@ -45,6 +45,8 @@ struct read_parameters {
   durable::int64_form wide;
 };
 or_refusal<read_parameters> parameters_of_read(const request& r);
+/// How long the request may wait for hosted_app::fetch_schema().
+std::chrono::milliseconds schema_timeout(const request& r);
 
 /// For values that a shard returns long after its schema was looked up. If this node cannot see
 /// that schema change, it is the program's own, which can read every value of the app.

@@ -248,7 +248,9 @@ void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps) {
     });
     if (!workers) continue;
     // Not awaited, because the shard may have no leader. The surveys usually take longer.
-    if (needs_schema) apps[i]->fetch_schema(0, [](const error& /*why*/) {});
+    if (needs_schema) {
+      apps[i]->fetch_schema(0, query_options{}.timeout, [](const error& /*why*/) {});
+    }
     workers->survey([add_part, listing, i](durable::turns_report turns) {
       listing->turns[i] = std::move(turns);
       add_part();

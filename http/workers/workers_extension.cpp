@@ -40,9 +40,9 @@ struct worker_apps {
   app_registrar registrar;
 
   /// `known_as` is the name of the registration if the worker has sent it to another node.
-  void enroll(const std::string& name, std::string_view json, durable::applicant from,
+  void enroll(const std::string& name, std::string_view body, durable::applicant from,
               const std::string& known_as, const enrolment_callback& done) const {
-    auto parsed = durable::parse_registration(name, json);
+    auto parsed = durable::parse_registration(name, body);
     if (!parsed) return done(raft::unexpected(parsed.error()));
     const auto app = std::make_shared<durable::registration>(*std::move(parsed));
     if (!known_as.empty()) app->instance = durable::instance_named(known_as);
@@ -197,10 +197,10 @@ void fetch_registration(const exchange_ptr& call, const std::string& name,
     call->post([call, name, on] { exchange_turns(call, name, on, false); });
   };
   host->fetch(parsed.registration, [call, name, on, resume, known_as = parsed.registration,
-                                    worker = parsed.request.worker](std::string json) {
-    if (json.empty()) return not_registered(call);
-    post_aside(call, [call, name, on, resume, known_as, worker, json = std::move(json)] {
-      on->enroll(name, json, {call->user(), worker}, known_as, resume);
+                                    worker = parsed.request.worker](std::string body) {
+    if (body.empty()) return not_registered(call);
+    post_aside(call, [call, name, on, resume, known_as, worker, body = std::move(body)] {
+      on->enroll(name, body, {call->user(), worker}, known_as, resume);
     });
   });
 }

@@ -1,11 +1,12 @@
 # Real nodes in virtual time, from seeds: docs/internals/cluster-simulation.md.
 troupe_unit(world machine memory_states network relay_app world)
-troupe_unit(operator COLD advice cluster incidents ledger main workers)
+troupe_unit(operator COLD advice cluster incidents ledger main worker_fleet workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_executable(troupe_simulate_cluster ${sources})
 troupe_compile_together(troupe_simulate_cluster ${sources})
 target_compile_options(troupe_simulate_cluster PRIVATE -Wall -Wextra)
-target_link_libraries(troupe_simulate_cluster PRIVATE troupe::durable RocksDB::rocksdb-shared)
+target_link_libraries(troupe_simulate_cluster PRIVATE troupe::durable RocksDB::rocksdb-shared
+                      nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actors troupe_simulate_cluster)
 # See machine.cpp.
 foreach(symbol _ZNSt6chrono3_V212steady_clock3nowEv _ZNSt6chrono3_V212system_clock3nowEv
@@ -18,8 +19,9 @@ add_test(NAME "cluster: 200 seeds lose no write and recover by following the adv
          COMMAND troupe_simulate_cluster --seeds 1..200)
 add_test(NAME "cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
-foreach(incident broken_link forgotten_pause idle_directory lost_machine never_started
-                 racing_workers removed_processor removed_worker_app stops_during_a_fault)
+foreach(incident broken_link forgotten_pause full_disk hanging_disk idle_directory lost_machine
+                 lost_workers never_started racing_workers removed_processor removed_worker_app
+                 stops_during_a_fault)
   add_test(NAME "cluster: recovers from ${incident}"
            COMMAND troupe_simulate_cluster --seeds 1..8 --only ${incident})
 endforeach()

@@ -131,6 +131,7 @@ std::string actual_fault(cluster& c) {
   if (c.members.size() < 3) return "there are only two nodes";
   registrations registered;
   for (const auto& [name, app] : c.worker_apps) registered.insert(app.registration);
+  if (c.fleet) registered.insert(c.fleet->registration());
   for (const auto id : c.members) {
     if (c.w.worker_apps_on(id) != registered) {
       return "node " + to_string(id) + " lacks a worker app, or keeps one that was removed";
@@ -176,8 +177,7 @@ void remove_member(cluster& c, node_id id) {
       },
       12 * timeout);
   require(is_accepted, command + " is rejected: " + obstacle);
-  c.insist(
-      command, [id](auto& n, const auto& done) { groups::remove_node(n.self, id, done); }, id);
+  c.insist(command, [id](auto& n, const auto& done) { groups::remove_node(n.self, id, done); }, id);
   if (c.w.running().contains(id)) c.w.crash(id);
   c.members.erase(id);
   c.destroyed.erase(id);
@@ -229,6 +229,7 @@ void recover(cluster& c) {
     require(down.empty(),
             "there is no finding, but node " + to_string(id) + " cannot reach " + joined(down));
   }
+  c.require_progress_of_workers(c.members);
 }
 
 }  // namespace troupe::simulated

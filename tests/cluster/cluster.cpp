@@ -23,10 +23,11 @@ cluster::cluster(std::uint64_t seed, bool is_verbose)
     : writes([this](const std::string& why) { w.fail(why); }),
       w(seed, is_verbose, std::bind_front(&ledger::make_processor, &writes)) {}
 
-void cluster::found(bool enables_placement) {
+void cluster::found(bool enables_placement, bool has_workers) {
   const bool has_actors = w.below(4) == 0;
   // Cluster time needs two clocks that agree.
-  if (has_actors) w.clock_spread = std::chrono::milliseconds{500};
+  if (has_actors || has_workers) w.clock_spread = std::chrono::milliseconds{500};
+  w.has_real_workers = has_workers;
   const auto processors = w.below(4);
   if (processors > 0) wanted.processors.insert("orders");
   if (processors > 1) wanted.processors.insert("accounts");
@@ -46,6 +47,13 @@ void cluster::found(bool enables_placement) {
   require(w.pass_until(is_founded, patience), "the cluster is not founded");
   if (enables_placement) {
     propose(placement::enable_placement{3, std::uint64_t{repair_after.count()}});
+  }
+  if (has_workers) {
+    fleet.emplace(w, relay_app{"post", 2});
+    fleet->start_one();
+    fleet->start_one();
+    require(w.pass_until([this] { return fleet->registration() != 0; }, patience),
+            "no worker can register");
   }
   keep_writing();
   watch_lost_nodes();
@@ -137,6 +145,21 @@ names cluster::groups() const {
   return all;
 }
 
+names cluster::shards_of_fleet() const {
+  names all;
+  for (std::uint32_t shard = 0; fleet && shard < fleet->app().shards; ++shard) {
+    all.insert(codec::shard_group_name(fleet->app().name, shard, fleet->app().shards));
+  }
+  return all;
+}
+
+names cluster::written_groups() const {
+  auto all = groups();
+  all.erase(std::string(codec::directory_group_name));
+  all.merge(shards_of_fleet());
+  return all;
+}
+
 /// The directory is only read, so that it can be idle.
 void cluster::write(node_id via, const std::string& group, std::function<void(bool)> done) {
   w.on(via, [&](const node_access& n) {
@@ -150,8 +173,8 @@ void cluster::write(node_id via, const std::string& group, std::function<void(bo
       writes.end_write(group, command, outcome);
       done(outcome.has_value());
     };
-    if (const auto shard = relay_of(group)) {
-      return shop().call(n.self, *shard, command, 2 * timeout, end);
+    if (const auto relay = relay_of(group)) {
+      return relay->first.call(n.self, relay->second, command, 2 * timeout, end);
     }
     propose_options options;
     options.timeout = 2 * timeout;
@@ -162,8 +185,7 @@ void cluster::write(node_id via, const std::string& group, std::function<void(bo
 void cluster::keep_writing() {
   if (!are_clients_active_) return;
   w.after(w.up_to(2 * timeout), [this] { keep_writing(); });
-  auto all = groups();
-  all.erase(std::string(codec::directory_group_name));
+  const auto all = written_groups();
   const auto& group = *std::next(all.begin(), static_cast<std::ptrdiff_t>(w.below(all.size())));
   if (const auto up = w.running(); !up.empty()) write(w.one_of(up), group, [](bool) {});
 }
@@ -186,10 +208,9 @@ names cluster::unavailable(names groups, const node_set& via, duration limit) {
 void cluster::verify_writes() {
   are_clients_active_ = false;
   require(w.pass_until([this] { return writes_in_flight_ == 0; }, patience), "a write never ends");
-  for (const auto& group : groups()) {
-    if (group == codec::directory_group_name) continue;
-    if (const auto shard = relay_of(group)) {
-      writes.compare(group, records_of(*shard).calls);
+  for (const auto& group : written_groups()) {
+    if (const auto relay = relay_of(group)) {
+      writes.compare(group, records_of(relay->first, relay->second).calls);
       continue;
     }
     insist("reading " + group, [&](const node_access& n, const auto& done) {
@@ -205,18 +226,28 @@ void cluster::verify_writes() {
 
 // ---- actors -------------------------------------------------------------------------------------
 
-std::optional<std::uint32_t> cluster::relay_of(const std::string& group) const {
-  const auto& app = wanted.apps.at("shop");
-  for (std::uint32_t shard = 0; app.has_actors && shard < app.shards; ++shard) {
-    if (group == codec::shard_group_name("shop", shard, app.shards)) return shard;
+std::vector<relay_app> cluster::apps_with_actors() const {
+  std::vector<relay_app> all;
+  const auto& shop = wanted.apps.at("shop");
+  if (shop.has_actors) all.push_back({"shop", shop.shards});
+  if (fleet) all.push_back(fleet->app());
+  return all;
+}
+
+std::optional<std::pair<relay_app, std::uint32_t>> cluster::relay_of(
+    const std::string& group) const {
+  for (const auto& app : apps_with_actors()) {
+    for (std::uint32_t shard = 0; shard < app.shards; ++shard) {
+      if (group == codec::shard_group_name(app.name, shard, app.shards)) return {{app, shard}};
+    }
   }
   return std::nullopt;
 }
 
-relay_app::records cluster::records_of(std::uint32_t shard) {
+relay_app::records cluster::records_of(const relay_app& app, std::uint32_t shard) {
   const auto found = std::make_shared<relay_app::records>();
   insist("reading the actor of shard " + std::to_string(shard), [&](auto& n, const auto& done) {
-    shop().read(n.self, shard, [found, done](const outcome<relay_app::records>& r) {
+    app.read(n.self, shard, [found, done](const outcome<relay_app::records>& r) {
       if (r) *found = *r;
       done(r ? error{} : r.error());
     });
@@ -224,20 +255,29 @@ relay_app::records cluster::records_of(std::uint32_t shard) {
   return *found;
 }
 
+void cluster::require_progress_of_workers(const node_set& via) {
+  constexpr std::chrono::seconds pause_max{15};
+  const auto down = unavailable(shards_of_fleet(), via, pause_max);
+  require(down.empty(), "workers make no progress in " + joined(down));
+}
+
 void cluster::verify_messages() {
-  if (!wanted.apps.at("shop").has_actors) return;
-  for (std::uint32_t shard = 0; shard < shop().shards; ++shard) {
-    const auto sent = records_of(shard).calls;
+  for (const auto& app : apps_with_actors()) verify_messages_of(app);
+}
+
+void cluster::verify_messages_of(const relay_app& app) {
+  for (std::uint32_t shard = 0; shard < app.shards; ++shard) {
+    const auto sent = records_of(app, shard).calls;
     std::string arrived;
     const auto have_arrived = [&] {
-      arrived = records_of(shop().next(shard)).messages;
+      arrived = records_of(app, app.next(shard)).messages;
       return arrived.starts_with(sent);
     };
     // Clients may have made more calls meanwhile.
-    if (w.pass_until(have_arrived, patience) && records_of(shard).calls.starts_with(arrived)) {
+    if (w.pass_until(have_arrived, patience) && records_of(app, shard).calls.starts_with(arrived)) {
       continue;
     }
-    throw violation(("shard " + std::to_string(shard) + " has sent [")
+    throw violation((app.name + ": shard " + std::to_string(shard) + " has sent [")
                         .append(sent)
                         .append("], but [" + arrived + "] has arrived"));
   }

@@ -7,6 +7,7 @@
 
 #include "tests/cluster/ledger.hpp"
 #include "tests/cluster/relay_app.hpp"
+#include "tests/cluster/worker_fleet.hpp"
 #include "tests/cluster/world.hpp"
 
 namespace troupe::simulated {
@@ -24,13 +25,15 @@ class cluster {
   cluster(std::uint64_t seed, bool is_verbose);
 
   /// Founds a cluster of three to five nodes with the app `shop`, and up to two processors:
-  /// `orders` and `accounts`.
-  void found(bool enables_placement);
+  /// `orders` and `accounts`. With `has_workers`, also the `fleet`.
+  void found(bool enables_placement, bool has_workers);
   /// Stops the clients, and compares each group with what they were told.
   void verify_writes();
   /// If `shop` has actors: waits until the message of each call so far has arrived, once and in
   /// order.
   void verify_messages();
+  /// If there is a fleet: each of its shards must complete a call through one of `via` in time.
+  void require_progress_of_workers(const node_set& via);
 
   /// With the program that is installed there.
   void start(node_id id);
@@ -56,7 +59,7 @@ class cluster {
   std::shared_ptr<const placement::directory> directory_on(node_id id);
   std::vector<std::string> not_ready(node_id id);
 
-  /// Those of the wanted program and of the worker apps, and the directory.
+  /// Those of the wanted program and of `worker_apps`, and the directory.
   [[nodiscard]] names groups() const;
   /// The groups that none of `via` could use within `limit`.
   names unavailable(names groups, const node_set& via, duration limit);
@@ -69,13 +72,20 @@ class cluster {
   std::map<node_id, program> installed;
   /// Clients write to these too. Their shards count commands.
   std::map<std::string, placement::app_record> worker_apps;
+  /// Runs the worker app `post`. Clients call that too. There are no `worker_apps` beside it.
+  std::optional<worker_fleet> fleet;
 
  private:
   void write(node_id via, const std::string& group, std::function<void(bool)> done);
-  [[nodiscard]] relay_app shop() const { return {"shop", wanted.apps.at("shop").shards}; }
+  [[nodiscard]] std::vector<relay_app> apps_with_actors() const;
   /// None unless the group is a shard with actors.
-  [[nodiscard]] std::optional<std::uint32_t> relay_of(const std::string& group) const;
-  relay_app::records records_of(std::uint32_t shard);
+  [[nodiscard]] std::optional<std::pair<relay_app, std::uint32_t>> relay_of(
+      const std::string& group) const;
+  [[nodiscard]] names shards_of_fleet() const;
+  /// Those that clients write to.
+  [[nodiscard]] names written_groups() const;
+  relay_app::records records_of(const relay_app& app, std::uint32_t shard);
+  void verify_messages_of(const relay_app& app);
   void keep_writing();
   void watch_lost_nodes();
 

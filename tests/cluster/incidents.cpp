@@ -112,6 +112,41 @@ void idle_directory(cluster& c) {
   c.w.pass(timeout);
 }
 
+/// The node must say so, and count in no quorum. The others must serve without it.
+void faulty_disk(cluster& c, disk_state fault) {
+  const auto faulty = c.w.one_of(c.members);
+  require(can_stop(c, faulty, patience), "can-stop rejects a node without cause");
+  c.w.set_disk(faulty, fault);
+  if (c.w.below(2) == 0) {
+    // A node looks at its free space once a second.
+    if (fault == disk_state::full) c.w.pass(6 * timeout);
+    for (int attempt = 0; attempt < 3; ++attempt) stop_if_approved(c, other_than(c, {faulty}), {});
+  }
+  const auto is_reported = [&] {
+    c.w.pass(timeout);
+    const auto names_it = [&](const health::finding& found) {
+      return found.kind.name == "cannot_write" && found.node == faulty;
+    };
+    return !c.not_ready(faulty).empty() &&
+           std::ranges::any_of(health::diagnose(survey(c)).findings, names_it);
+  };
+  require(c.w.pass_until(is_reported, patience), "a node that cannot write looks healthy");
+  auto others = c.w.running();
+  others.erase(faulty);
+  const auto down = c.unavailable(c.groups(), others, patience);
+  require(down.empty(), "one faulty disk stops " + joined(down));
+  c.require_progress_of_workers(others);
+  c.w.set_disk(faulty, disk_state::works);
+}
+
+void full_disk(cluster& c) {
+  faulty_disk(c, c.w.below(2) == 0 ? disk_state::full : disk_state::over_quota);
+}
+
+void hanging_disk(cluster& c) {
+  faulty_disk(c, disk_state::hangs);
+}
+
 // ---- mistakes -----------------------------------------------------------------------------------
 
 /// The operator has not noticed a fault, and stops every node that can-stop approves.
@@ -233,6 +268,18 @@ void removed_worker_app(cluster& c) {
   c.w.pass(10 * timeout);
 }
 
+/// Workers and their nodes fail while turns are running.
+void lost_workers(cluster& c) {
+  auto& fleet = c.fleet.value();
+  c.require_progress_of_workers(c.members);
+  c.w.pass(c.w.up_to(2 * timeout));
+  fleet.kill_one();
+  fleet.start_one();
+  fleet.pause_one(c.w.up_to(patience));
+  require(can_stop(c, {}, patience), "can-stop rejects a node without cause");
+  c.require_progress_of_workers(lose_contact(c));
+}
+
 constexpr auto all_incidents = std::to_array<incident>({
     {"crashes", crashes},
     {"partition", partition},
@@ -246,8 +293,11 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"build_without_app", build_without_app},
     {"never_started", never_started, true},
     {"removed_processor", removed_processor, true},
-    {"racing_workers", racing_workers},
-    {"removed_worker_app", removed_worker_app},
+    {"full_disk", full_disk},
+    {"hanging_disk", hanging_disk},
+    {"racing_workers", racing_workers, false, fleet_need::without},
+    {"removed_worker_app", removed_worker_app, false, fleet_need::without},
+    {"lost_workers", lost_workers, false, fleet_need::with},
 });
 
 }  // namespace

@@ -9,10 +9,13 @@
 
 namespace troupe::simulated {
 
+enum class fleet_need : std::uint8_t { any, with, without };
+
 struct incident {
   std::string_view name;
   void (*happen)(cluster&);
   bool needs_placement = false;
+  fleet_need fleet = fleet_need::any;
 };
 
 std::span<const incident> incidents();

@@ -30,18 +30,27 @@ unsigned draw(std::random_device* from) {
   return static_cast<unsigned>(running_machine->random());
 }
 
+namespace {
+std::uint64_t free_bytes() {
+  constexpr std::uint64_t within_reserve = 8U << 20U;
+  const bool is_full = running_machine != nullptr && running_machine->is_disk_full;
+  return is_full ? within_reserve : disk_bytes;
+}
+}  // namespace
+
 std::filesystem::space_info space(const std::filesystem::path&, std::error_code& failed) asm(
     "__wrap__ZNSt10filesystem5spaceERKNS_7__cxx114pathERSt10error_code");
 std::filesystem::space_info space(const std::filesystem::path& /*path*/, std::error_code& failed) {
   failed.clear();
-  return {disk_bytes, disk_bytes, disk_bytes};
+  return {disk_bytes, free_bytes(), free_bytes()};
 }
 
 int blocks(const char* path, struct statvfs* found) asm("__wrap_statvfs");
 int blocks(const char* /*path*/, struct statvfs* found) {
   *found = {};
   found->f_frsize = 1;
-  found->f_blocks = found->f_bavail = disk_bytes;
+  found->f_blocks = disk_bytes;
+  found->f_bavail = free_bytes();
   return 0;
 }
 

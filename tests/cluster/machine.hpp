@@ -13,6 +13,7 @@ struct machine {  // NOLINT(bugprone-random-generator-seed): the simulation seed
   std::chrono::steady_clock::time_point steady;
   std::chrono::system_clock::time_point wall;
   std::mt19937_64 random;
+  bool is_disk_full = false;
 };
 
 /// The machine whose code runs on this thread. Null: the real one.

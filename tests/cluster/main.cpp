@@ -66,9 +66,13 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
   };
   const auto& first = draw();
   const auto& second = draw();
-  const bool has_second = wanted.only == nullptr && c.w.below(4) == 0;
-  c.found(first.needs_placement || (has_second && second.needs_placement) || c.w.below(4) != 0);
-  if (c.w.below(4) == 0) register_workers(c, "jobs", c.members);
+  const bool has_fleet =
+      first.fleet == fleet_need::any ? c.w.below(4) == 0 : first.fleet == fleet_need::with;
+  const bool has_second = wanted.only == nullptr && c.w.below(4) == 0 &&
+                          second.fleet != (has_fleet ? fleet_need::without : fleet_need::with);
+  c.found(first.needs_placement || (has_second && second.needs_placement) || c.w.below(4) != 0,
+          has_fleet);
+  if (!has_fleet && c.w.below(4) == 0) register_workers(c, "jobs", c.members);
   // The first incident may strike while the shards are still moving to their places.
   c.w.pass(c.w.up_to(4 * timeout));
   for (const auto* each : {&first, has_second ? &second : nullptr}) {

@@ -15,15 +15,6 @@ struct passed  { std::string text;                 TROUPE_FIELDS(passed, text) }
 struct show    {                                   TROUPE_FIELDS(show) };
 // clang-format on
 
-void record(std::string& all, const std::string& text) {
-  const auto at = all.find(text + "+");
-  if (at == std::string::npos) {
-    all += text + "+ ";
-  } else {
-    all.insert(at + text.size(), "+");
-  }
-}
-
 struct relay {
   std::string calls;
   std::string messages;
@@ -32,10 +23,10 @@ struct relay {
   using internal = list<passed>;
 
   void on(context& c, const pass_on& m) {
-    record(calls, m.text);
+    relay_app::record(calls, m.text);
     c.send<relay>(m.to, passed{m.text});
   }
-  void on(context& /*c*/, const passed& m) { record(messages, m.text); }
+  void on(context& /*c*/, const passed& m) { relay_app::record(messages, m.text); }
   [[nodiscard]] std::vector<std::string> on(const context& /*c*/, show /*m*/) const {
     return {calls, messages};
   }
@@ -76,6 +67,15 @@ ref<relay> relay_in(const relay_app& wanted, node& via, std::uint32_t shard) {
 }
 
 }  // namespace
+
+void relay_app::record(std::string& all, const std::string& text) {
+  const auto at = all.find(text + "+");
+  if (at == std::string::npos) {
+    all += text + "+ ";
+  } else {
+    all.insert(at + text.size(), "+");
+  }
+}
 
 error relay_app::add_to(node& host, std::uint32_t version) const {
   return host.add(app(name, {.version = version}).actors<relay>().shards(static_cast<int>(shards)));

@@ -24,6 +24,9 @@ struct relay_app {
 
   [[nodiscard]] std::uint32_t next(std::uint32_t shard) const { return (shard + 1) % shards; }
 
+  /// Adds `text` to one of the records.
+  static void record(std::string& all, const std::string& text);
+
   error add_to(node& host, std::uint32_t version) const;
   /// With the retries of a troupe::ref.
   void call(node& via, std::uint32_t shard, const std::string& text,

@@ -53,14 +53,16 @@ void remove_worker_app(cluster& c, const std::string& name, const node_set& via)
   for (const auto& [id, group] : state->groups) {
     if (group.app == name) c.writes.retire(group.name, id);
   }
-  c.insist("app remove " + name, [&](const node_access& n, const auto& done) {
+  const auto absent = std::ranges::find_if(c.members, [&](auto id) { return !via.contains(id); });
+  const auto remove = [&](const node_access& n, const auto& done) {
     n.directory.propose(placement::remove_app{name}, std::nullopt, [done](const auto& r) {
       // An earlier attempt may have been applied.
       const bool is_gone =
           r.rejection && r.rejection->code == placement::rejection_code::unknown_app;
       done(is_gone ? error{} : r.why);
     });
-  });
+  };
+  c.insist("app remove " + name, remove, absent == c.members.end() ? node_id{} : *absent);
   const auto is_known_to_all = [&] {
     return std::ranges::none_of(
         via, [&](node_id id) { return c.directory_on(id)->apps.contains(name); });

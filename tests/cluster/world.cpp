@@ -1,8 +1,8 @@
 #include "tests/cluster/world.hpp"
 
-#include <rocksdb/env.h>
 #include <spdlog/spdlog.h>
 
+#include <array>
 #include <caf/scheduler/test_coordinator.hpp>
 #include <cstdio>
 #include <cstdlib>
@@ -10,10 +10,12 @@
 
 #include "cluster/planning/node_reports.hpp"
 #include "codec/group_name.hpp"
+#include "durable/host/hosted_app.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/replica_record.hpp"
+#include "tests/cluster/log_disk.hpp"
 #include "tests/cluster/machine.hpp"
 #include "tests/cluster/network.hpp"
 #include "tests/cluster/relay_app.hpp"
@@ -83,6 +85,20 @@ class world::host final : public node_simulator {
   }
   void lose_states() { erase_states(path_ + "/state"); }
 
+  void set_disk(disk_state state) {
+    machine_.is_disk_full = state == disk_state::full;
+    log_files_.fault = rocksdb::Status::OK();
+    probe_ = {};
+    if (state == disk_state::over_quota) {
+      log_files_.fault = rocksdb::Status::NoSpace();
+      probe_ = {persistence::status_code::no_space, "over quota"};
+    } else if (state == disk_state::hangs) {
+      // The log writer retries this one without end, and tells nobody.
+      log_files_.fault = rocksdb::Status::MemoryLimit();
+      probe_ = {persistence::status_code::io_error, "timed out"};
+    }
+  }
+
   void enter(const std::function<void()>& work) {
     const auto uptime = (world_.now_ - booted_) * permille_ / 1000;
     machine_.steady = actors::clock::time_point(origin_ + uptime);
@@ -126,7 +142,8 @@ class world::host final : public node_simulator {
                                             actors::dialer_events events) override {
     return world_.network_->dial(std::move(options), std::move(events));
   }
-  rocksdb::Env& log_files() override { return *log_files_; }
+  rocksdb::Env& log_files() override { return log_files_; }
+  persistence::status probe_disk() override { return probe_; }
 
  private:
   void fail(const std::string& what) { world_.fail("node " + to_string(id_) + " " + what); }
@@ -147,9 +164,13 @@ class world::host final : public node_simulator {
       }
       check(inside.add_app(counting_app(inside, name, app.shards, app.version)));
     }
-    inside.host_worker_apps([this, &inside](const placement::app_record& app) {
-      return counting_app(inside, app.name, app.shard_count, app.active_version);
-    });
+    if (world_.has_real_workers) {
+      durable::host_worker_apps(*node_);
+    } else {
+      inside.host_worker_apps([this, &inside](const placement::app_record& app) {
+        return counting_app(inside, app.name, app.shard_count, app.active_version);
+      });
+    }
     node_->finish_adding();
     surveyor_->start([apps = inside.apps](const actors::gather<health::node_report>& report) {
       report.update([&](health::node_report& own) {
@@ -186,7 +207,8 @@ class world::host final : public node_simulator {
   duration wall_origin_{};
   std::int64_t permille_ = 1000;
   duration due_ = duration::max();
-  std::unique_ptr<rocksdb::Env> log_files_{rocksdb::NewMemEnv(rocksdb::Env::Default())};
+  log_disk log_files_;
+  persistence::status probe_;
   caf::scheduler::test_coordinator* scheduler_ = nullptr;
   std::unique_ptr<node> node_;
   std::shared_ptr<groups::health_surveyor> surveyor_;
@@ -276,6 +298,12 @@ void world::crash(node_id id) {
 void world::erase_disk(node_id id) {
   note("node " + to_string(id) + " loses its disk");
   hosts_.erase(id);
+}
+
+void world::set_disk(node_id id, disk_state state) {
+  constexpr std::array texts{" works", " is full", " is over its quota", " hangs"};
+  note("the disk of node " + to_string(id) + texts.at(static_cast<std::size_t>(state)));
+  hosts_.at(id)->set_disk(state);
 }
 
 node_set world::running() const {

@@ -47,6 +47,13 @@ struct program {
   friend bool operator==(const program&, const program&) = default;
 };
 
+enum class disk_state : std::uint8_t {
+  works,
+  full,        ///< only part of the reserve is free
+  over_quota,  ///< writes fail although there is free space
+  hangs,       ///< log writes wait. A step cannot block, so probes fail instead.
+};
+
 /// A running node, as its HTTP routes see it.
 struct node_access {
   node& self;
@@ -85,6 +92,8 @@ class world {
 
   /// How far the wall clocks of the nodes that start from now on may differ.
   duration clock_spread = std::chrono::hours{10};
+  /// If set, their worker apps are real; otherwise the shards of those count commands.
+  bool has_real_workers = false;
 
   static std::string address_of(node_id id) { return "node" + to_string(id) + ":7000"; }
   /// `listed` and `joins` are --members and --join.
@@ -93,6 +102,7 @@ class world {
   void crash(node_id id);
   /// The node must not be running.
   void erase_disk(node_id id);
+  void set_disk(node_id id, disk_state state);
   [[nodiscard]] node_set running() const;
   /// Calls `work` on the running node's machine, and then lets its actors run.
   void on(node_id id, const std::function<void(const node_access&)>& work);

@@ -4,6 +4,7 @@
 
 #include "http/access/guard.hpp"
 #include "http/actors/actor_calls.hpp"
+#include "http/actors/actors_extension.hpp"
 #include "http/actors/actor_events.hpp"
 #include "http/actors/app_administration.hpp"
 #include "troupe/actor.hpp"
@@ -51,8 +52,12 @@ class scripted_app final : public durable::hosted_app {
   [[nodiscard]] std::shared_ptr<const durable::schema> active_schema(std::uint32_t) const override {
     return {definition_, &definition_->schema};
   }
-  [[nodiscard]] bool knows_schema(std::uint32_t) const override { return true; }
-  void fetch_schema(std::uint32_t, std::function<void(error)> done) override { done({}); }
+  [[nodiscard]] bool knows_schema(std::uint32_t) const override { return has_schema; }
+  void fetch_schema(std::uint32_t, std::chrono::milliseconds timeout,
+                    std::function<void(error)> done) override {
+    fetch_timeouts.push_back(timeout);
+    done({});
+  }
   void survey(std::function<void(std::vector<durable::shard_report>)> done) override { done({}); }
   void propose(std::uint32_t shard, const durable::shard_command& command, const propose_options&,
                completion done) override {
@@ -80,6 +85,8 @@ class scripted_app final : public durable::hosted_app {
 
   std::function<result(std::uint32_t shard, const durable::shard_query&)> answer_query;
   std::function<result(std::uint32_t shard, const durable::shard_command&)> answer_command;
+  bool has_schema = true;
+  std::vector<std::chrono::milliseconds> fetch_timeouts;
   std::vector<std::uint32_t> commanded_shards;
   durable::work_reply dead_letters;
   durable::poll_reply polled;
@@ -137,6 +144,20 @@ std::shared_ptr<direct_exchange> call_sing(std::size_t verses, bool has_worker =
 }
 
 }  // namespace
+
+TEST_CASE("the wait for a shard's schema ends with the request's timeout") {
+  const auto app = std::make_shared<scripted_app>();
+  app->has_schema = false;
+  http::router routes;
+  const http::guard unused(nullptr, http::guard::wording{});
+  http::actors_extension({[app](const std::string&) { return app; }, {}})
+      .add_routes(routes, unused);
+  const auto call = std::make_shared<direct_exchange>();
+  call->sent = {"POST", "/actors/v1/tower/bell/north/sing", "timeout_ms=250", {}, {}, {}};
+  app->called.value = durable::encode_value(std::vector<verse>());
+  routes.route(call);
+  CHECK(app->fetch_timeouts == std::vector{std::chrono::milliseconds{250}});
+}
 
 TEST_CASE("a permission covers either actors or Nacos data, never both") {
   const auto covers = [](std::string_view granted, const http::resource& touched) {

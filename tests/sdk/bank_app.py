@@ -1,4 +1,7 @@
-"""The worker of bank_test.py: bank_app.py VERSION. Version 2 moves half of a balance to savings."""
+"""The worker of customers.py: bank_app.py VERSION.
+
+Version 2 moves half of a balance to savings. Version 3 is a bad successor of version 1.
+"""
 
 import random
 import sys
@@ -26,6 +29,9 @@ class Account:
             self.savings = self.balance // 2
             self.balance -= self.savings
 
+    if VERSION == 3:
+        bookings: int = 0
+
     @troupe.api
     def open(self, c: troupe.Context, cents: int) -> None:
         self.balance += cents
@@ -42,13 +48,17 @@ class Account:
         time.sleep(random.uniform(0, 0.03))  # Faults then meet running turns.
         if self.balance < 0:
             raise troupe.Reject("insufficient funds")
+        if VERSION == 3 and random.random() < 0.5:
+            raise ValueError("a bug in version 3")
         if random.random() < 0.02:
             raise troupe.Retry(timedelta(milliseconds=50))
         return cents
 
     @troupe.internal
     def book(self, c: troupe.Context, cents: int, period: int) -> None:
-        assert VERSION == 1 or self.savings is not None, "the account was not migrated"
+        assert VERSION != 2 or self.savings is not None, "the account was not migrated"
+        if VERSION == 3:
+            self.bookings += 1
         self.balance += cents
         if period > self.period:
             self.period, self.change = period, 0

@@ -1,11 +1,6 @@
 #!/usr/bin/env python3
 """A bank in Python, with 1,000 accounts on 16 shards, under killed and paused nodes and workers,
 replica moves and an upgrade. Run it with a Python that has the SDK.
-
-Customers keep a ledger of the acknowledged transfers, and audits compare every account with it
-while transfers and faults continue. Each transfer belongs to a period. An audit starts the next
-period, waits for the responses of the last one, and subtracts what each account has booked since.
-Only credits can then be missing, so an account must never exceed the ledger, and must reach it.
 """
 
 import argparse
@@ -19,7 +14,6 @@ import random
 import signal
 import subprocess
 import sys
-import threading
 import time
 import unittest
 from datetime import timedelta
@@ -29,99 +23,14 @@ import troupe
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "process"))
 
-from operator_cluster import BUG_MESSAGES  # noqa: E402  (found through the path above)
+from customers import ACCOUNTS, Bank  # noqa: E402  (these need the path above)
+from operator_cluster import BUG_MESSAGES  # noqa: E402
 from sharded_cluster import Cluster, ShardedCluster  # noqa: E402
 from waiting import PATIENCE_S, wait_until  # noqa: E402
 
-ACCOUNTS = [f"a{number}" for number in range(1000)]
-BUSY_ACCOUNTS = ACCOUNTS[:4]  # Their turns have several items.
-OPENING_CENTS = 10**9
 CUSTOMERS = 16
-PERIOD_S = 2
 FAULT_S = 1.5  # longer than a lease and an election timeout
 options = None
-
-
-class Bank:
-    """The customers and their auditor."""
-
-    def __init__(self, cluster, clients):
-        self.cluster = cluster
-        self.clients = clients
-        self.is_closing = threading.Event()
-        self.lock = threading.Lock()
-        self.period = 1
-        self.in_flight = collections.Counter()  # by period
-        self.changes = collections.defaultdict(collections.Counter)  # by period and account
-        self.ledger = collections.Counter(dict.fromkeys(ACCOUNTS, OPENING_CENTS))
-        self.counts = collections.Counter()
-
-    def open_account(self, account):
-        self.clients[0].ref("bank/Account", account).call("open", cents=OPENING_CENTS)
-
-    def transfer_until_closing(self, customer):
-        choose = random.Random(f"{options.seed} {customer}")
-        client = self.clients[customer % len(self.clients)]
-        while not self.is_closing.is_set():
-            self.transfer(client, *(
-                choose.choice(BUSY_ACCOUNTS if choose.random() < 0.25 else ACCOUNTS) for _ in "ab"))
-
-    def transfer(self, client, payer, payee):
-        """The client repeats a call under one key, so every transfer has a known outcome."""
-        with self.lock:
-            period = self.period
-            self.in_flight[period] += 1
-        try:
-            cents = client.ref("bank/Account", payer).call(
-                "transfer", to=payee, cents_max=OPENING_CENTS // 2, period=period)
-        except troupe.Error as error:
-            if (error.code, error.message) != ("refused", "insufficient funds"):
-                raise
-            cents = 0
-        with self.lock:
-            self.changes[period][payer] -= cents
-            self.changes[period][payee] += cents
-            self.counts["transfers" if cents else "rejections"] += 1
-            self.in_flight[period] -= 1
-
-    def audit_until_closing(self):
-        while not self.is_closing.wait(PERIOD_S):
-            self.audit()
-
-    def audit(self):
-        with self.lock:
-            period = self.period
-            self.period += 1
-        wait_until(lambda: self.in_flight[period] == 0, f"the responses of period {period}")
-        self.ledger.update(self.changes.pop(period, {}))
-        differences = {}
-
-        def is_settled():
-            states = self.states()
-            if not states:
-                return False
-            held = {account: state["balance"] + (state.get("savings") or 0)
-                    - state["change"] * (state["period"] > period)
-                    for account, state in states.items()}
-            differences.clear()
-            differences.update((account, held.get(account, 0) - cents)
-                               for account, cents in self.ledger.items()
-                               if held.get(account, 0) != cents)
-            assert max(differences.values(), default=0) <= 0, "an account exceeds the ledger"
-            return sum(held.values()) == len(ACCOUNTS) * OPENING_CENTS
-
-        try:
-            wait_until(is_settled, "the total is complete", poll_s=0.5)
-        except AssertionError as failure:
-            failure.add_note(f"period {period}, accounts minus ledger: {differences}")
-            raise
-        self.counts["audits"] += 1
-
-    def states(self):
-        """None during a fault."""
-        with contextlib.closing(random.choice(self.cluster.nodes).client(timeout_s=5)) as client:
-            page = client.get_json(f"/actors/v1/bank/Account?states=true&limit={len(ACCOUNTS)}")
-        return page and dict(zip(page["keys"], page["states"]))
 
 
 class BankTest(unittest.TestCase):
@@ -139,7 +48,7 @@ class BankTest(unittest.TestCase):
         self.wait_for_workers()
         self.bank = Bank(self.cluster, [self.enterContext(troupe.Client(
             endpoints=self.endpoints_from(first), timeout=timedelta(seconds=PATIENCE_S)))
-            for first in range(len(self.cluster.nodes))])
+            for first in range(len(self.cluster.nodes))], options.seed)
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(CUSTOMERS + 1))
         self.addCleanup(self.bank.is_closing.set)
         self.faults = collections.Counter()

@@ -372,3 +372,23 @@ def test_a_timeout_that_is_no_timedelta_is_named():
                         lambda: client.workflow(conformance_app.total, "k").result(5)):
             with pytest.raises(TypeError, match="timeout must be a timedelta"):
                 mistake()
+
+
+def test_attempts_get_longer_for_a_slow_handler_and_shorter_after_a_node_without_a_leader():
+    timeouts = []
+
+    async def respond(request):
+        timeouts.append(int(request.query["timeout_ms"]))
+        if len(timeouts) == 1:
+            return error(503, "no_leader", retriable=True)
+        if len(timeouts) == 2:
+            await asyncio.sleep(timeouts[-1] / 1000)
+            return error(504, "outcome_unknown")
+        return web.json_response("done")
+
+    async def call():
+        async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints[1]) as client:
+            return await client.ref("a/Probe", "k").call("quick")
+
+    assert run(call()) == "done"
+    assert timeouts == [2000, 500, 1000]

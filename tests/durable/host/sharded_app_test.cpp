@@ -114,8 +114,7 @@ TEST_CASE("a node without a shard forwards every kind of request, and clients ar
   const ref<purse> second(outside, "purses", key_in(1));
   CHECK(value_of(first.call(coin{}, patient)) == 1);
   REQUIRE(first.call(pay{second.key()}, patient).get());
-  CHECK(value_of(second.wait_until(
-            count{}, [](int n) { return n != 0; }, patience)) == 1);
+  CHECK(value_of(second.wait_until(count{}, [](int n) { return n != 0; }, patience)) == 1);
   const auto status = encode(durable::status_query{});
   CHECK(code_of(outside.group("purses:1").query(status, {patience, consistency::local})) ==
         error_code::ok);
@@ -151,7 +150,8 @@ TEST_CASE("a node without a shard forwards every kind of request, and clients ar
   CHECK_FALSE(app->knows_schema(1));  // the shard might still be at version 1
   CHECK(eventually([&] {
     std::promise<void> fetched;
-    app->fetch_schema(1, [&fetched](const error&) { fetched.set_value(); });
+    app->fetch_schema(1, query_options{}.timeout,
+                      [&fetched](const error&) { fetched.set_value(); });
     fetched.get_future().get();
     return app->knows_schema(1);
   }));

@@ -26,8 +26,10 @@ A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 TIMEOUT = timedelta(seconds=10)
-# The first attempt gets this long before another node is tried. It doubles with each attempt.
-_FIRST_ATTEMPT_SECONDS = 2
+# An attempt gets this long before another node is tried. That doubles for a slow handler.
+_FIRST_ATTEMPT_SECONDS = 2.0
+# After a node without a leader, which a proxy may choose again.
+_SHORT_ATTEMPT_SECONDS = 0.5
 _WATCH_SECONDS = 10
 # The codes that also say what became of earlier attempts.
 _DECISIVE = ("refused", "invalid_argument", "too_large")
@@ -150,10 +152,11 @@ class AsyncClient:
                        is_query: bool = True) -> Reply:
         deadline = time.monotonic() + timeout
         uncertain: Error | None = None
+        longest = _FIRST_ATTEMPT_SECONDS
         for attempt in itertools.count():
             endpoint = self._connection.endpoint
-            allowed = min(max(deadline - time.monotonic(), 0.001), 60,
-                          _FIRST_ATTEMPT_SECONDS << min(attempt, 5))
+            began = time.monotonic()
+            allowed = min(max(deadline - began, 0.001), longest)
             parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
                                    doseq=True, quote_via=quote)
             try:
@@ -167,6 +170,10 @@ class AsyncClient:
                     raise
                 if not error.retriable and not is_query:
                     uncertain = error
+                if error.code == "no_leader":
+                    longest = _SHORT_ATTEMPT_SECONDS
+                elif time.monotonic() - began >= longest / 2:
+                    longest = min(2 * longest, 60)
                 self._connection.avoid(endpoint)
                 rounds = (attempt + 1) // len(self._connection.endpoints)
                 pause = min(rounds, 20) * random.uniform(0.01, 0.03)

@@ -37,6 +37,8 @@ const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down
 const DECISIVE = new Set(["refused", "invalid_argument", "too_large", "outcome_unknown"]);
 /** Short at first, to leave a frozen node soon. It doubles, so that slow queries can finish. */
 const FIRST_ATTEMPT_MS = 2000;
+/** After a node without a leader, which a proxy may choose again. */
+const SHORT_ATTEMPT_MS = 500;
 const ATTEMPT_MS_MAX = 60_000;
 /** The node's own timeout should come first, since its error says more. */
 const NETWORK_ALLOWANCE_MS = 500;
@@ -102,7 +104,9 @@ export class Transport {
       mayHaveRun ||= failure.code === "outcome_unknown" && request.isCommand === true;
       if (RETRIED.has(failure.code)) {
         this.#current = (index + 1) % this.#endpoints.length;
-        if (performance.now() - began >= attemptMs) {
+        if (failure.code === "no_leader") {
+          attemptMs = SHORT_ATTEMPT_MS;
+        } else if (performance.now() - began >= attemptMs) {
           attemptMs = Math.min(2 * attemptMs, ATTEMPT_MS_MAX);
         }
         const rounds = Math.floor((failures + 1) / this.#endpoints.length);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { actor, Client } from "troupe/client";
 import * as z from "zod";
 import { FakeNode } from "./fake-node.js";
@@ -35,6 +36,23 @@ test("a call that may have run never ends as not applied", async (t) => {
   await assert.rejects(counter.call("add", {}, { timeoutMs: 300 }), { code: "outcome_unknown" });
   node.intercept = (request) => (request.respond(failure("refused"), 422), true);
   await assert.rejects(counter.call("add"), { code: "refused", stack: /client\.test\.ts/ });
+});
+
+test("attempts grow for a slow handler, and shrink after a node without a leader", async (t) => {
+  const nextTimeoutAfter = async (code: string) => {
+    const node = await FakeNode.start(t);
+    const call = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a").call("add");
+    const first = await node.next();
+    const timeoutMs = Number(first.url.searchParams.get("timeout_ms"));
+    await sleep(timeoutMs);
+    first.respond(failure(code), 503);
+    const second = await node.next();
+    second.respond(1);
+    await call;
+    return Number(second.url.searchParams.get("timeout_ms")) / timeoutMs;
+  };
+  const codes = ["outcome_unknown", "no_leader"];
+  assert.deepEqual(await Promise.all(codes.map(nextTimeoutAfter)), [2, 0.25]);
 });
 
 test("a proxy's error does not say what became of an earlier attempt", async (t) => {
