@@ -44,7 +44,7 @@ test("attempts grow for a slow handler, and shrink after a node without a leader
     const call = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a").call("add");
     const first = await node.next();
     const timeoutMs = Number(first.url.searchParams.get("timeout_ms"));
-    await sleep(timeoutMs);
+    if (code === "outcome_unknown") await sleep(timeoutMs);
     first.respond(failure(code), 503);
     const second = await node.next();
     second.respond(1);
