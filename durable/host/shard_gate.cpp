@@ -156,15 +156,16 @@ bool shard_gate::frees_space(std::string_view command) const {
   if (!sent) return false;
   if (const auto* one = std::get_if<resolve_command>(&sent->command)) return !one->retry;
   if (const auto* all = std::get_if<resolve_all_command>(&sent->command)) return !all->retry;
-  const auto action = std::get<control_command>(sent->command).action;
-  if (action == actor_action::resume) return false;
-  has_deleted_ = true;
-  return true;
+  return std::get<control_command>(sent->command).action != actor_action::resume;
 }
 
 bool shard_gate::finishes_deletion(std::string_view command) const {
   const auto what = operation_of(command);
-  return has_deleted_ && (what == operation::tick || what == operation::deliver);
+  if (what != operation::tick) return what == operation::deliver;
+  // A follower's status may be older than the entry. With rows to erase, a tick is always due.
+  const auto replica = view();
+  return !replica.is_leading ||
+         (replica.status && replica.status->next_tick_ms == replica.status->now_ms);
 }
 
 std::string shard_gate::cluster_key_prefix() const {

@@ -121,9 +121,8 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   mutable std::mutex mutex_;
   replica_view view_;
   std::atomic<clock_state> clock_state_{clock_state::unknown};
-  std::atomic<std::uint64_t> shard_ms_{0};        ///< shard_status::now_ms of the view
-  std::atomic<std::uint64_t> due_ms_{never_ms};   ///< cluster time at which the driver needs a turn
-  mutable std::atomic<bool> has_deleted_{false};  ///< an actor or its inbox, on a full disk
+  std::atomic<std::uint64_t> shard_ms_{0};       ///< shard_status::now_ms of the view
+  std::atomic<std::uint64_t> due_ms_{never_ms};  ///< cluster time at which the driver needs a turn
 
   // Only the loop changes these.
   mutable std::mutex work_mutex_;  ///< locked before mutex_

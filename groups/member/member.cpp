@@ -54,11 +54,14 @@ std::uint64_t draw_lineage(const node_facts& facts, raft::group_id group, raft::
 
 /// The disk's reserve is for the commands that free space.
 bool may_use_reserve(const services& node, const group_spec& spec, const raft::bytes& command,
-                     bool in_session) {
+                     bool in_session, bool is_leader) {
   if (!spec.gate || !node.room->can_delete()) return false;
   if (!in_session) {
+    // Leaders stop first, or a deletion would wait behind an entry that no follower takes.
+    const auto space = node.room->space();
+    const auto kept_bytes = actors::disk_room::reserve_of(space) / (is_leader ? 2 : 4);
     return spec.gate->frees_space(command.view()) ||
-           (!node.room->is_spent() && spec.gate->finishes_deletion(command.view()));
+           (space.free_bytes >= kept_bytes && spec.gate->finishes_deletion(command.view()));
   }
   const auto inner = codec::decode_session(command);
   return inner && spec.gate->frees_space(inner->command.view());
@@ -69,7 +72,7 @@ bool needs_free_space(const services& node, const group_spec& spec, const raft::
   return append != nullptr && std::ranges::any_of(append->entries, [&](const auto& e) {
            const bool in_session = e->type == raft::entry_type::session;
            return (in_session || e->type == raft::entry_type::data) &&
-                  !may_use_reserve(node, spec, e->data, in_session);
+                  !may_use_reserve(node, spec, e->data, in_session, false);
          });
 }
 
@@ -194,7 +197,7 @@ void member::query(query_request&& r) {
 void member::propose_collected(clock::time_point now) {
   if (node_.room->is_short() && core_->soft().role == raft::role::leader) {
     for (auto& r : std::exchange(proposals_, {})) {
-      if (may_use_reserve(node_, spec_, r.command, r.in_session)) {
+      if (may_use_reserve(node_, spec_, r.command, r.in_session, true)) {
         proposals_.push_back(std::move(r));
         continue;
       }

@@ -141,7 +141,12 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
 }
 
 durable::encoded_outcome message_in(const request& r, const called_handler& called) {
-  return durable::value_from_json(*called.active, called.described->message, r.body);
+  constexpr std::string_view blanks = " \t\r\n";
+  const auto body = r.body.substr(std::min(r.body.size(), r.body.find_first_not_of(blanks)));
+  // Generated clients send this for an optional body.
+  const bool is_null = body.substr(0, body.find_last_not_of(blanks) + 1) == "null";
+  return durable::value_from_json(*called.active, called.described->message,
+                                  is_null ? std::string_view() : r.body);
 }
 
 /// For an app whose schema may differ from the program's, by which the request was admitted.
@@ -158,7 +163,9 @@ void reject_call(const exchange_ptr& call, const app_ptr& app, const actor_path&
   if (!late.may_be_behind) return call->respond(answer_of(why));
   app->fetch_schema(
       app->shard_of(path.actor), schema_timeout(call->request()),
-      [call, app, path, late](const error& /*failure*/) {
+      [call, app, path, late](const error& failure) {
+        // A rejection would be final, although another node may have accepted this call.
+        if (failure.code != error_code::ok) return call->respond(answer_of(failure));
         call->post([call, app, path, late] { call_by_schema(call, app, path, {late.door}); });
       });
 }

@@ -374,21 +374,22 @@ def test_a_timeout_that_is_no_timedelta_is_named():
                 mistake()
 
 
-def test_attempts_get_longer_for_a_slow_handler_and_shorter_after_a_node_without_a_leader():
+@pytest.mark.parametrize("is_query, last", [(True, 4000), (False, 2000)])
+def test_attempts_double_for_a_slow_query_and_shrink_after_a_node_without_a_leader(is_query, last):
     timeouts = []
 
     async def respond(request):
         timeouts.append(int(request.query["timeout_ms"]))
         if len(timeouts) == 1:
             return error(503, "no_leader", retriable=True)
-        if len(timeouts) == 2:
+        if len(timeouts) in (2, 3):
             await asyncio.sleep(timeouts[-1] / 1000)
             return error(504, "outcome_unknown")
         return web.json_response("done")
 
     async def call():
         async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints[1]) as client:
-            return await client.ref("a/Probe", "k").call("quick")
+            return (await client.ref("a/Probe", "k")._post("quick", {}, is_query)).value
 
     assert run(call()) == "done"
-    assert timeouts == [2000, 500, 1000]
+    assert timeouts == [2000, 500, 2000, last]

@@ -26,9 +26,9 @@ A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 TIMEOUT = timedelta(seconds=10)
-# An attempt gets this long before another node is tried. That doubles for a slow handler.
+# An attempt gets this long before another node is tried. That doubles for a slow query or link.
 _FIRST_ATTEMPT_SECONDS = 2.0
-# After a node without a leader, which a proxy may choose again.
+# For an endpoint whose last response was no_leader. A proxy may choose the same node again.
 _SHORT_ATTEMPT_SECONDS = 0.5
 _WATCH_SECONDS = 10
 # The codes that also say what became of earlier attempts.
@@ -150,13 +150,16 @@ class AsyncClient:
     async def _request(self, method: str, path: str, query: dict[str, Any], body: bytes | None,
                        timeout: float, headers: dict[str, str] | None = None,
                        is_query: bool = True) -> Reply:
-        deadline = time.monotonic() + timeout
+        first = time.monotonic()
+        deadline = first + timeout
         uncertain: Error | None = None
         longest = _FIRST_ATTEMPT_SECONDS
+        leaderless: set[str] = set()
         for attempt in itertools.count():
             endpoint = self._connection.endpoint
             began = time.monotonic()
-            allowed = min(max(deadline - began, 0.001), longest)
+            allowed = min(max(deadline - began, 0.001),
+                          _SHORT_ATTEMPT_SECONDS if endpoint in leaderless else longest)
             parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
                                    doseq=True, quote_via=quote)
             try:
@@ -171,7 +174,12 @@ class AsyncClient:
                 if not error.retriable and not is_query:
                     uncertain = error
                 if error.code == "no_leader":
-                    longest = _SHORT_ATTEMPT_SECONDS
+                    leaderless.add(endpoint)
+                elif endpoint in leaderless:
+                    leaderless.remove(endpoint)
+                elif error._is_from_node and not is_query:
+                    # A repeat waits for the same command, and this node may be cut off.
+                    longest = min(max(longest, (time.monotonic() - first) / 2), 60)
                 elif time.monotonic() - began >= longest / 2:
                     longest = min(2 * longest, 60)
                 self._connection.avoid(endpoint)

@@ -37,7 +37,7 @@ const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down
 const DECISIVE = new Set(["refused", "invalid_argument", "too_large", "outcome_unknown"]);
 /** Short at first, to leave a frozen node soon. It doubles, so that slow queries can finish. */
 const FIRST_ATTEMPT_MS = 2000;
-/** After a node without a leader, which a proxy may choose again. */
+/** For an endpoint whose last response was no_leader. A proxy may choose the same node again. */
 const SHORT_ATTEMPT_MS = 500;
 const ATTEMPT_MS_MAX = 60_000;
 /** The node's own timeout should come first, since its error says more. */
@@ -75,8 +75,10 @@ export class Transport {
   async send(request: Request): Promise<Reply> {
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be above 0, not ${timeoutMs}`);
-    const deadline = performance.now() + timeoutMs;
+    const first = performance.now();
+    const deadline = first + timeoutMs;
     let attemptMs = FIRST_ATTEMPT_MS;
+    const leaderless = new Set<string>();
     let mayHaveRun = false;
     let hasRenewed = false;
     for (let failures = 0; ; failures++) {
@@ -88,7 +90,8 @@ export class Transport {
       let failure: TroupeError;
       try {
         token = await this.#credentials.obtain(endpoint);
-        const leftMs = Math.max(1, Math.ceil(Math.min(attemptMs, deadline - began)));
+        const allowedMs = leaderless.has(endpoint) ? SHORT_ATTEMPT_MS : attemptMs;
+        const leftMs = Math.max(1, Math.ceil(Math.min(allowedMs, deadline - began)));
         return await attempt(this.#fetch, endpoint, token, request, leftMs);
       } catch (error) {
         request.signal?.throwIfAborted();
@@ -105,9 +108,13 @@ export class Transport {
       if (RETRIED.has(failure.code)) {
         this.#current = (index + 1) % this.#endpoints.length;
         if (failure.code === "no_leader") {
-          attemptMs = SHORT_ATTEMPT_MS;
-        } else if (performance.now() - began >= attemptMs) {
-          attemptMs = Math.min(2 * attemptMs, ATTEMPT_MS_MAX);
+          leaderless.add(endpoint);
+        } else if (!leaderless.delete(endpoint) && performance.now() - began >= attemptMs) {
+          // A repeat waits for the same command, and the node that responded may be cut off.
+          const isWaiting = request.isCommand === true && failure.cause === undefined;
+          const halfMs = (performance.now() - first) / 2;
+          attemptMs = Math.min(isWaiting ? Math.max(attemptMs, halfMs) : 2 * attemptMs,
+            ATTEMPT_MS_MAX);
         }
         const rounds = Math.floor((failures + 1) / this.#endpoints.length);
         const pauseMs = Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + Math.random() / 2);

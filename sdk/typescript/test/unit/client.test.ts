@@ -38,20 +38,21 @@ test("a call that may have run never ends as not applied", async (t) => {
   await assert.rejects(counter.call("add"), { code: "refused", stack: /client\.test\.ts/ });
 });
 
-test("attempts grow for a slow handler, and shrink after a node without a leader", async (t) => {
+test("attempts double for a slow query, and shrink after a node without a leader", async (t) => {
+  const Slow = actor("Slow", { queries: { read: {} } });
   const nextTimeoutAfter = async (code: string) => {
     const node = await FakeNode.start(t);
-    const call = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a").call("add");
+    const call = new Client("a", { endpoints: node.endpoint }).ref(Slow, "a").call("read");
     const first = await node.next();
     const timeoutMs = Number(first.url.searchParams.get("timeout_ms"));
-    if (code === "outcome_unknown") await sleep(timeoutMs);
+    if (code === "read_timed_out") await sleep(timeoutMs);
     first.respond(failure(code), 503);
     const second = await node.next();
-    second.respond(1);
+    second.respond(null);
     await call;
     return Number(second.url.searchParams.get("timeout_ms")) / timeoutMs;
   };
-  const codes = ["outcome_unknown", "no_leader"];
+  const codes = ["read_timed_out", "no_leader"];
   assert.deepEqual(await Promise.all(codes.map(nextTimeoutAfter)), [2, 0.25]);
 });
 
