@@ -1,5 +1,6 @@
 #include "durable/encoding/json.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -62,10 +63,30 @@ constexpr std::array<std::pair<std::string_view, double>, 3> special_reals{
      {"Infinity", real_infinity},
      {"-Infinity", -real_infinity}}};
 
+/// Whether it has as many digits in a row as an integer beyond 64 bits.
+bool has_long_digits(std::string_view text) {
+  constexpr std::size_t long_digits = 19;
+  std::size_t digits = 0;
+  return std::ranges::any_of(text, [&](char c) {
+    digits = c >= '0' && c <= '9' ? digits + 1 : 0;
+    return digits == long_digits;
+  });
+}
+
+/// The parser turns such an integer into a double.
+void reject_rounded_integers(const nlohmann::json& value, const value_path& at) {
+  if (value.is_number_float() && std::abs(value.get<double>()) >= 0x1p63) {
+    at.fail("has a number beyond 64 bits, which would be rounded; send it as a string");
+  }
+  if (!value.is_structured()) return;
+  for (const auto& inner : value) reject_rounded_integers(inner, at);
+}
+
 class json_importer {
  public:
-  json_importer(const schema& active, value_writer& out, bool is_worker)
-      : active_(active), out_(out), is_worker_(is_worker) {}
+  json_importer(const schema& active, value_writer& out, bool is_worker,
+                bool may_be_rounded = false)
+      : active_(active), out_(out), is_worker_(is_worker), may_be_rounded_(may_be_rounded) {}
 
   void write(const schema_type& type, const nlohmann::json& value, const value_path& at) {
     switch (type.kind) {
@@ -204,6 +225,7 @@ class json_importer {
   }
 
   void write_json_text(const nlohmann::json& value, const value_path& at) {
+    if (may_be_rounded_) reject_rounded_integers(value, at);
     const auto text = value.dump();
     if (json_nests_deeper(text, value_depth_max)) {
       at.fail("is nested more than " + std::to_string(value_depth_max) + " levels deep");
@@ -227,6 +249,7 @@ class json_importer {
   const schema& active_;
   value_writer& out_;
   bool is_worker_;
+  bool may_be_rounded_;
 };
 
 struct json_too_large {};
@@ -389,10 +412,11 @@ class json_exporter {
 
 /// `tree` returns the JSON value, and may throw bad_value.
 raft::expected<std::string, error> import_json(const schema& active, const schema_type& type,
-                                               const auto& tree, bool is_worker) {
+                                               const auto& tree, bool is_worker,
+                                               bool may_be_rounded = false) {
   try {
     value_writer out;
-    json_importer(active, out, is_worker).write(type, tree(), {});
+    json_importer(active, out, is_worker, may_be_rounded).write(type, tree(), {});
     auto bytes = std::move(out).take();
     auto failure = check_value(active, type, bytes);
     if (failure.code != error_code::ok) return raft::unexpected(std::move(failure));
@@ -431,7 +455,7 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
                                   {}});
   }
   return import_json(
-      active, type, [&] { return parse_json_text(text); }, false);
+      active, type, [&] { return parse_json_text(text); }, false, has_long_digits(text));
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
@@ -442,8 +466,7 @@ raft::expected<std::string, error> value_to_json(const schema& active, const sch
 
 raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
                                                      const nlohmann::json& value) {
-  return import_json(
-      active, type, [&]() -> const nlohmann::json& { return value; }, true);
+  return import_json(active, type, [&]() -> const nlohmann::json& { return value; }, true);
 }
 
 raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,

@@ -307,6 +307,9 @@ void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
 void handler_run::set_repeating_timer(std::string_view name, std::string schedule,
                                       const handler_definition& handler, std::string message) {
   require_level_3("a repeating timer");
+  if (scope_.shard.status.level >= codec::group_level::level_4 && schedule.starts_with("cron ")) {
+    schedule = "cron " + plain_cron(std::string_view(schedule).substr(5));
+  }
   const auto now = scope_.shard.status.now_ms;
   const auto due_ms = next_due_ms(schedule, now, now);
   if (!due_ms) {

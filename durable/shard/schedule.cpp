@@ -16,6 +16,7 @@ namespace troupe::durable {
 namespace {
 
 constexpr std::size_t cron_bytes_max = 512;
+constexpr std::string_view blanks = " \t\r\n";
 constexpr std::uint64_t ms_per_minute = 60'000;
 constexpr unsigned minutes_per_day = 24 * 60;
 
@@ -98,7 +99,6 @@ bool add_cron_range(const cron_field& field, std::string_view text, cron_values&
 }
 
 raft::expected<cron_times, error> parse_cron(std::string_view text) {
-  constexpr std::string_view blanks = " \t\r\n";
   const auto about = "cron expression '" + printable(text) + "': ";
   const auto needs_five = about + "needs five fields: minute, hour, day, month and day of the week";
   if (text.size() > cron_bytes_max) {
@@ -146,7 +146,53 @@ std::uint64_t next_cron_ms(const cron_times& times, std::uint64_t now_ms) {
   }
 }
 
+/// A step beyond the field's range selects only the first value.
+std::string plain_range(const cron_field& field, std::string_view text) {
+  const auto slash = text.find('/');
+  const auto step = slash == std::string_view::npos ? 0 : whole_number(text.substr(slash + 1));
+  if (step.value_or(0) <= field.max) return std::string(text);
+  const auto range = text.substr(0, slash);
+  if (cron_values unused; !add_cron_range(field, range, unused)) return std::string(text);
+  if (range != "*") return std::string(range.substr(0, range.find('-')));
+  // The fields for days must keep their '*'.
+  const bool is_time = field.value_names.empty() && field.min == 0;
+  return is_time ? "0" : "*/" + std::to_string(field.max);
+}
+
 }  // namespace
+
+std::string plain_cron(std::string_view expression) {
+  constexpr auto aliases =
+      std::to_array<std::pair<std::string_view, std::string_view>>({{"@yearly", "0 0 1 1 *"},
+                                                                    {"@annually", "0 0 1 1 *"},
+                                                                    {"@monthly", "0 0 1 * *"},
+                                                                    {"@weekly", "0 0 * * 0"},
+                                                                    {"@daily", "0 0 * * *"},
+                                                                    {"@midnight", "0 0 * * *"},
+                                                                    {"@hourly", "0 * * * *"}});
+  if (expression.size() > cron_bytes_max) return std::string(expression);
+  const auto begin = std::min(expression.size(), expression.find_first_not_of(blanks));
+  const auto trimmed = expression.substr(begin, expression.find_last_not_of(blanks) + 1 - begin);
+  const auto is_letter = [](char given, char lower) {
+    return given == lower || given + 32 == lower;
+  };
+  for (const auto& [name, fields] : aliases) {
+    if (std::ranges::equal(trimmed, name, is_letter)) return std::string(fields);
+  }
+  std::string plain;
+  auto rest = expression;
+  for (const auto& field : cron_fields) {
+    auto skipped = std::min(rest.size(), rest.find_first_not_of(blanks));
+    do {
+      plain += rest.substr(0, skipped);
+      const auto range = rest.substr(skipped, rest.find_first_of(", \t\r\n", skipped) - skipped);
+      plain += plain_range(field, range);
+      rest.remove_prefix(skipped + range.size());
+      skipped = 1;
+    } while (rest.starts_with(','));
+  }
+  return plain.append(rest);
+}
 
 raft::expected<std::uint64_t, error> next_due_ms(std::string_view schedule, std::uint64_t last_ms,
                                                  std::uint64_t now_ms) {

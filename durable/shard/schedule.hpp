@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "raft/expected.hpp"
@@ -16,5 +17,9 @@ namespace troupe::durable {
 /// and five fields in UTC. Error: invalid_argument, naming the field.
 raft::expected<std::uint64_t, error> next_due_ms(std::string_view schedule, std::uint64_t last_ms,
                                                  std::uint64_t now_ms);
+
+/// Writes what only a crontab accepts, such as "@daily" or a step beyond its field's range, in a
+/// form that next_due_ms() takes in every release. Returns any other expression unchanged.
+std::string plain_cron(std::string_view expression);
 
 }  // namespace troupe::durable

@@ -9,6 +9,7 @@
 #include "durable/encoding/worker_json.hpp"
 #include "durable/shard/limits.hpp"
 #include "durable/shard/result_check.hpp"
+#include "durable/shard/schedule.hpp"
 #include "durable/turn_fields.hpp"
 #include "durable/workers/json_object.hpp"
 
@@ -145,7 +146,7 @@ class result_reader {
       out.after_ms = time("after_ms");
       out.at_ms = time("at_ms");
       out.every_ms = time("every_ms", 1);
-      if (is_given("cron")) out.cron = label_in(in, "cron");
+      if (is_given("cron")) out.cron = plain_cron(in.text("cron"));
       if (is_given("cron") && out.cron.empty()) in.fail("cron", "is empty");
     } else if (verb == "cancel_timer") {
       in.allow({"do", "timer"});

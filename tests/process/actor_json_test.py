@@ -37,6 +37,11 @@ class ActorJsonTest(unittest.TestCase):
                 self.assertIn(f":{text}", self.client.request(method, target + form).body.decode())
             self.assertIn(b"int64: ", self.client.request(method, target + "int64=text").body)
 
+    def test_a_body_of_null_is_an_empty_message(self):
+        for body, status in (("null", 200), (" null\r\n", 200), ("nul", 400), ("[]", 400)):
+            self.assertEqual(self.client.request("POST", SAMPLE + "/box/n/load", body).status,
+                             status)
+
     def test_a_command_with_an_unknown_form_changes_nothing(self):
         answer = self.client.request("POST", SAMPLE + "/box/b/record?int64=", '{"text":"b"}')
         self.assertEqual(answer.status, 400)

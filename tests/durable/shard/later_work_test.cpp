@@ -46,6 +46,19 @@ TEST_CASE("a cron expression gives the next matching minute in UTC") {
   CHECK(next("0 0 */2 * fri") == utc_ms(2027y / 1 / 15));  // both
 }
 
+TEST_CASE("the other forms of a crontab are rewritten, and nothing else is") {
+  for (const auto& [given, plain] : {std::pair{"@daily", "0 0 * * *"},
+                                     {" @Hourly\n", "0 * * * *"},
+                                     {"*/60 */24 * * *", "0 0 * * *"},
+                                     {"5-50/90,7 * */45 */13 */8", "5,7 * */31 */12 */7"}}) {
+    CHECK(plain_cron(given) == plain);
+  }
+  for (const std::string same :
+       {"", " ", "@reboot", " 10-40/15,5\t4 * * *\n", "*/59 1, * * * x", "9-2/60 * * * *", ","}) {
+    CHECK(plain_cron(same) == same);
+  }
+}
+
 TEST_CASE("a bad schedule fails the handler and names its field") {
   ticket_shard s;
   const auto failure = [&](auto schedule) {
@@ -169,11 +182,11 @@ TEST_CASE("a request with a deadline gets exactly one response") {
 TEST_CASE("below level 3 the new operations name finish-upgrade and change nothing") {
   ticket_shard s({}, {}, codec::group_level::level_2);
   for (const auto& action : std::vector<ticket_action>{
-           [](context&c, ticket&) { c.set_repeating_timer("t", 1s, perform{}); },
-           [](context&c, ticket&) { c.send_after<ticket>("b", 1s, perform{}); },
-           [](context&c, ticket&) { c.request<ticket>("b", perform{}, 1s); },
-           [](context&c, ticket&t) { t.rank = c.table<int>("t").count(); },
-           [](context&c, ticket&) { c.table<int>("t").clear(); }}) {
+           [](context& c, ticket&) { c.set_repeating_timer("t", 1s, perform{}); },
+           [](context& c, ticket&) { c.send_after<ticket>("b", 1s, perform{}); },
+           [](context& c, ticket&) { c.request<ticket>("b", perform{}, 1s); },
+           [](context& c, ticket& t) { t.rank = c.table<int>("t").count(); },
+           [](context& c, ticket&) { c.table<int>("t").clear(); }}) {
     CHECK_THAT(s.run("a", action), Catch::Contains("troupectl finish-upgrade"));
   }
   CHECK(s.rows('a') + s.rows('w') + s.rows('D') + s.rows('o') == 0);

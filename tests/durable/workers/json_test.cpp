@@ -47,6 +47,21 @@ TEST_CASE("a default that is a struct keeps the fields that differ from that str
   CHECK(state_after(*app, "{}") == R"({"f":{"next":null,"x":0}})");
 }
 
+TEST_CASE("an integer in a client's untyped value is kept exactly, or rejected by name") {
+  const auto app = registered(app_with_field(R"({"type":"json"})"));
+  const auto& type = app->schema.actors.at("Log").state;
+  const auto after = [&](const std::string& number) {
+    const auto bytes = value_from_json(app->schema, type, R"({"f":[)" + number + "]}");
+    return bytes ? value_to_json(app->schema, type, *bytes).value() : bytes.error().message;
+  };
+  for (const auto* kept : {"18446744073709551615", "-9223372036854775808", "1e+30"}) {
+    CHECK_THAT(after(kept), Catch::Contains(kept));
+  }
+  for (const auto* rounded : {"18446744073709551616", "-9223372036854775809"}) {
+    CHECK_THAT(after(rounded), Catch::Contains("'f'") && Catch::Contains("beyond 64 bits"));
+  }
+}
+
 TEST_CASE("a client's JSON needs each required parameter, even if its value is zero") {
   const auto app = registered(described_app());
   const auto& type = app->schema.actors.at("Log").handlers.at("add").message;
@@ -105,8 +120,8 @@ TEST_CASE("a malformed exchange is rejected with its cause") {
       {std::string(100, '['), "nested"},
       {many, "values"}};
   for (const auto& [body, named] : bodies) {
-    const auto parsed = parse_exchange(
-        body, [&](const std::string& /*name*/) -> const auto& { return app; });
+    const auto parsed =
+        parse_exchange(body, [&](const std::string& /*name*/) -> const auto& { return app; });
     REQUIRE(!parsed);
     CHECK_THAT(parsed.error().message, Catch::Contains(named));
   }
