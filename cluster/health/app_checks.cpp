@@ -247,8 +247,10 @@ class app_check {
   void check_workers() const {
     for (const auto& [worker, why] : workers_.hung) {
       note(kind_named("worker_hung"), "worker " + worker + " gets no work, because " + why,
-           remedy().ctl("read its log, and restart it. To see its turns: ",
-                        {"app", "workers", name_}));
+           remedy().ctl(
+               "read its log, and kill it. Its turns name the actor, which you can pause if "
+               "it stops other workers too: ",
+               {"app", "workers", name_}));
     }
     if (workers_.held_actors == 0) return;
     note(kind_named("held_work"),

@@ -37,7 +37,8 @@ outcome post_control(session& s, const std::string& group, const char* action,
 outcome pin_version(session& s, const control_arguments& a) {
   const nlohmann::json body{{"version", a.version}};
   const auto done = a.version == 0
-                        ? "not pinned; the highest version that all nodes support becomes active"
+                        ? "not pinned; the highest version that all nodes support becomes active. "
+                          "In a worker app, the next new version does, and older workers exit"
                         : "no version above " + std::to_string(a.version) + " becomes active";
   auto pinned = post_control(s, a.group, "pin", body, done);
   if (pinned || pinned.error().code != "unknown_group") return pinned;
