@@ -122,8 +122,8 @@ on_runtime() {
   if [[ $1 == python* ]]; then
     local SDK_BIN=$prefix/bin
     name=$("$SDK_BIN/python" --version)
-    sdk_check "$name: install the SDK" . "$SDK_BIN/python" -m pip install pytest ./sdk/python ||
-      return
+    sdk_check "$name: install the SDK" . \
+      "$SDK_BIN/python" -m pip install hypothesis pytest ./sdk/python || return
     sdk_check "$name: examples" examples/python run_pytest
     python_tests "$name"
   else

@@ -2,6 +2,7 @@
 
 import dataclasses
 import decimal
+import io
 import math
 import sys
 import uuid
@@ -77,7 +78,7 @@ def test_the_schema_has_required_parameters_defaults_and_options():
 
 
 class Unstorable:
-    value: dict[int, str] = {}
+    value: dict[int, io.StringIO] = {}
 
 
 class NoHint:

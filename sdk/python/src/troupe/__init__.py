@@ -10,13 +10,13 @@ from ._errors import (Cancelled, DefinitionError, Error, Reject, Retry, StepFail
 from ._replay import Step
 from ._runs import WorkflowType
 from ._steps import Attempt, attempt
-from ._values import Retired
+from ._values import Exact, Retired
 from ._workflow import Workflow
 
 __all__ = [
     "Address", "App", "AsyncClient", "AsyncRef", "AsyncRun", "Attempt", "Cancelled", "Client",
-    "Context", "Cron", "DefinitionError", "Error", "Every", "Message", "Observed", "Ref", "Reject",
-    "Request", "Response", "Retired", "Retry", "Run", "RunStatus", "Step", "StepFailed",
+    "Context", "Cron", "DefinitionError", "Error", "Every", "Exact", "Message", "Observed", "Ref",
+    "Reject", "Request", "Response", "Retired", "Retry", "Run", "RunStatus", "Step", "StepFailed",
     "StepTimeout", "StepUncertain", "Workflow", "WorkflowType", "api", "attempt", "internal",
     "query", "response",
 ]

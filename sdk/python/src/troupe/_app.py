@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import logging
+import os
 import signal
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence
@@ -14,9 +15,9 @@ from typing_extensions import Unpack
 from ._actors import ActorType
 from ._connection import Access, Connection
 from ._context import Context, checked_key, target_of
-from ._errors import DefinitionError, Error, misdeclared
+from ._errors import DefinitionError, Error, log, misdeclared
 from ._runs import WorkflowType
-from ._values import Types, check_name, milliseconds, seconds
+from ._values import Types, check_name, milliseconds, seconds, struct_name
 from ._worker import CONCURRENCY_MAX, Worker
 from ._workflow import Workflow
 
@@ -24,6 +25,27 @@ A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 _GRACE = timedelta(seconds=10)
+# After the grace period, for returning the last results.
+_LEAVING_SECONDS = 10
+_STOP_SIGNALS: dict[int, Any] = {signal.SIGTERM: signal.SIG_DFL,
+                                 signal.SIGINT: signal.default_int_handler}
+
+
+def _restore_signals() -> None:
+    """A forked process has no worker to stop."""
+    for number, usual in _STOP_SIGNALS.items():
+        if getattr(signal.getsignal(number), "__module__", "") == __name__:
+            signal.signal(number, usual)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_restore_signals)
+
+
+def _exit_if_blocked(has_returned: threading.Event, after_seconds: float) -> None:
+    if not has_returned.wait(after_seconds):
+        log.error("exiting, because a handler still blocks the event loop")
+        os._exit(1)
 
 
 @contextlib.contextmanager
@@ -36,7 +58,7 @@ def _on_signal(stop: Callable[[], None]) -> Iterator[None]:
 
     previous = {}
     if threading.current_thread() is threading.main_thread():
-        for number in (signal.SIGTERM, signal.SIGINT):
+        for number in _STOP_SIGNALS:
             previous[number] = signal.signal(number, handle)
     try:
         yield
@@ -122,9 +144,11 @@ class App:
         actors = {name: each.schema() for name, each in self._types.items()}
         structs = {}
         for cls, record in self._known.structs.items():
-            if cls.__name__ in structs or cls.__name__ in actors:
-                raise misdeclared(cls, "another struct or actor type has this name")
-            structs[check_name(cls.__name__)] = record.schema
+            name = struct_name(cls)
+            if name in structs or name in actors:
+                raise misdeclared(cls, "another struct or actor type has this name; rename one, "
+                                       f"or use Annotated[{cls.__name__}, troupe.Exact]")
+            structs[check_name(name)] = record.schema
         return {"version": self.version, "shards": self.shards, "actors": actors,
                 "structs": structs, "starts": [start() for start in self._starts],
                 "idempotency_key_ttl_ms": self._key_ttl_ms,
@@ -142,8 +166,18 @@ class App:
         A second signal ends the process. Exits with a message if the cluster rejects the app."""
         async def main() -> None:
             worker = self._worker(concurrency, grace, max_bytes, access)
-            with _on_signal(worker.stop):
-                await worker.serve()
+            has_returned = threading.Event()
+
+            def stop() -> None:
+                worker.stop()
+                threading.Thread(target=_exit_if_blocked, daemon=True, args=(
+                    has_returned, grace.total_seconds() + _LEAVING_SECONDS)).start()
+
+            with _on_signal(stop):
+                try:
+                    await worker.serve()
+                finally:
+                    has_returned.set()
 
         # Does nothing if the program has configured logging.
         logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s: %(message)s")

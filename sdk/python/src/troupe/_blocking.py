@@ -8,6 +8,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from typing_extensions import Self, Unpack
 
+from . import _forks
 from ._client import TIMEOUT, AsyncClient, AsyncRef, AsyncRun, Observed, RunStatus
 from ._connection import Access
 from ._context import Context
@@ -18,15 +19,45 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 
+class _LoopThread:
+    """Starts at its first use, also in a forked process."""
+
+    def __init__(self) -> None:
+        self._starting = threading.Lock()
+        self._started: tuple[asyncio.AbstractEventLoop, threading.Thread] | None = None
+        self.is_closed = False
+        _forks.watch(self)
+
+    def after_fork(self) -> object:
+        inherited, self._started, self._starting = self._started, None, threading.Lock()
+        return inherited
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        with self._starting:
+            if self._started is None:
+                loop = asyncio.new_event_loop()
+                thread = threading.Thread(target=loop.run_forever, name="troupe-client",
+                                          daemon=True)
+                thread.start()
+                self._started = loop, thread
+            return self._started[0]
+
+    def close(self) -> None:
+        self.is_closed = True
+        if self._started:
+            loop, thread = self._started
+            loop.call_soon_threadsafe(loop.stop)
+            thread.join()
+            loop.close()
+
+
 class Client:
     """Like AsyncClient, but its methods block. Thread-safe. Use it in `with`."""
 
     def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
         self._client = AsyncClient(timeout=timeout, **access)
-        self._loop = asyncio.new_event_loop()
-        self._thread = threading.Thread(target=self._loop.run_forever, name="troupe-client",
-                                        daemon=True)
-        self._thread.start()
+        self._running = _LoopThread()
 
     def __enter__(self) -> Self:
         return self
@@ -41,14 +72,12 @@ class Client:
             for task in others:
                 task.cancel()
             await asyncio.gather(*others, return_exceptions=True)
-            await self._loop.shutdown_asyncgens()
+            await asyncio.get_running_loop().shutdown_asyncgens()
             await self._client.close()
 
-        if not self._loop.is_closed():
+        if not self._running.is_closed:
             self._wait(end())
-            self._loop.call_soon_threadsafe(self._loop.stop)
-            self._thread.join()
-            self._loop.close()
+            self._running.close()
 
     @overload
     def ref(self, actor: type[A], key: str) -> "Ref[A]": ...
@@ -74,7 +103,7 @@ class Client:
         return self._iterate(self._client.states(actor, prefix=prefix, **indexed))
 
     def _wait(self, work: Coroutine[Any, Any, R]) -> R:
-        future = asyncio.run_coroutine_threadsafe(work, self._loop)
+        future = asyncio.run_coroutine_threadsafe(work, self._running.loop)
         try:
             return future.result()
         finally:
@@ -149,8 +178,8 @@ class Run(Generic[P, R]):
     def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
         self._client._wait(self._run.start(*args, **kwargs))
 
-    def signal(self, signal: object) -> None:
-        self._client._wait(self._run.signal(signal))
+    def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
+        self._client._wait(self._run.signal(signal, idempotency_key=idempotency_key))
 
     def cancel(self) -> None:
         self._client._wait(self._run.cancel())

@@ -304,8 +304,10 @@ class AsyncRun(Generic[P, R]):
         reply = await self._ref._post("start", self._workflow._input(args, kwargs))
         self._start_cursor = reply.cursor
 
-    async def signal(self, signal: object) -> None:
-        await self._ref._post(*self._workflow._signal(signal))
+    async def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
+        """A repeat with the same `idempotency_key` is not queued again."""
+        ref = self._ref.options(idempotency_key=idempotency_key)
+        await ref._post(*self._workflow._signal(signal))
 
     async def cancel(self) -> None:
         await self._ref._post("cancel", {})

@@ -9,6 +9,7 @@ import aiohttp
 from pydantic_core import from_json
 from yarl import URL
 
+from . import _forks
 from ._access import Access as Access
 from ._access import Credentials, authority_path, endpoints_of, trusting
 from ._errors import Error
@@ -40,6 +41,11 @@ class Connection:
         self._signed_in = ""  # the token from the last sign-in
         self._signing_in = asyncio.Lock()
         self._session: aiohttp.ClientSession | None = None
+        _forks.watch(self)
+
+    def after_fork(self) -> object:
+        session, self._session, self._signing_in = self._session, None, asyncio.Lock()
+        return session
 
     async def close(self) -> None:
         if self._session:
@@ -101,7 +107,7 @@ class Connection:
                     progress: Progress | None = None) -> Reply:
         if self._session is None:
             self._session = aiohttp.ClientSession(
-                connector=aiohttp.TCPConnector(limit=0),
+                connector=_forks.Connector(limit=0),
                 cookie_jar=aiohttp.DummyCookieJar(),
                 skip_auto_headers=("Accept", "Accept-Encoding", "User-Agent"))
         headers = {"Content-Type": "application/json", **(extra or {})}

@@ -59,6 +59,18 @@ class DefinitionError(TypeError):
     """An actor or workflow is declared in a way that Troupe cannot store or run."""
 
 
+class Mismatch(ValueError):
+    """A value does not fit its type. The text starts with the path to it."""
+
+    def __init__(self, problem: str, path: str = "") -> None:
+        super().__init__(f"{path}: {problem}" if path else problem)
+        self.problem = problem
+        self.path = path
+
+    def inside(self, name: object) -> "Mismatch":
+        return Mismatch(self.problem, f"{name}.{self.path}" if self.path else str(name))
+
+
 class StepFailed(Exception):
     """A step of a workflow was rejected. If nothing catches this, the run has failed."""
 

@@ -92,7 +92,8 @@ class WorkflowType(Generic[P, R]):
         return self._signals[kind]
 
     def _signal(self, signal: object) -> tuple[str, dict[str, Any]]:
-        return self._signal_name(type(signal)), self._app._known.codec(type(signal)).encode(signal)
+        name = self._signal_name(type(signal))
+        return name, self._app._known.struct(type(signal)).encode(signal)
 
 
 class _RunType(ActorType):
@@ -113,7 +114,7 @@ class _RunType(ActorType):
 
         def signal(kind: type, name: str) -> Handler:
             def queue(run: RunActor, c: Context, /, **_: Any) -> None:
-                codec = known.validating.codec(kind)
+                codec = known.validating.struct(kind)
                 try:
                     value = codec.decode(c._item["params"])
                 except ValueError as error:

@@ -1,8 +1,10 @@
 """Runs the items of one turn and encodes their results. Does no I/O and starts no threads."""
 
 import asyncio
+import contextvars
 import time
-from collections.abc import Awaitable, Callable
+import types
+from collections.abc import Awaitable, Callable, Generator
 from inspect import isawaitable
 from typing import TYPE_CHECKING, Any
 
@@ -43,16 +45,37 @@ def _check_size(result: dict[str, Any], encoded: bytes) -> None:
     raise Mismatch("the result, state or an action is nested too deeply")
 
 
+@types.coroutine
+def _await_in(variables: contextvars.Context, awaited: Awaitable[Any]) -> Generator[Any, Any, Any]:
+    """As a task with these variables would, but without a further round of the event loop."""
+    async def run() -> Any:
+        return await awaited
+
+    steps = run()
+    resume: Callable[[Any], Any] = steps.send
+    given: Any = None
+    while True:
+        try:
+            waited_for = variables.run(resume, given)
+        except StopIteration as returned:
+            return returned.value
+        try:
+            resume, given = steps.send, (yield waited_for)
+        except BaseException as error:
+            resume, given = steps.throw, error
+
+
 class Turn:
     """Plain handlers run in `run_plain`, on any thread, and the others in `run_async`. The two
     alternate until `is_done`."""
 
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
-                 "_function", "_result", "_awaited")
+                 "_function", "_result", "_awaited", "_variables")
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
+    _variables: contextvars.Context
 
     def __init__(self, app: "App", turn: dict[str, Any]) -> None:
         self.id: str = turn["id"]
@@ -93,7 +116,7 @@ class Turn:
                 continue
             awaited, self._awaited = self._awaited, None
             try:
-                self._succeed(await awaited)
+                self._succeed(await _await_in(self._variables, awaited))
             except BaseException as error:
                 if self.is_done:  # The worker has cancelled the turn.
                     raise
@@ -115,6 +138,10 @@ class Turn:
         self._results = [to_json({"error": problem})]
 
     def _begin(self) -> None:
+        self._variables = contextvars.Context()  # No item sees what another has set.
+        self._variables.run(self._call_handler)
+
+    def _call_handler(self) -> None:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
         self._function = None

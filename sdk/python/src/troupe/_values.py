@@ -4,7 +4,7 @@ A hint is compiled once, so that converting a value inspects no annotations. A c
 shares nothing mutable with the original.
 
 Encoding and decoding run none of the user's validators, which could change a stored value each
-time, or lock it away. Only the decoders of `Types.validating` do.
+time, or lock it away. Only the decoders of `Types.validating` do, and those of an `ExactForm`.
 """
 
 import base64
@@ -24,7 +24,9 @@ from uuid import UUID
 
 import pydantic
 
-from ._errors import DefinitionError, misdeclared
+from ._errors import DefinitionError, log, misdeclared
+from ._errors import Mismatch as Mismatch
+from ._exact import ExactForm, mismatch_of
 
 REQUIRED: Any = inspect.Parameter.empty
 ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
@@ -37,16 +39,9 @@ class Retired:
     """`old: Annotated[int, Retired] = 0` marks a field or parameter that is no longer used."""
 
 
-class Mismatch(ValueError):
-    """A value does not fit its type. The text starts with the path to it."""
-
-    def __init__(self, problem: str, path: str = "") -> None:
-        super().__init__(f"{path}: {problem}" if path else problem)
-        self.problem = problem
-        self.path = path
-
-    def inside(self, name: object) -> "Mismatch":
-        return Mismatch(self.problem, f"{name}.{self.path}" if self.path else str(name))
+class Exact:
+    """`Annotated[datetime, Exact]` stores the JSON that Pydantic makes of a value, in place of the
+    usual form. A value that would not come back equal is rejected."""
 
 
 class Codec(NamedTuple):
@@ -188,8 +183,7 @@ def _validating(validate: Callable[[Any], Any]) -> Callable[[Any], Any]:
         try:
             return validate(value)
         except pydantic.ValidationError as error:
-            first = error.errors()[0]
-            raise Mismatch(first["msg"], ".".join(map(str, first["loc"]))) from None
+            raise mismatch_of(error) from None
     return checked
 
 
@@ -220,6 +214,36 @@ _SIMPLE: dict[Any, Codec] = {
     Any: JSON,
     pydantic.JsonValue: JSON,
 }
+
+
+def _warning_once(usual: Codec, kind: str, place: str) -> Codec:
+    """For a time or a duration, whose usual form is milliseconds."""
+    has_warned = False
+
+    def encode(value: Any) -> Any:
+        nonlocal has_warned
+        encoded = usual.encode(value)
+        is_lossy = (value.microsecond % 1000 or value.utcoffset() if isinstance(value, datetime)
+                    else value.microseconds % 1000)
+        if is_lossy and not has_warned:
+            has_warned = True
+            log.warning("%s%s is stored as milliseconds, without a zone; to keep all of it, declare"
+                        " it as Annotated[%s, troupe.Exact]", place and f"{place}: ", value, kind)
+        return encoded
+
+    return usual._replace(encode=encode)
+
+
+def _exact(hint: Any, verifies: bool) -> Codec:
+    form = ExactForm(hint)
+
+    def encode(value: Any) -> Any:
+        encoded = _json(form.dump(value))
+        if verifies:
+            form.verify(value, encoded)
+        return encoded
+
+    return Codec("json", encode, form.load)
 
 
 def _choice(by_name: dict[str, Any]) -> Codec:
@@ -262,7 +286,7 @@ def _sequence(kind: type, element: Codec) -> Codec:
 def _optional(element: Codec) -> Codec:
     if element is JSON:
         return JSON
-    return Codec({"optional": element.type},
+    return Codec("json" if element.type == "json" else {"optional": element.type},
                  lambda value: None if value is None else element.encode(value),
                  lambda value: None if value is None else element.decode(value))
 
@@ -291,14 +315,42 @@ def is_struct(hint: Any) -> bool:
         dataclasses.is_dataclass(hint) or issubclass(hint, pydantic.BaseModel))
 
 
+def struct_name(cls: type) -> str:
+    """A generic model has a name such as "Page[int]"."""
+    return re.sub(r"\W+", "_", cls.__name__.rstrip("]"))
+
+
+def _marked(hint: Any, metadata: list[Any]) -> Any:
+    for mark in (Retired, Exact):
+        if mark in metadata:
+            hint = Annotated[hint, mark]
+    return hint
+
+
+def _check_nothing_is_lost(cls: type, value: Any) -> None:
+    if type(value) is not cls and is_struct(type(value)):
+        if lost := _names_of_fields(type(value)) - _names_of_fields(cls):
+            raise Mismatch(f"would be lost, because a {cls.__name__} has no such field; use the "
+                           f"type hint {type(value).__name__} | {cls.__name__}", min(lost))
+    if extra := getattr(value, "__pydantic_extra__", None):
+        raise Mismatch("is an extra field, which would be lost; use the type hint "
+                       f"Annotated[{cls.__name__}, troupe.Exact]", min(extra))
+
+
+def _names_of_fields(cls: Any) -> set[str]:
+    if issubclass(cls, pydantic.BaseModel):
+        return set(cls.model_fields)
+    return {each.name for each in dataclasses.fields(cls) if each.init}
+
+
 def fields_of(cls: type) -> list[Field]:
     """Of a Pydantic model, a dataclass, or a plain class with annotations."""
     if issubclass(cls, pydantic.BaseModel):
         cls.model_rebuild()
         # The model checks its own constraints.
-        return [Field(name, Annotated[info.annotation, Retired] if Retired in info.metadata
-                      else info.annotation, REQUIRED if info.is_required() else info.default,
-                      info.default_factory) for name, info in cls.model_fields.items()]
+        return [Field(name, _marked(info.annotation, info.metadata),
+                      REQUIRED if info.is_required() else info.default, info.default_factory)
+                for name, info in cls.model_fields.items()]
     hints = hints_of(cls)
     if dataclasses.is_dataclass(cls):
         missing = dataclasses.MISSING
@@ -355,6 +407,11 @@ def constructor_of(cls: type, validates: bool) -> Callable[[dict[str, Any]], Any
     return construct
 
 
+def _needs_arguments(function: Callable[..., Any]) -> bool:
+    return any(each.default is each.empty and each.kind <= each.POSITIONAL_OR_KEYWORD
+               for each in inspect.signature(function).parameters.values())
+
+
 class Record:
     """Named fields: an actor's state, a handler's parameters or a struct."""
 
@@ -366,7 +423,7 @@ class Record:
     def define(self, known: "Types", fields: Iterable[Field]) -> "Record":
         for field in sorted(fields, key=lambda each: each.name):
             try:
-                self._add(field, known.codec(field.hint))
+                self._add(field, known.codec(field.hint, field.name))
             except (DefinitionError, Mismatch) as error:
                 raise DefinitionError(f"{field.name}: {error}") from None
         return self
@@ -376,10 +433,13 @@ class Record:
             raise DefinitionError("only a result can have the type None")
         described = self.schema[check_name(field.name)] = {"type": codec.type}
         if field.factory:
-            described["default"] = codec.encode(field.factory())
+            if inspect.isfunction(field.factory) and _needs_arguments(field.factory):
+                raise DefinitionError("a default cannot depend on other fields")
+            first = field.factory()
             # Two readings of the clock may be equal.
-            if codec.type == "time_ms" or described["default"] != codec.encode(field.factory()):
+            if isinstance(first, datetime) or codec.encode(first) != codec.encode(field.factory()):
                 raise DefinitionError("a default is part of the schema, so it must be constant")
+            described["default"] = codec.encode(first)
         elif field.default is REQUIRED:
             described["required"] = True
         elif field.default is not ZERO:
@@ -431,40 +491,51 @@ def _convert(fields: list[tuple[str, Callable[[Any], Any]]],
 class Types:
     """Compiles hints, and collects the structs that they refer to."""
 
-    def __init__(self, validates: bool = False) -> None:
+    def __init__(self, validates: bool = False, *, is_one_way: bool = False,
+                 has_exact_forms: bool = True) -> None:
+        """`is_one_way`: the encoded values need not come back equal."""
         self.structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
         self._validates = validates
+        self._is_one_way = is_one_way
+        self._has_exact_forms = has_exact_forms
 
     @functools.cached_property
     def validating(self) -> "Types":
         """Its decoders also run constraints, validators and `__post_init__`."""
         return Types(validates=True)
 
-    def codec(self, hint: Any) -> Codec:
+    def codec(self, hint: Any, place: str = "") -> Codec:
+        """The cluster's own type if there is one, and otherwise an exact form. `place` is the name
+        of the field, for warnings."""
+        try:
+            return self._typed(hint, place)
+        except DefinitionError:
+            if not self._has_exact_forms:
+                raise
+            return _exact(hint, verifies=not self._is_one_way)
+
+    def _typed(self, hint: Any, place: str) -> Codec:
         origin, arguments = get_origin(hint), get_args(hint)
         if origin is Annotated:
-            return self._annotated(arguments[0], arguments[1:])
+            return self._annotated(arguments[0], arguments[1:], place)
         if origin in (typing.Union, types.UnionType):
             others = [each for each in arguments if each not in (None, type(None))]
             if len(others) == 1:
-                return _optional(self.codec(others[0]))
+                return _optional(self.codec(others[0], place))
         elif origin is Literal:
             return _choice({each: each for each in arguments})
         elif arguments and (origin in (list, set, frozenset)
                             or origin is tuple and arguments[1:] == (...,)):
-            return _sequence(origin, self.codec(arguments[0]))
+            return _sequence(origin, self.codec(arguments[0], place))
         elif origin is dict and arguments[:1] == (str,):
-            element = self.codec(arguments[1])
+            element = self.codec(arguments[1], place)
             return Codec({"map": element.type}, lambda value: _each_member(element.encode, value),
                          lambda value: _each_member(element.decode, value))
         elif origin is None:
-            if codec := self._named(hint):
+            if codec := self._named(hint, place):
                 return codec
-        raise DefinitionError(
-            f"Troupe cannot store {inspect.formatannotation(hint)}; use bool, int, float, str, "
-            "bytes, datetime, timedelta, an enum, a dataclass, a Pydantic model, Any for JSON, "
-            "or T | None, list[T], set[T] or dict[str, T] of these")
+        raise DefinitionError("the cluster has no such type")
 
     def zeros(self, record: Record) -> dict[str, Any]:
         """The encoded fields as the server supplies them if none was ever set."""
@@ -475,7 +546,7 @@ class Types:
         match described:
             case {"struct": name}:
                 return self.zeros(next(record for cls, record in self.structs.items()
-                                       if cls.__name__ == name))
+                                       if struct_name(cls) == name))
             case {"enum": names}:
                 return names[0]
             case {"list": _}:
@@ -486,28 +557,34 @@ class Types:
                 return None
         return {"bool": False, "string": "", "bytes": ""}.get(described, 0)
 
-    def _named(self, hint: Any) -> Codec | None:
+    def _named(self, hint: Any, place: str) -> Codec | None:
+        if hint in (datetime, timedelta) and not self._is_one_way:
+            return _warning_once(_SIMPLE[hint], hint.__name__, place)
         if hint in _SIMPLE:
             return _SIMPLE[hint]
         if hint in (UUID, Decimal, date):
             return _as_text(hint)
         if isinstance(hint, typing.NewType):
-            return self.codec(hint.__supertype__)
+            return self.codec(hint.__supertype__, place)
         if isinstance(hint, enum.EnumMeta):
             members: list[enum.Enum] = list(hint)
             has_texts = all(isinstance(each.value, str) for each in members)
             return _choice({each.value if has_texts else each.name: each for each in members})
-        if is_struct(hint):
-            return self._codecs.get(hint) or self._struct(hint)
-        return None
+        if not is_struct(hint):
+            return None
+        if self._has_exact_forms and getattr(hint, "model_config", {}).get("extra") == "allow":
+            # A struct cannot hold extra fields. Only the models that earlier releases accepted
+            # are structs, because a stored schema cannot change.
+            Types(is_one_way=True, has_exact_forms=False).struct(hint)
+        return self.struct(hint)
 
-    def _annotated(self, hint: Any, marks: tuple[Any, ...]) -> Codec:
+    def _annotated(self, hint: Any, marks: tuple[Any, ...], place: str) -> Codec:
         """A Codec among the marks replaces the usual one. Other marks are constraints."""
         for mark in marks:
             if isinstance(mark, Codec):
                 return mark
-        plain = self.codec(hint)
-        constraints = [mark for mark in marks if mark is not Retired]
+        plain = _exact(hint, not self._is_one_way) if Exact in marks else self.codec(hint, place)
+        constraints = [mark for mark in marks if mark not in (Retired, Exact)]
         if not (constraints and self._validates):
             return plain
         parts = (hint, *constraints)
@@ -515,17 +592,26 @@ class Types:
         check = _validating(pydantic.TypeAdapter(constrained).validate_python)
         return Codec(plain.type, plain.encode, lambda value: check(plain.decode(value)))
 
-    def _struct(self, cls: type) -> Codec:
+    def struct(self, cls: type) -> Codec:
+        if cls in self._codecs:
+            return self._codecs[cls]
         record, construct = Record(), constructor_of(cls, self._validates)
         check = _instance(cls, f"a {cls.__name__}")
+        is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
+
+        def encode(value: Any) -> dict[str, Any]:
+            if (is_open or type(value) is not cls) and not self._is_one_way:
+                _check_nothing_is_lost(cls, check(value))
+            return record.encode_attributes(check(value))
+
+        before = dict(self._codecs), dict(self.structs)
         # Known before its fields, which may refer to it.
-        codec = self._codecs[cls] = Codec({"struct": cls.__name__},
-                                          lambda value: record.encode_attributes(check(value)),
+        codec = self._codecs[cls] = Codec({"struct": struct_name(cls)}, encode,
                                           lambda value: construct(record.decode(value)))
         try:
             self.structs[cls] = record.define(self, fields_of(cls))
         except DefinitionError as error:
-            del self._codecs[cls]
+            self._codecs, self.structs = before  # Those of its fields may refer to it.
             raise misdeclared(cls, error) from None
         return codec
 
@@ -536,6 +622,11 @@ def codec_of(hint: Any) -> Codec:
     return Types().codec(hint)
 
 
+@functools.lru_cache(maxsize=1024)
+def _codec_of_class(cls: type) -> Codec:
+    return Types(is_one_way=True).codec(cls)
+
+
 def encode_untyped(value: Any) -> Any:
     """Encodes a value that has no hint by its type at run time."""
     if isinstance(value, (list, tuple)):
@@ -544,7 +635,7 @@ def encode_untyped(value: Any) -> Any:
         return sorted(map(encode_untyped, value), key=repr)
     if isinstance(value, dict):
         return {str(key): encode_untyped(each) for key, each in value.items()}
-    return codec_of(value.__class__).encode(value)
+    return _codec_of_class(value.__class__).encode(value)
 
 
 def upgrade_untyped(model: Any, encoded: Any) -> Any:
@@ -558,6 +649,6 @@ def upgrade_untyped(model: Any, encoded: Any) -> Any:
         models = {str(key): each for key, each in model.items()}
         return {key: upgrade_untyped(models[key], each) for key, each in encoded.items()}
     if is_struct(model.__class__):
-        codec = codec_of(model.__class__)
+        codec = _codec_of_class(model.__class__)
         return codec.encode(codec.decode(encoded))
     return encoded

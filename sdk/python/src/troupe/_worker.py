@@ -50,6 +50,7 @@ _FORBIDDEN_PAUSE_SECONDS = 2.0
 _WARNING_SECONDS = 30.0
 # Every node would say the same.
 _VERDICTS = ("invalid_argument", "refused", "superseded", "too_large")
+_RETIRING = ("in C++, with TROUPE_RETIRED_FIELDS", "with Annotated[T, troupe.Retired]")
 # After a response, quick handlers get this long to finish, so that one request can return their
 # results and ask for more.
 _GATHER_SECONDS = 0.002
@@ -58,7 +59,8 @@ _GATHER_SECONDS = 0.002
 class _Request:
     """An exchange in flight. It times out when nothing arrives, however long the whole takes."""
 
-    __slots__ = ("endpoint", "message", "batch", "task", "seconds_left", "is_large", "is_receiving")
+    __slots__ = ("endpoint", "message", "batch", "task", "seconds_left", "is_large", "is_receiving",
+                 "began")
     task: "asyncio.Task[None]"
 
     def __init__(self, endpoint: str, message: dict[str, Any], batch: Batch) -> None:
@@ -67,6 +69,7 @@ class _Request:
         self.batch = batch  # Emptied once a node has it.
         self.seconds_left = _ALLOWANCE_SECONDS
         self.is_large = self.is_receiving = False
+        self.began = time.monotonic()
 
     def expect(self, seconds: float, is_receiving: bool) -> None:
         self.seconds_left, self.is_receiving = seconds, is_receiving
@@ -109,7 +112,7 @@ class Worker:
         self._failures = 0
         self._rejection: Error | None = None  # By one node, before the first registration.
         self._warned_at: float | None = None
-        self._is_connected = True
+        self._outage = ""  # The code of the error in the last warning, until a success.
         self._active_version: int | None = None  # Only while it stands by.
         self._takes_work = True
         self._stop_at: float | None = None
@@ -288,9 +291,7 @@ class Worker:
         if self._ready_file:
             pathlib.Path(self._ready_file).touch()
             self._ready_file = ""
-        if not self._is_connected:
-            log.info("connected to %s", request.endpoint)
-        self._failures, self._is_connected = 0, True
+        self._on_success(request)
         for identifier in response.get("cancel", ()):
             self._cancel(identifier)
         turns = []
@@ -385,10 +386,19 @@ class Worker:
             self._is_removed = True
             return
         elif code in _VERDICTS:
-            raise error
+            raise Error(code, error.message.replace(*_RETIRING))
         elif code not in ("", "internal") and not is_transient(error) and not self._registration:
             self._rejection = error  # Such as wrong credentials, unless another node accepts them.
         self._on_failure(request.endpoint, error)
+
+    def _on_success(self, request: _Request) -> None:
+        if self._outage and request.began < (self._warned_at or 0):
+            return  # A request that was already waiting says nothing about new ones.
+        if self._outage:
+            log.info("connected to %s", request.endpoint)
+        if self._outage == "forbidden":  # Unlike a node behind a proxy, that does not flap.
+            self._warned_at = None
+        self._failures, self._outage = 0, ""
 
     def _on_failure(self, endpoint: str, error: Error) -> None:
         if endpoint != self._connection.endpoint:
@@ -408,7 +418,7 @@ class Worker:
         if error.code == "forbidden" and rounds > 1:
             self._pause_until = now + _FORBIDDEN_PAUSE_SECONDS
         if self._warned_at is None or now >= self._warned_at + _WARNING_SECONDS:
-            self._warned_at, self._is_connected = now, False
+            self._warned_at, self._outage = now, error.code
             log.warning("no node accepts this worker, which keeps trying: %s", error)
 
     def _on_superseded(self, why: str) -> None:

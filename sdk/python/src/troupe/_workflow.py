@@ -124,7 +124,7 @@ class Workflow:
         """The oldest queued signal of this type. Only a wait that returns it consumes it."""
         name = self._pass.workflow._signal_name(kind)
         return self._pass.start({"kind": "signal", "name": name},
-                                self._pass.workflow._app._known.codec(kind))
+                                self._pass.workflow._app._known.struct(kind))
 
     def child(self, workflow: "WorkflowType[P, R]", key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:

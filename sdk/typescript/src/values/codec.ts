@@ -9,8 +9,12 @@ import type { Format, WireType } from "./scalars.js";
 
 /** The path to a field of `given` that Zod has silently left out of `parsed`. */
 function droppedField(given: unknown, parsed: unknown): string[] | undefined {
+  if (given === parsed) return undefined;
+  if (parsed instanceof Map || parsed instanceof Set) {
+    return droppedField([...given as Iterable<unknown> ?? []], [...parsed]);
+  }
   const hasFields = Array.isArray(parsed) || isPlainObject(parsed);
-  if (!given || given === parsed || !hasFields) return undefined;
+  if (!given || !hasFields) return undefined;
   const kept = parsed as Record<string, unknown>;
   for (const [key, member] of Object.entries(given as Record<string, unknown>)) {
     if (member !== undefined && !Object.hasOwn(kept, key)) return [key];
@@ -59,7 +63,7 @@ export class Codec {
   encode(value: unknown): string {
     if (this.type === "void") return "null";
     const valid = this.#validate(value);
-    const dropped = this.structs.length > 0 && droppedField(value, valid);
+    const dropped = droppedField(value, valid);
     if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
     const text = this.write(valid);
     // A state is validated after every handler, and a message by its sender and its receiver.

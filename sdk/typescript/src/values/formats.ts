@@ -1,10 +1,10 @@
 // Derives wire types and JSON formats from Zod schemas.
 
 import * as z from "zod";
-import { messageOf } from "../errors.js";
 import { deeper, inside, isPlainObject, parseJson, writeArray, writeMembers } from "./json.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
+import { tagged } from "./tagged.js";
 
 export interface WireField {
   type: WireType;
@@ -20,11 +20,7 @@ type Schema = z.core.$ZodType;
 
 export const NAME = /^[A-Za-z_]\w{0,63}$/;
 
-const ADVICE: Record<string, string> = {
-  set: "use z.array",
-  map: "use z.record",
-  pipe: "transform the value in the handler instead",
-};
+const UNSTORABLE = new Set(["pipe", "transform", "function", "promise", "symbol", "file"]);
 
 const retiredSchemas = new WeakMap<Schema, Schema>();
 const doubles = new WeakSet<object>();
@@ -71,15 +67,39 @@ function choiceOf(values: unknown[], isEnum: boolean): Format {
   return values.every(Number.isInteger) ? scalars.integer("int64") : scalars.JSON_VALUE;
 }
 
-/** The cluster has no type for such a schema, so nothing inside it can be converted. */
-function plainJson(schema: Schema, path: string): Format {
+function unstorable(schema: Schema, path: string): TypeError {
+  const { type } = definitionOf(schema);
+  const advice = type === "pipe" || type === "transform"
+    ? "transform the value in the handler instead"
+    : 'see "Values" in docs/reference/typescript.md';
+  return new TypeError(`${path}: a Zod "${type}" cannot be stored; ${advice}`);
+}
+
+/** `part` is a schema, or anything in the definition of one. */
+function checkStorable(part: unknown, path: string, seen = new Set<unknown>()): void {
+  if (seen.has(part)) return;
+  seen.add(part);
+  let inner: unknown[] = Array.isArray(part) || isPlainObject(part) ? Object.values(part) : [];
+  if (part instanceof z.core.$ZodType) {
+    const def = definitionOf(part);
+    const isClass = def.type === "custom" && ![undefined, Uint8Array].includes(
+      part._zod.bag.Class as undefined);
+    if (isClass || UNSTORABLE.has(def.type)) throw unstorable(part, path);
+    inner = def.type === "lazy" ? [(part as z.core.$ZodLazy)._zod.innerType] : Object.values(def);
+    if (def.type === "object") inner.push(def.shape);
+  }
+  for (const one of inner) checkStorable(one, path, seen);
+}
+
+/** For a schema that the cluster has no type for: plain JSON if that can hold all its values. */
+function untyped(schema: Schema, path: string, empty?: () => unknown): Format {
   try {
     z.toJSONSchema(schema);
-  } catch (error) {
-    throw new TypeError(`${path}: a Zod "${definitionOf(schema).type}" is stored as plain JSON, ` +
-      `but ${messageOf(error).replace(" in JSON Schema", " in it")}`);
+    return scalars.JSON_VALUE;
+  } catch {
+    checkStorable(schema, path);
+    return tagged(empty);
   }
-  return scalars.JSON_VALUE;
 }
 
 function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
@@ -214,7 +234,7 @@ export class FormatBuilder {
       case "object":
         // Members beyond the shape would be lost in a struct.
         if (def.catchall && definitionOf(def.catchall).type !== "never") {
-          return plainJson(schema, path);
+          return untyped(schema, path);
         }
         return this.#open.get(schema) ?? this.#struct(schema, def.shape, path);
       case "union":
@@ -222,13 +242,17 @@ export class FormatBuilder {
       case "tuple":
       case "unknown":
       case "any":
-        return plainJson(schema, path);
+      case "null":
+        return untyped(schema, path);
+      case "set":
+        return untyped(schema, path, () => new Set());
+      case "map":
+        return untyped(schema, path, () => new Map());
       case "custom":
         if (schema._zod.bag.Class === Uint8Array) return scalars.BYTES;
         if (doubles.has(def.fn)) return scalars.DOUBLE;
     }
-    const advice = ADVICE[def.type] ?? 'see "Values" in docs/reference/typescript.md';
-    throw new TypeError(`${path}: a Zod "${def.type}" cannot be stored; ${advice}`);
+    throw unstorable(schema, path);
   }
 
   #struct(schema: Schema, shape: z.core.$ZodShape, path: string): Format {

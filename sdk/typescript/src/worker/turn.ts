@@ -1,5 +1,6 @@
 // Runs the items of one turn, and encodes their results. Independent of HTTP.
 
+import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Actor } from "../actor.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
@@ -108,7 +109,8 @@ export class TurnRun implements TurnScope {
       if (this.#next++ > 0 && performance.now() - this.#began > TURN_MS_MAX) break;
       const c = new ItemContext(this, item, undefined);
       try {
-        const returned = this.#begin(c);
+        // No item sees what another has put into an AsyncLocalStorage with `enterWith`.
+        const returned = new AsyncResource("troupe").runInAsyncScope(() => this.#begin(c));
         if (isThenable(returned)) return void this.#await(c, returned);
         this.#succeed(c, returned);
       } catch (error) {

@@ -192,7 +192,8 @@ export class Worker {
     const now = performance.now();
     if (++this.#failures >= this.#link.nodeCount && now >= this.#warnedAt + WARNING_MS) {
       [this.#warnedAt, this.#isConnected] = [now, false];
-      this.#log.warn(`troupe: no node serves this worker, which keeps trying; ${CHECK_NODES}. ` +
+      const advice = error instanceof Rejection ? "" : `; ${CHECK_NODES}`;
+      this.#log.warn(`troupe: no node serves this worker, which keeps trying${advice}. ` +
         `${node.endpoint}: ${messageOf(error)}`);
     }
     const rounds = Math.floor(this.#failures / this.#link.nodeCount);

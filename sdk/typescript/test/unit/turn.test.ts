@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { actor, App, Reject, Retry, type Context } from "troupe";
@@ -36,6 +37,17 @@ test("a failed item leaves no changes for the next one", async () => {
   assert.match(results[4]!.reject!, /^List\.act\.n: /);
   assert.deepEqual(results[5],
     { value: 5, state: { all: [1, 5] }, actions: [{ do: "cancel_timer", timer: "t5" }] });
+});
+
+test("no item sees what another has put into an AsyncLocalStorage", async () => {
+  const tenant = new AsyncLocalStorage<number>();
+  const results = await turns((_, n) => {
+    const seen = tenant.getStore() ?? 0;
+    tenant.enterWith(n);
+    return n === 2 ? Promise.resolve().then(() => 10 * tenant.getStore()! + seen) : seen;
+  }).run("List", "a", calls(1, 2, 3, 4));
+  tenant.disable();
+  assert.deepEqual(results.map(({ value }) => value), [0, 20, 0, 0]);
 });
 
 test("an unchanged state is not sent, nor is that of a query", async () => {

@@ -39,6 +39,27 @@ test("each schema has its wire type, and its values survive", () => {
   }
 });
 
+test("maps, sets and unions with dates come back equal", () => {
+  const cases: [z.ZodType, unknown][] = [
+    [z.set(z.date()), new Set([new Date(2), new Date(1)])],
+    [z.map(z.bigint(), z.set(z.string())), new Map([[2n ** 80n, new Set(["a"])]])],
+    [z.union([z.string(), z.date()]), new Date(5)],
+    [z.union([z.string(), z.date()]), "1970-01-01T00:00:00.005Z"],
+    [z.union([z.date(), z.record(z.string(), z.string())]), { $date: "text" }],
+    [z.union([z.date(), z.record(z.string(), z.int())]), { $$: 1, $: 2, a$: 3 }],
+    [z.tuple([z.undefined(), double(), z.instanceof(Uint8Array)]),
+      [undefined, -Infinity, Uint8Array.of(1)]],
+  ];
+  for (const [schema, value] of cases) {
+    assert.equal(codec(schema).type, "json");
+    assert.deepEqual(codec(schema).decodeText(codec(schema).encode(value)), value);
+  }
+  const byId = codec(z.map(z.int(), z.object({ a: z.int() })));
+  assert.deepEqual(byId.decodeText("null"), new Map());
+  assert.throws(() => byId.encode(new Map([[1, { a: 1, b: 2 }]])), /v\.0\.1\.b: is not declared/);
+  assert.throws(() => byId.decodeText('{"$map":1}'), /v\.\$map: is malformed/);
+});
+
 test("a 64-bit integer is never rounded", () => {
   for (const text of ['{"n":9007199254740993}', '{"n":"9007199254740993"}']) {
     assert.deepEqual(codec(z.object({ n: z.int64() })).decodeText(text), { n: 2n ** 53n + 1n });
@@ -92,13 +113,13 @@ test("a message is cut at a whole character", () => {
 });
 
 test("a declaration that cannot be stored fails at once", () => {
-  assert.throws(() => actor("A", { state: z.object({ s: z.set(z.int()) }) }), /A\.s: .*"set"/);
   const fields: [z.ZodType, RegExp][] = [
     [z.number().default(Math.random), /constant/],
     [z.date().default(() => new Date()), /constant/],
-    [z.array(z.array(z.array(z.object({ s: z.map(z.int(), z.int()) })))), /use z\.record/],
+    [z.array(z.array(z.array(z.object({ s: z.map(z.int(), z.symbol()) })))), /A\.f\.s: /],
     [z.string().transform(Number), /in the handler/],
-    [z.union([z.string(), z.object({ at: z.date() })]), /A\.f: .*plain JSON, but Date/],
+    [z.union([z.date(), z.object({ n: z.string().transform(Number) })]), /A\.f: .*the handler/],
+    [z.set(z.instanceof(URL)), /A\.f: .*"custom"/],
   ];
   for (const [f, cause] of fields) {
     assert.throws(() => actor("A", { state: z.object({ f }) }),

@@ -1,0 +1,177 @@
+"""A value comes back equal, or is rejected by name."""
+
+import dataclasses
+import enum
+import json
+import logging
+import pathlib
+import uuid
+from collections.abc import Callable
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from typing import Annotated, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
+
+import hypothesis
+import pydantic
+import pytest
+from hypothesis import strategies as st
+from pydantic_core import to_json
+from typing_extensions import NotRequired, TypedDict
+
+import troupe
+from troupe._values import Field, Mismatch, Record, Types, encode_untyped
+
+T = TypeVar("T")
+LATE = datetime(2026, 12, 31, 23, 30, 0, 123456, timezone(timedelta(hours=-5)))
+
+
+class Message(pydantic.BaseModel):
+    role: str
+
+
+class ToolCall(Message):
+    tool: str
+
+
+class Usage(pydantic.BaseModel, extra="allow"):
+    tokens: int
+
+
+class Completion(pydantic.BaseModel, extra="allow"):
+    object: Literal["chat.completion"]
+    usage: Usage | None = None
+
+
+class Patch(pydantic.BaseModel):
+    name: str | None = None
+    email: str | None = None
+
+
+class Stamped(pydantic.BaseModel):
+    id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+    at: Annotated[datetime, troupe.Exact] = LATE
+
+
+class Page(pydantic.BaseModel, Generic[T]):
+    items: list[T]
+
+
+@dataclasses.dataclass
+class Box(Generic[T]):
+    content: T
+
+
+class Movie(TypedDict):
+    title: str
+    year: NotRequired[int]
+
+
+class Point(NamedTuple):
+    x: int
+    y: float
+
+
+class State(enum.Enum):
+    OPEN = "in progress"
+
+
+def stored(hint, value):
+    record = Record().define(Types(), [Field("f", hint)])
+    # The cluster sorts the members of objects.
+    text = json.dumps(json.loads(to_json(record.encode({"f": value}))), sort_keys=True)
+    return record.decode(json.loads(text))["f"]
+
+
+@pytest.mark.parametrize("hint, value", [
+    (int | str, "1"), (list[ToolCall | Message], [Message(role="a"), ToolCall(role="b", tool="c")]),
+    (Movie, {"title": "a"}), (tuple[int, bytes], (1, b"\xff")), (Point, Point(1, 2.5)),
+    (dict, {"a": [1]}), (list, [None, "a"]), (Literal[1, "a-b"], 1), (State, State.OPEN),
+    (dict[int, date], {2: date(2000, 1, 1)}), (Box[date], Box(date(2000, 1, 1))),
+    (Page[int], Page[int](items=[1])), (pathlib.Path, pathlib.Path("a/b")),
+    (pydantic.HttpUrl, pydantic.HttpUrl("https://example.com/a")), (Stamped, Stamped()),
+    (Annotated[timedelta, troupe.Exact], timedelta(microseconds=1)),
+    (Annotated[datetime, troupe.Exact] | None, datetime(2000, 1, 1)),
+    (Annotated[Usage, troupe.Exact], Usage(tokens=1, cost=0.5)),
+    (Completion, Completion(object="chat.completion", usage=Usage(tokens=1, cost=0.5), id="a")),
+])
+def test_what_pydantic_can_write_comes_back_equal(hint, value):
+    back = stored(hint, value)
+    assert (back, type(back)) == (value, type(value))
+
+
+@pytest.mark.parametrize("hint, value, text", [
+    (list[Message], [ToolCall(role="a", tool="b")], r"f\.0\.tool: .*ToolCall \| Message"),
+    (Usage, Usage(tokens=1, cost=0.5), r"f\.cost: .*Annotated\[Usage, troupe.Exact\]"),
+    (Annotated[Message, troupe.Exact], ToolCall(role="a", tool="b"), "f: .*would come back as"),
+    (dict, {"a": (1,)}, "f: .*would come back as"), (dict, {"a": 2**64}, "f.'a': .*64 bits"),
+    (int | str, 1.5, "f.int: "), (pydantic.SecretStr, pydantic.SecretStr("a"), "f: .*come back"),
+])
+def test_a_value_that_would_change_is_rejected_by_name(hint, value, text):
+    with pytest.raises(Mismatch, match=text):
+        stored(hint, value)
+
+
+def test_an_exact_form_keeps_the_zone_and_which_fields_were_given():
+    assert stored(Annotated[datetime, troupe.Exact], LATE).isoformat() == LATE.isoformat()
+    patch = stored(Annotated[Patch, troupe.Exact], Patch(email=None))
+    assert patch.model_dump(exclude_unset=True) == {"email": None}
+
+
+def test_the_usual_form_of_a_time_warns_once_if_it_loses_something(caplog):
+    record = Record().define(Types(), [Field("due", datetime | None)])
+    with caplog.at_level(logging.WARNING):
+        record.encode({"due": datetime(2000, 1, 1, tzinfo=timezone.utc)})
+        assert not caplog.messages
+        for _ in range(2):
+            record.encode({"due": LATE})
+    warning, = caplog.messages
+    assert warning.startswith("due: ") and "Annotated[datetime, troupe.Exact]" in warning
+
+
+def test_types_of_earlier_releases_keep_their_schema():
+    assert Types().codec(list[Usage]).type == {"list": {"struct": "Usage"}}
+    assert encode_untyped([Usage(tokens=1, cost=0.5)]) == [{"tokens": 1}]  # A step's arguments.
+
+
+def test_a_stored_value_that_no_longer_fits_is_an_error():
+    with pytest.raises(Mismatch, match="title: Field required"):
+        Types().codec(Movie).decode({"year": 1})
+
+
+def test_a_type_without_a_json_form_is_rejected_when_it_is_declared():
+    with pytest.raises(troupe.DefinitionError, match="f: Troupe cannot store .*Callable"):
+        Record().define(Types(), [Field("f", list[Callable[[], int]])])
+
+
+LEAVES = [
+    (int, st.integers()), (str, st.text()), (bool, st.booleans()), (bytes, st.binary()),
+    (float, st.floats(allow_nan=False)), (date, st.dates()), (uuid.UUID, st.uuids()),
+    (Decimal, st.decimals(allow_nan=False, allow_infinity=False)),
+    (Annotated[datetime, troupe.Exact], st.datetimes(timezones=st.none() | st.just(LATE.tzinfo))),
+    (Message, st.builds(Message) | st.builds(ToolCall)), (Literal[0, "a"], st.just("a")),
+    (Any, st.none() | st.integers() | st.lists(st.text())),
+]
+
+
+def containers(inner):
+    one = inner.flatmap(lambda of: st.sampled_from([
+        (list[of[0]], st.lists(of[1], max_size=3)), (Optional[of[0]], st.none() | of[1]),
+        (dict[str, of[0]], st.dictionaries(st.text(), of[1], max_size=3)),
+        (dict[int, of[0]], st.dictionaries(st.integers(), of[1], max_size=3)),
+        (Box[of[0]], st.builds(Box, of[1]))]))
+    two = st.tuples(inner, inner).flatmap(lambda of: st.sampled_from([
+        (Union[of[0][0], of[1][0]], of[0][1] | of[1][1]),
+        (tuple[of[0][0], of[1][0]], st.tuples(of[0][1], of[1][1]))]))
+    return one | two
+
+
+@hypothesis.settings(max_examples=500, derandomize=True, database=None, deadline=None,
+                     suppress_health_check=list(hypothesis.HealthCheck))
+@hypothesis.given(st.recursive(st.sampled_from(LEAVES), containers, max_leaves=5), st.data())
+def test_generated_values_come_back_equal_or_are_rejected_by_name(typed, data):
+    hint, values = typed
+    value = data.draw(values)
+    try:
+        assert stored(hint, value) == value
+    except Mismatch as error:
+        assert error.path.partition(".")[0] == "f"

@@ -1,0 +1,58 @@
+// JSON for values that the cluster has no type for, and that plain JSON cannot hold. Such a value
+// becomes an object with one member, whose name starts with "$". Other such names get a second "$".
+
+import { InvalidValue } from "../errors.js";
+import { deeper, inside, isPlainObject, writeArray, writeJson, writeMembers } from "./json.js";
+import { BYTES, DOUBLE, type Format } from "./scalars.js";
+
+function write(value: unknown, depth: number): string {
+  if (value === undefined) return '{"$undefined":null}';
+  if (typeof value === "bigint") return `{"$bigint":"${value}"}`;
+  if (typeof value === "number" && !Number.isFinite(value)) return `{"$number":"${value}"}`;
+  if (value instanceof Date) {
+    if (Number.isNaN(value.getTime())) throw new InvalidValue("is an invalid Date");
+    return `{"$date":"${value.toISOString()}"}`;
+  }
+  if (value instanceof Uint8Array) return `{"$bytes":${BYTES.write(value, depth)}}`;
+  if (value instanceof Set) return `{"$set":${writeArray([...value], deeper(depth), write)}}`;
+  if (value instanceof Map) return `{"$map":${writeArray([...value], deeper(depth), write)}}`;
+  if (Array.isArray(value)) return writeArray(value, depth, write);
+  if (!isPlainObject(value)) return writeJson(value, depth);
+  const members = Object.entries(value).map(([key, one]) => [key.replace(/^\$/, "$$$$"), one]);
+  return writeMembers(Object.fromEntries(members) as object, depth, write);
+}
+
+const READERS: Record<string, (json: never) => unknown> = {
+  $undefined: () => undefined,
+  $bigint: (digits: string) => BigInt(digits),
+  $number: DOUBLE.read,
+  $date: (text: string) => new Date(text),
+  $bytes: BYTES.read,
+  $set: (values: unknown[]) => new Set(values.map(read)),
+  $map: (pairs: unknown[]) => new Map(pairs.map(read) as [unknown, unknown][]),
+};
+
+function read(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(read);
+  if (!isPlainObject(json)) return json;
+  const members = Object.entries(json);
+  const [tag = "", content] = members[0] ?? [];
+  if (members.length !== 1 || !Object.hasOwn(READERS, tag)) {
+    return Object.fromEntries(members.map(([key, one]) => [key.replace(/^\$\$/, "$$"), read(one)]));
+  }
+  try {
+    return READERS[tag]?.(content as never);
+  } catch (error) {
+    throw inside(tag, error instanceof InvalidValue ? error : new InvalidValue("is malformed"));
+  }
+}
+
+/** `empty` makes the value of a field that was never set. */
+export function tagged(empty: () => unknown = () => null): Format {
+  return {
+    type: "json",
+    zero: () => write(empty(), 0),
+    read: (json) => (json === null ? empty() : read(json)),
+    write,
+  };
+}
