@@ -63,14 +63,22 @@ constexpr std::array<std::pair<std::string_view, double>, 3> special_reals{
      {"Infinity", real_infinity},
      {"-Infinity", -real_infinity}}};
 
-/// Whether it has as many digits in a row as an integer beyond 64 bits.
-bool has_long_digits(std::string_view text) {
-  constexpr std::size_t long_digits = 19;
-  std::size_t digits = 0;
-  return std::ranges::any_of(text, [&](char c) {
-    digits = c >= '0' && c <= '9' ? digits + 1 : 0;
-    return digits == long_digits;
-  });
+/// Whether it has an integer beyond 64 bits outside its strings. Checks no other syntax.
+bool has_huge_integer(std::string_view text) {
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == '"') {
+      for (++at; at < text.size() && text[at] != '"'; ++at) {
+        if (text[at] == '\\') ++at;
+      }
+    } else if (text[at] == '-' || (text[at] >= '0' && text[at] <= '9')) {
+      const auto number = text.substr(at, text.find_first_not_of("0123456789+-.eE", at) - at);
+      const bool is_long_integer =
+          number.size() >= 20 && number.find_first_of(".eE") == std::string_view::npos;
+      if (is_long_integer && !parse_decimal(number)) return true;
+      at += number.size() - 1;
+    }
+  }
+  return false;
 }
 
 /// The parser turns such an integer into a double.
@@ -455,7 +463,7 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
                                   {}});
   }
   return import_json(
-      active, type, [&] { return parse_json_text(text); }, false, has_long_digits(text));
+      active, type, [&] { return parse_json_text(text); }, false, has_huge_integer(text));
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,

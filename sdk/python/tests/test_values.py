@@ -6,8 +6,9 @@ import json
 import logging
 import pathlib
 import uuid
+from collections import OrderedDict
 from collections.abc import Callable
-from datetime import date, datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone, tzinfo
 from decimal import Decimal
 from typing import Annotated, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 
@@ -19,7 +20,8 @@ from pydantic_core import to_json
 from typing_extensions import NotRequired, TypedDict
 
 import troupe
-from troupe._values import Field, Mismatch, Record, Types, encode_untyped
+from in_memory import Shard
+from troupe._values import Field, Mismatch, Record, Types, codec_of, encode_untyped
 
 T = TypeVar("T")
 LATE = datetime(2026, 12, 31, 23, 30, 0, 123456, timezone(timedelta(hours=-5)))
@@ -75,6 +77,14 @@ class State(enum.Enum):
     OPEN = "in progress"
 
 
+class RepeatedHour(tzinfo):
+    def utcoffset(self, when):
+        return timedelta(hours=-4 - when.fold)
+
+    def dst(self, when):
+        return None
+
+
 def stored(hint, value):
     record = Record().define(Types(), [Field("f", hint)])
     # The cluster sorts the members of objects.
@@ -104,6 +114,7 @@ def test_what_pydantic_can_write_comes_back_equal(hint, value):
     (Usage, Usage(tokens=1, cost=0.5), r"f\.cost: .*Annotated\[Usage, troupe.Exact\]"),
     (Annotated[Message, troupe.Exact], ToolCall(role="a", tool="b"), "f: .*would come back as"),
     (dict, {"a": (1,)}, "f: .*would come back as"), (dict, {"a": 2**64}, "f.'a': .*64 bits"),
+    (OrderedDict[str, int], OrderedDict(b=1, a=2), "f: .*would come back as"),
     (int | str, 1.5, "f.int: "), (pydantic.SecretStr, pydantic.SecretStr("a"), "f: .*come back"),
 ])
 def test_a_value_that_would_change_is_rejected_by_name(hint, value, text):
@@ -111,8 +122,10 @@ def test_a_value_that_would_change_is_rejected_by_name(hint, value, text):
         stored(hint, value)
 
 
-def test_an_exact_form_keeps_the_zone_and_which_fields_were_given():
+def test_an_exact_form_keeps_the_offset_and_which_fields_were_given():
     assert stored(Annotated[datetime, troupe.Exact], LATE).isoformat() == LATE.isoformat()
+    repeated = datetime(2026, 11, 1, 1, 30, fold=1, tzinfo=RepeatedHour())
+    assert stored(Annotated[datetime, troupe.Exact], repeated).isoformat() == repeated.isoformat()
     patch = stored(Annotated[Patch, troupe.Exact], Patch(email=None))
     assert patch.model_dump(exclude_unset=True) == {"email": None}
 
@@ -131,6 +144,47 @@ def test_the_usual_form_of_a_time_warns_once_if_it_loses_something(caplog):
 def test_types_of_earlier_releases_keep_their_schema():
     assert Types().codec(list[Usage]).type == {"list": {"struct": "Usage"}}
     assert encode_untyped([Usage(tokens=1, cost=0.5)]) == [{"tokens": 1}]  # A step's arguments.
+
+
+def test_a_clock_as_a_default_keeps_the_form_that_earlier_journals_have():
+    @dataclasses.dataclass
+    class Result:
+        took: timedelta
+        at: datetime | None = dataclasses.field(default_factory=lambda: datetime.now(timezone.utc))
+
+    assert codec_of(Result).decode({"took": 5000, "at": None}).took == timedelta(seconds=5)
+    assert Types().codec(Result).type == "json"
+
+
+def test_sets_in_an_exact_form_are_written_in_order():
+    names = {f"n{number}" for number in range(10)}
+    assert Types().codec(tuple[int, set[str]]).encode((1, names)) == [1, sorted(names)]
+
+
+def test_a_message_by_name_is_checked_too():
+    with pytest.raises(Mismatch, match="would come back"):
+        encode_untyped({"password": pydantic.SecretStr("a")}, is_sent=True)
+
+
+def test_a_run_replays_a_recorded_step_whose_arguments_would_now_be_rejected():
+    app, sent = troupe.App("a"), [Message(role="a")]
+
+    @app.actor
+    class Chat:
+        @troupe.api
+        def add(self, c: troupe.Context, message: Message) -> None: ...
+
+    @app.workflow
+    async def talk(w: troupe.Workflow) -> None:
+        await w.call(Chat, "k", Chat.add, sent[-1])
+
+    shard = Shard(app)
+    shard.call("talk", "begun", "start")
+    sent.append(ToolCall(role="a", tool="b"))
+    shard.call("talk", "new", "start")
+    shard.drain()
+    assert [shard.states["talk", key]["phase"] for key in ("begun", "new")] == [
+        "completed", "stuck"]
 
 
 def test_a_stored_value_that_no_longer_fits_is_an_error():

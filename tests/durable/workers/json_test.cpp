@@ -54,7 +54,8 @@ TEST_CASE("an integer in a client's untyped value is kept exactly, or rejected b
     const auto bytes = value_from_json(app->schema, type, R"({"f":[)" + number + "]}");
     return bytes ? value_to_json(app->schema, type, *bytes).value() : bytes.error().message;
   };
-  for (const auto* kept : {"18446744073709551615", "-9223372036854775808", "1e+30"}) {
+  for (const auto* kept : {"18446744073709551615", "-9223372036854775808",
+                           R"(1767225600000000000,"123456789012345678901",1e+30)"}) {
     CHECK_THAT(after(kept), Catch::Contains(kept));
   }
   for (const auto* rounded : {"18446744073709551616", "-9223372036854775809"}) {

@@ -131,7 +131,7 @@ class AsyncClient:
     async def _pages(self, target: _Target, query: dict[str, Any],
                      indexed: dict[str, Any]) -> AsyncGenerator[Any, None]:
         state = target.declared.state if target.declared else None
-        encoded = indexed | state.encode(indexed) if state else encode_untyped(indexed)
+        encoded = indexed | state.encode(indexed) if state else encode_untyped(indexed, True)
         for name, value in encoded.items():
             kind = state.schema.get(name, {}).get("type") if state else None
             if value is None:
@@ -269,7 +269,7 @@ class AsyncRef(Generic[A]):
         if isinstance(method, str):
             if args:
                 raise TypeError("with a handler's name, pass the arguments by keyword")
-            return await self._post(method, encode_untyped(kwargs), waits=waits)
+            return await self._post(method, encode_untyped(kwargs, is_sent=True), waits=waits)
         if self._target.declared is None:
             raise TypeError("pass the handler's name, or make the ref from the actor's class")
         handler = self._target.declared.handler(method)

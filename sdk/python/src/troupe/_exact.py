@@ -1,6 +1,11 @@
 """Stores a value as the JSON that Pydantic makes of it, where the cluster has no type for it."""
 
+import contextlib
+import dataclasses
+import enum
 import inspect
+from collections import OrderedDict, deque
+from datetime import datetime
 from typing import Any
 
 import pydantic
@@ -36,11 +41,52 @@ def _without_unset_nulls(whole: Any, given: Any) -> Any:
     return whole
 
 
+def _sort_sets(encoded: Any, plain: Any) -> None:
+    """Their order differs between processes. `plain` is the same value with its sets."""
+    if isinstance(plain, (set, frozenset)) and isinstance(encoded, list):
+        encoded.sort(key=repr)
+    elif isinstance(plain, dict) and isinstance(encoded, dict):
+        for pair in zip(encoded.values(), plain.values()):
+            _sort_sets(*pair)
+    elif isinstance(plain, (list, tuple)) and isinstance(encoded, list):
+        for pair in zip(encoded, plain):
+            _sort_sets(*pair)
+
+
+def _as_stored(encoded: Any) -> Any:
+    if isinstance(encoded, dict):
+        return {name: _as_stored(encoded[name]) for name in sorted(encoded)}
+    return list(map(_as_stored, encoded)) if isinstance(encoded, list) else encoded
+
+
+def _is_same(one: Any, other: Any) -> bool:
+    """`==` takes an enum member for its text, and finds no time in a repeated hour equal."""
+    if isinstance(one, enum.Enum) or isinstance(other, enum.Enum):
+        return one is other
+    if isinstance(one, datetime) and isinstance(other, datetime):
+        return one.isoformat() == other.isoformat()
+    if isinstance(one, dict) and isinstance(other, dict):
+        return (one.keys() == other.keys() and all(_is_same(one[key], other[key]) for key in one)
+                and not (isinstance(one, OrderedDict) and list(one) != list(other)))
+    if type(one) is type(other):
+        if isinstance(one, (list, tuple, deque)):
+            return (len(one) == len(other) and all(map(_is_same, one, other))
+                    and getattr(one, "maxlen", None) == getattr(other, "maxlen", None))
+        if isinstance(one, pydantic.BaseModel):
+            names = [*type(one).model_fields, "__pydantic_extra__"]
+            return all(_is_same(getattr(one, name), getattr(other, name)) for name in names)
+        if dataclasses.is_dataclass(one):
+            return all(_is_same(getattr(one, field.name), getattr(other, field.name))
+                       for field in dataclasses.fields(one))
+    return bool(one == other)
+
+
 class ExactForm:
     def __init__(self, hint: Any) -> None:
         try:
             self._adapter = _adapter(hint)
-            self._adapter.json_schema(mode="serialization")  # Fails for a function, for example.
+            # This fails for a function, for example.
+            self._has_sets = "uniqueItems" in str(self._adapter.json_schema(mode="serialization"))
         except (pydantic.PydanticUserError, TypeError) as error:
             name = inspect.formatannotation(hint)
             why = "" if isinstance(error, pydantic.PydanticSchemaGenerationError) else (
@@ -49,13 +95,20 @@ class ExactForm:
                                   f"write as JSON and read again{why}") from None
 
     def dump(self, value: Any) -> Any:
+        def dumped(**how: Any) -> Any:
+            return self._adapter.dump_python(value, round_trip=True, by_alias=False, warnings=False,
+                                             **how)
+
         try:
-            return _without_unset_nulls(*(
-                self._adapter.dump_python(value, mode="json", round_trip=True, by_alias=False,
-                                          warnings=False, exclude_unset=is_sparse)
-                for is_sparse in (False, True)))
+            encoded = dumped(mode="json")
+            given = dumped(mode="json", exclude_unset=True)
         except (ValueError, TypeError, AttributeError) as error:
             raise Mismatch(f"{value!r:.60} has no JSON form: {error}") from None
+        if self._has_sets:
+            with contextlib.suppress(TypeError):  # A set of models has no such form.
+                _sort_sets(encoded, dumped())
+                _sort_sets(given, dumped(exclude_unset=True))
+        return _as_stored(_without_unset_nulls(encoded, given))
 
     def load(self, encoded: Any) -> Any:
         try:
@@ -65,6 +118,6 @@ class ExactForm:
 
     def verify(self, value: Any, encoded: Any) -> None:
         loaded = self.load(encoded)
-        if loaded != value:
+        if not _is_same(value, loaded):
             raise Mismatch(f"{value!r:.100} would come back as {loaded!r:.100}; use a type hint "
                            "that describes all of it")

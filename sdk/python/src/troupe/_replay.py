@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 from ._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded, describe,
                       locate, log)
 from ._journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
-from ._values import VOID, Codec, Mismatch, milliseconds, same, time_ms
+from ._values import LOST, VOID, Codec, Mismatch, milliseconds, same, time_ms
 
 if TYPE_CHECKING:
     from ._runs import WorkflowType
@@ -191,6 +191,15 @@ class Pass:
         if self._has_returned:
             raise RuntimeError("the function of a step cannot use the workflow's steps")
         return self.outcome is None
+
+    def arguments(self, encode: Callable[[], Any]) -> Any:
+        """For the next step. An earlier release may have recorded it without some fields."""
+        try:
+            return encode()
+        except Mismatch as error:
+            if not error.problem.startswith(LOST) or len(self.steps) >= len(self.journal["steps"]):
+                raise
+            return self.journal["steps"][len(self.steps)].get("args")
 
     def start(self, entry: Entry, result: Codec, upgrade: Callable[[Any], Any] = same,
               effect: Effect | None = None) -> Step[Any]:

@@ -14,6 +14,7 @@ import functools
 import inspect
 import math
 import re
+import time
 import types
 import typing
 from collections.abc import Callable, Iterable, Iterator
@@ -33,6 +34,7 @@ ZERO: Any = object()  # As a default: the type's zero, which the server supplies
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MILLISECOND = timedelta(milliseconds=1)
+LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
 
 
 class Retired:
@@ -75,10 +77,10 @@ def seconds(duration: timedelta, name: str) -> float:
     return duration.total_seconds()
 
 
-def time_ms(time: datetime) -> int:
-    if not isinstance(time, datetime) or time.utcoffset() is None:
-        raise _expected("a datetime with a time zone", time)
-    return (time - _EPOCH) // _MILLISECOND
+def time_ms(when: datetime) -> int:
+    if not isinstance(when, datetime) or when.utcoffset() is None:
+        raise _expected("a datetime with a time zone", when)
+    return (when - _EPOCH) // _MILLISECOND
 
 
 def from_time_ms(count: int | str) -> datetime:
@@ -330,10 +332,10 @@ def _marked(hint: Any, metadata: list[Any]) -> Any:
 def _check_nothing_is_lost(cls: type, value: Any) -> None:
     if type(value) is not cls and is_struct(type(value)):
         if lost := _names_of_fields(type(value)) - _names_of_fields(cls):
-            raise Mismatch(f"would be lost, because a {cls.__name__} has no such field; use the "
+            raise Mismatch(f"{LOST}, because a {cls.__name__} has no such field; use the "
                            f"type hint {type(value).__name__} | {cls.__name__}", min(lost))
     if extra := getattr(value, "__pydantic_extra__", None):
-        raise Mismatch("is an extra field, which would be lost; use the type hint "
+        raise Mismatch(f"{LOST}, because it is an extra field; use the type hint "
                        f"Annotated[{cls.__name__}, troupe.Exact]", min(extra))
 
 
@@ -423,12 +425,12 @@ class Record:
     def define(self, known: "Types", fields: Iterable[Field]) -> "Record":
         for field in sorted(fields, key=lambda each: each.name):
             try:
-                self._add(field, known.codec(field.hint, field.name))
+                self._add(field, known.codec(field.hint, field.name), known.is_registered)
             except (DefinitionError, Mismatch) as error:
                 raise DefinitionError(f"{field.name}: {error}") from None
         return self
 
-    def _add(self, field: Field, codec: Codec) -> None:
+    def _add(self, field: Field, codec: Codec, is_registered: bool) -> None:
         if codec is VOID:
             raise DefinitionError("only a result can have the type None")
         described = self.schema[check_name(field.name)] = {"type": codec.type}
@@ -437,7 +439,9 @@ class Record:
                 raise DefinitionError("a default cannot depend on other fields")
             first = field.factory()
             # Two readings of the clock may be equal.
-            if isinstance(first, datetime) or codec.encode(first) != codec.encode(field.factory()):
+            is_now = codec.type == "time_ms" or (
+                isinstance(first, datetime) and abs(first.timestamp() - time.time()) < 86_400)
+            if is_registered and (is_now or codec.encode(first) != codec.encode(field.factory())):
                 raise DefinitionError("a default is part of the schema, so it must be constant")
             described["default"] = codec.encode(first)
         elif field.default is REQUIRED:
@@ -492,8 +496,10 @@ class Types:
     """Compiles hints, and collects the structs that they refer to."""
 
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
-                 has_exact_forms: bool = True) -> None:
-        """`is_one_way`: the encoded values need not come back equal."""
+                 is_registered: bool = True, has_exact_forms: bool = True) -> None:
+        """`is_one_way`: the encoded values need not come back equal. `is_registered`: the types
+        are part of an app's schema, so their defaults must be constant."""
+        self.is_registered = is_registered
         self.structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
         self._validates = validates
@@ -575,7 +581,8 @@ class Types:
         if self._has_exact_forms and getattr(hint, "model_config", {}).get("extra") == "allow":
             # A struct cannot hold extra fields. Only the models that earlier releases accepted
             # are structs, because a stored schema cannot change.
-            Types(is_one_way=True, has_exact_forms=False).struct(hint)
+            Types(is_one_way=True, is_registered=self.is_registered,
+                  has_exact_forms=False).struct(hint)
         return self.struct(hint)
 
     def _annotated(self, hint: Any, marks: tuple[Any, ...], place: str) -> Codec:
@@ -619,23 +626,24 @@ class Types:
 @functools.lru_cache(maxsize=1024)
 def codec_of(hint: Any) -> Codec:
     """For a value that is no part of an app's schema."""
-    return Types().codec(hint)
+    return Types(is_registered=False).codec(hint)
 
 
 @functools.lru_cache(maxsize=1024)
-def _codec_of_class(cls: type) -> Codec:
-    return Types(is_one_way=True).codec(cls)
+def _codec_of_class(cls: type, is_sent: bool = False) -> Codec:
+    return Types(is_one_way=not is_sent, is_registered=is_sent).codec(cls)
 
 
-def encode_untyped(value: Any) -> Any:
-    """Encodes a value that has no hint by its type at run time."""
+def encode_untyped(value: Any, is_sent: bool = False) -> Any:
+    """Encodes a value that has no hint by its type at run time. Unless it `is_sent` to a handler,
+    it is only compared, as a step's arguments are."""
     if isinstance(value, (list, tuple)):
-        return [encode_untyped(each) for each in value]
+        return [encode_untyped(each, is_sent) for each in value]
     if isinstance(value, (set, frozenset)):
-        return sorted(map(encode_untyped, value), key=repr)
+        return sorted((encode_untyped(each, is_sent) for each in value), key=repr)
     if isinstance(value, dict):
-        return {str(key): encode_untyped(each) for key, each in value.items()}
-    return _codec_of_class(value.__class__).encode(value)
+        return {str(key): encode_untyped(each, is_sent) for key, each in value.items()}
+    return _codec_of_class(value.__class__, is_sent).encode(value)
 
 
 def upgrade_untyped(model: Any, encoded: Any) -> Any:

@@ -131,9 +131,9 @@ class Workflow:
         """Starts a run of a workflow of this app, under a key that must be free."""
         if workflow._app is not self._pass.workflow._app:
             raise TypeError(f"{workflow.name} is a workflow of another app")
+        given = self._pass.arguments(lambda: workflow._input(args, kwargs))
         return self._pass.start({"kind": "child", "name": workflow.name,
-                                 "to": f"{workflow.name}/{checked_key(key)}",
-                                 "args": workflow._input(args, kwargs)},
+                                 "to": f"{workflow.name}/{checked_key(key)}", "args": given},
                                 workflow._result, workflow._start.params.upgrade)
 
     async def race(self, first: S, *others: S) -> S:
@@ -150,7 +150,7 @@ class Workflow:
                  args: tuple[Any, ...], kwargs: dict[str, Any]) -> Step[Any]:
         target = target_of(self._pass.workflow._app, actor)
         command = target.command(handler)
+        given = self._pass.arguments(lambda: command.message(args, kwargs))
         return self._pass.start({"kind": kind, "name": command.name,
-                                 "to": f"{target.name}/{checked_key(key)}",
-                                 "args": command.message(args, kwargs)},
+                                 "to": f"{target.name}/{checked_key(key)}", "args": given},
                                 command.result, command.params.upgrade)

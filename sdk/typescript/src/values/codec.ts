@@ -32,6 +32,7 @@ export class Codec {
   readonly #schema: z.ZodType;
   readonly #format: Format;
   readonly #overwrites: boolean;
+  readonly #mayDrop: boolean;
 
   constructor(schema: z.ZodType, readonly path: string) {
     if (!(schema instanceof z.core.$ZodType)) {
@@ -47,6 +48,7 @@ export class Codec {
     this.type = this.#format.type;
     this.structs = builder.structs;
     this.#overwrites = builder.overwrites;
+    this.#mayDrop = builder.structs.length > 0 || builder.hasTags;
     this.#schema = schema;
   }
 
@@ -63,7 +65,7 @@ export class Codec {
   encode(value: unknown): string {
     if (this.type === "void") return "null";
     const valid = this.#validate(value);
-    const dropped = droppedField(value, valid);
+    const dropped = this.#mayDrop && droppedField(value, valid);
     if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
     const text = this.write(valid);
     // A state is validated after every handler, and a message by its sender and its receiver.

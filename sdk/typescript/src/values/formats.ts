@@ -91,17 +91,6 @@ function checkStorable(part: unknown, path: string, seen = new Set<unknown>()): 
   for (const one of inner) checkStorable(one, path, seen);
 }
 
-/** For a schema that the cluster has no type for: plain JSON if that can hold all its values. */
-function untyped(schema: Schema, path: string, empty?: () => unknown): Format {
-  try {
-    z.toJSONSchema(schema);
-    return scalars.JSON_VALUE;
-  } catch {
-    checkStorable(schema, path);
-    return tagged(empty);
-  }
-}
-
 function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
   try {
     return format.read(json);
@@ -187,6 +176,7 @@ export class FormatBuilder {
   readonly structs: [name: string, fields: WireFields][] = [];
   /** A rule in the schema, such as `.trim()`, may change a value. */
   overwrites = false;
+  hasTags = false;
   /** The objects around the current schema, which it may refer to. */
   readonly #open = new Map<Schema, Format>();
 
@@ -234,7 +224,7 @@ export class FormatBuilder {
       case "object":
         // Members beyond the shape would be lost in a struct.
         if (def.catchall && definitionOf(def.catchall).type !== "never") {
-          return untyped(schema, path);
+          return this.#untyped(schema, path);
         }
         return this.#open.get(schema) ?? this.#struct(schema, def.shape, path);
       case "union":
@@ -243,16 +233,28 @@ export class FormatBuilder {
       case "unknown":
       case "any":
       case "null":
-        return untyped(schema, path);
+        return this.#untyped(schema, path);
       case "set":
-        return untyped(schema, path, () => new Set());
+        return this.#untyped(schema, path, () => new Set());
       case "map":
-        return untyped(schema, path, () => new Map());
+        return this.#untyped(schema, path, () => new Map());
       case "custom":
         if (schema._zod.bag.Class === Uint8Array) return scalars.BYTES;
         if (doubles.has(def.fn)) return scalars.DOUBLE;
     }
     throw unstorable(schema, path);
+  }
+
+  /** For a schema that the cluster has no type for: plain JSON if that can hold all its values. */
+  #untyped(schema: Schema, path: string, empty?: () => unknown): Format {
+    try {
+      z.toJSONSchema(schema);
+      return scalars.JSON_VALUE;
+    } catch {
+      checkStorable(schema, path);
+      this.hasTags = true;
+      return tagged(empty);
+    }
   }
 
   #struct(schema: Schema, shape: z.core.$ZodShape, path: string): Format {
@@ -291,7 +293,8 @@ function defaultOf(schema: Schema, format: Format, path: string): string | undef
     return parsed.success ? format.write(parsed.data, 0) : undefined;
   });
   // The clock usually gives the same value twice.
-  const isNow = first && Math.abs(+new Date(JSON.parse(first) as string) - Date.now()) < 1000;
+  const time = first && (/"\$date":("[^"]*")/.exec(first)?.[1] ?? first);
+  const isNow = time && Math.abs(+new Date(JSON.parse(time) as string) - Date.now()) < 1000;
   if (first !== second || isNow) {
     throw new TypeError(`${path}: a default must be a constant, because the cluster stores it`);
   }

@@ -1,5 +1,6 @@
 // JSON for values that the cluster has no type for, and that plain JSON cannot hold. Such a value
 // becomes an object with one member, whose name starts with "$". Other such names get a second "$".
+// Only what is inside {"$tagged":…} is read that way, because the schema may once have been plain.
 
 import { InvalidValue } from "../errors.js";
 import { deeper, inside, isPlainObject, writeArray, writeJson, writeMembers } from "./json.js";
@@ -49,10 +50,16 @@ function read(json: unknown): unknown {
 
 /** `empty` makes the value of a field that was never set. */
 export function tagged(empty: () => unknown = () => null): Format {
+  const wrap = (value: unknown, depth: number): string => {
+    const text = write(value, deeper(depth));
+    return text.includes('"$') ? `{"$tagged":${text}}` : text;
+  };
+  const unwrap = (json: unknown): unknown =>
+    isPlainObject(json) && Object.hasOwn(json, "$tagged") ? read(json.$tagged) : json;
   return {
     type: "json",
-    zero: () => write(empty(), 0),
-    read: (json) => (json === null ? empty() : read(json)),
-    write,
+    zero: () => wrap(empty(), 0),
+    read: (json) => (json === null ? empty() : unwrap(json)),
+    write: wrap,
   };
 }

@@ -57,7 +57,14 @@ test("maps, sets and unions with dates come back equal", () => {
   const byId = codec(z.map(z.int(), z.object({ a: z.int() })));
   assert.deepEqual(byId.decodeText("null"), new Map());
   assert.throws(() => byId.encode(new Map([[1, { a: 1, b: 2 }]])), /v\.0\.1\.b: is not declared/);
-  assert.throws(() => byId.decodeText('{"$map":1}'), /v\.\$map: is malformed/);
+  assert.throws(() => byId.decodeText('{"$tagged":{"$map":1}}'), /v\.\$map: is malformed/);
+});
+
+test("plain JSON keeps its meaning when its schema gains a date", () => {
+  const value = { update: { $set: { a: 1 } }, $$id: 1 };
+  const later = codec(z.looseObject({ at: z.date().optional() }));
+  assert.deepEqual(later.decodeText(codec(z.looseObject({})).encode(value)), value);
+  assert.equal(later.encode({ a: 1 }), '{"a":1}');
 });
 
 test("a 64-bit integer is never rounded", () => {
@@ -119,6 +126,7 @@ test("a declaration that cannot be stored fails at once", () => {
     [z.array(z.array(z.array(z.object({ s: z.map(z.int(), z.symbol()) })))), /A\.f\.s: /],
     [z.string().transform(Number), /in the handler/],
     [z.union([z.date(), z.object({ n: z.string().transform(Number) })]), /A\.f: .*the handler/],
+    [z.union([z.date(), z.string()]).default(() => new Date()), /constant/],
     [z.set(z.instanceof(URL)), /A\.f: .*"custom"/],
   ];
   for (const [f, cause] of fields) {
