@@ -184,7 +184,7 @@ class DetectedCopiesTest(unittest.TestCase):
         for node in cluster.nodes:
             roll_back(node)
         self.assert_rejected(cluster.nodes)
-        self.assertIn(b"troupectl restore", ctl(cluster.endpoints(), "doctor").stdout)
+        self.assertIn(b"restore a backup", ctl(cluster.endpoints(), "doctor").stdout)
         cluster.kill_all()
         for node in cluster.nodes:
             (node.data / "accept-copy").touch()

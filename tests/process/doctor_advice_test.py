@@ -75,8 +75,9 @@ class DoctorAdviceTest(unittest.TestCase):
         return found["remedy"]
 
     def run_command(self, remedy, which=0):
-        """Runs one of the troupectl commands in a remedy, as written, apart from the check."""
-        commands = [each for each in re.findall(r"troupectl ([^;]+)", remedy) if each != "status"]
+        """Runs one of the troupectl commands in a remedy, as written, apart from the checks."""
+        commands = [each for each in re.findall(r"troupectl ([^;]+)", remedy)
+                    if not re.match("status|group (show|list)", each)]
         self.ctl(*commands[which].split(), stdin=b"yes\n")
 
     def start(self, node):
