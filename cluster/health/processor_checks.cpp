@@ -52,7 +52,7 @@ bool is_in_handler(const replica_problem& p) {
 
 /// Precedes a command that gives up data, so that it is never the only one.
 remedy& inspect_first(remedy& fix, std::string_view words, const std::string& group) {
-  return fix.say(words).say(command_of({action::show_group, {}, group}));
+  return fix.ctl(words, {"group", "show", group});
 }
 
 /// The command is safe whatever the other replicas have done, because it asks them first.
@@ -134,7 +134,7 @@ remedy remedy_for_unregistered(const shared_problem& p, const cluster_picture& c
   fix.offer("add " + what + " again; or, if it was removed on purpose, ", action::fix_program,
             p.nodes, name);
   if (!p.app.empty()) {
-    return fix.say("check what is stored: troupectl group list")
+    return fix.ctl("check what is stored: ", {"group", "list"})
         .offer("; then delete its data: ", {action::remove_app, {}, name});
   }
   return fix.offer("save the data: ", {action::back_up, {}, name + ".backup"})

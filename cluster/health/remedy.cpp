@@ -76,8 +76,6 @@ std::string arguments_of(const step& s) {
       if (s.index.is_none()) return "group set-aside " + name;
       return "group set-aside " + name + " --index " + to_string(s.index) + " --term " +
              to_string(s.term);
-    case action::show_group:
-      return "group show " + name;
     case action::back_up:
       return "backup " + name;
     case action::remove_group:

@@ -31,7 +31,6 @@ enum class action : std::uint8_t {
   keep_replica,
   skip_entry,
   set_aside,  ///< without an index, for a query
-  show_group,
   back_up,
   remove_group,
   remove_app,
