@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "apps/ctl/commands.hpp"
+#include "codec/group_level.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -38,6 +39,11 @@ outcome finish_upgrade(session& s) {
   }
   const auto level = raised->at("level").get<std::uint32_t>();
   if (auto reached = await_level(s, level); !reached) return reached;
+  if (level < static_cast<std::uint32_t>(codec::newest_group_level)) {
+    return raft::unexpected<failure>(
+        {exit_refused, "an older release runs at the endpoint, so the cluster is only at level " +
+                           std::to_string(level) + "; upgrade every node first"});
+  }
   return report(s, *raised,
                 "the cluster is at feature level " + std::to_string(level) +
                     "; a rollback is no longer possible");
