@@ -246,7 +246,8 @@ class app_check {
 
   void check_workers() const {
     for (const auto& [worker, why] : workers_.hung) {
-      note(kind_named("worker_hung"), "worker " + worker + " gets no work, because " + why,
+      note(kind_named("worker_hung"),
+           ("worker " + worker).append(" gets no work, because ").append(why),
            remedy().ctl(
                "read its log, and kill it. Its turns name the actor, which you can pause if "
                "it stops other workers too: ",

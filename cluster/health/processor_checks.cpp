@@ -149,8 +149,9 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
         .say(", or resume the actor to try again; see docs/how-to/repair-a-processor.md");
   }
   const auto has_level_4 = [](const node_report* node) { return node->level >= 4; };
-  if (is_in_handler(p) && std::ranges::any_of(cluster.nodes(), has_level_4))
+  if (is_in_handler(p) && std::ranges::any_of(cluster.nodes(), has_level_4)) {
     return remedy_for_handler(p);
+  }
   if (p.kind == "not_founded") {
     const auto missing = nodes_with(cluster, p.group, false);
     if (missing.empty()) {

@@ -221,9 +221,10 @@ std::uint64_t instance_in(const json_object& in) {
 }  // namespace
 
 std::uint64_t instance_named(std::string_view name) {
-  const auto* const end = name.data() + name.size();
+  const auto* const begin = std::to_address(name.begin());
+  const auto* const end = begin + name.size();
   std::uint64_t instance = 0;
-  const auto* const rest = std::from_chars(name.data(), end, instance, 16).ptr;
+  const auto* const rest = std::from_chars(begin, end, instance, 16).ptr;
   return rest == end || *rest != '-' ? 0 : instance;
 }
 

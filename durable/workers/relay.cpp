@@ -222,8 +222,9 @@ void relay::renew_proposals(std::uint64_t now_ms) {
       // These takes make a worker that pauses look as if it had stopped listing its other turns.
       if (!own.is_gone && own.relisted_ms + renewal_ms <= now_ms) {
         own.relisted_ms = now_ms;
-        for (const auto& [lease, one] : own.listed)
+        for (const auto& [lease, one] : own.listed) {
           news_for(own, one.node).running.push_back(lease);
+        }
       }
       if (sent.has_failed) {
         --own.committing;

@@ -253,7 +253,7 @@ void add_app_routes(router& routes, const app_source& apps) {
   add("POST", "resume", resume_app);
   add("POST", "cancel-effect", cancel_effect);
 
-  const auto post = [&](const char* path, auto operate, auto how) {
+  const auto post = [&](const char* path, auto operate, const auto& how) {
     add("POST", path,
         [operate, how](const exchange_ptr& call, const app_ptr& app) { operate(call, app, how); });
   };

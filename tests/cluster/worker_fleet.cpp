@@ -80,7 +80,7 @@ class worker_fleet::worker : public std::enable_shared_from_this<worker> {
 
   void request_on(node& on, std::uint64_t request) {
     const auto host = host_on(on);
-    const auto app = host ? host->find(registration_) : nullptr;
+    auto app = host ? host->find(registration_) : nullptr;
     if (!app) return enroll(on, request);
     json body{{"worker", name_},
               {"registration", registration_},

@@ -117,10 +117,16 @@ struct direct_exchange final : http::exchange, http::answers_aside {
   http::response received{0, {}, {}, {}};
 };
 
+http::app_source source_of(const std::shared_ptr<scripted_app>& app) {
+  http::app_source apps;
+  apps.find = [app](const std::string&) -> http::app_ptr { return app; };
+  return apps;
+}
+
 http::response send_to(const std::shared_ptr<scripted_app>& app, std::string_view method,
                        std::string_view path, std::string_view query) {
   http::router routes;
-  http::add_app_routes(routes, {[app](const std::string&) { return app; }, {}});
+  http::add_app_routes(routes, source_of(app));
   const auto call = std::make_shared<direct_exchange>();
   call->sent = {method, path, query, {}, {}, {}};
   routes.route(call);
@@ -150,8 +156,7 @@ TEST_CASE("the wait for a shard's schema ends with the request's timeout") {
   app->has_schema = false;
   http::router routes;
   const http::guard unused(nullptr, http::guard::wording{});
-  http::actors_extension({[app](const std::string&) { return app; }, {}})
-      .add_routes(routes, unused);
+  http::actors_extension(source_of(app)).add_routes(routes, unused);
   const auto call = std::make_shared<direct_exchange>();
   call->sent = {"POST", "/actors/v1/tower/bell/north/sing", "timeout_ms=250", {}, {}, {}};
   app->called.value = durable::encode_value(std::vector<verse>());
