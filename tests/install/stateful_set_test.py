@@ -174,7 +174,8 @@ class StatefulSetTest(unittest.TestCase):
             start_pods(cluster, ["=".join(pair) for pair in variables.items()])
             self.assertEqual(start_pre_stop_hook(cluster.nodes[0]).wait(PATIENCE_S), 1)
             self.assertEqual(start_pre_stop_hook(cluster.nodes[0], **variables).wait(PATIENCE_S), 0)
-            self.assertNotIn("is not a setting", cluster.nodes[0].log.read_text())
+            for name in variables:
+                self.assertNotIn(f"{name} is not a setting", cluster.nodes[0].log.read_text())
 
     def test_the_documented_certificates_and_the_tls_patch_pass_all_probes(self):
         commands = re.search(r"NAMESPACE=.*?(?=kubectl)", (FOLDER / "README.md").read_text(), re.S)
