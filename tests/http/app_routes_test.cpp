@@ -120,6 +120,7 @@ struct direct_exchange final : http::exchange, http::answers_aside {
 http::app_source source_of(const std::shared_ptr<scripted_app>& app) {
   http::app_source apps;
   apps.find = [app](const std::string&) -> http::app_ptr { return app; };
+  apps.check_start = [](const std::string&, const auto& done) { done({}); };
   return apps;
 }
 

@@ -448,7 +448,7 @@ class simulated_workers {
 };
 
 bool finds(const std::string& rule, bool rolls_back, const planted_bug& bug) {
-  for (unsigned seed = 1; seed <= 10; ++seed) {
+  for (unsigned seed = 1; seed <= 100; ++seed) {
     if (simulated_workers(seed, rolls_back, bug).run().contains(rule)) return true;
   }
   return false;

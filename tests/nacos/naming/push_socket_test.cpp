@@ -41,9 +41,9 @@ class listening_client {
 };
 
 struct real_rig {
+  running_io running;  ///< outlives the actors, one of which may be the socket's last owner
   caf::actor_system_config config;
   std::unique_ptr<caf::actor_system> system;
-  running_io running;
   std::shared_ptr<catalogue> services = std::make_shared<catalogue>();
   std::shared_ptr<udp_push_socket> socket;
   std::shared_ptr<push> pushes;
