@@ -91,7 +91,7 @@ class Worker:
         self._hints: dict[str, Any] = {"bytes_max": max_bytes} if max_bytes else {}
         self._watch = LoopWatch()
         self._handler_loop = self._watch.loop
-        self._queued: set[Turn] = set()  # For the handlers' loop. Whoever removes one has it.
+        self._queued: set[Turn] = set()  # For the handlers' loop. Removing a turn claims it.
         self._is_blocked = False
         self._loop = asyncio.new_event_loop()
         self._threads = Threads(self._run_plain)
