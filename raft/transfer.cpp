@@ -100,6 +100,15 @@ void core::make_way(leader_state& l) {
   if (best == nullptr || without_us.result(peers()) != vote_result::won) {
     return;
   }
+  // A tie goes to the next higher id, so that leadership visits every voter instead of alternating
+  // between two that both hand it over.
+  const auto* higher = successor(l, [&](const progress& p) {
+    return p.id > options_.self && is_heard(p) && p.match() == best->match() &&
+           p.heard_at == best->heard_at;
+  });
+  if (higher != nullptr) {
+    best = higher;
+  }
   // It is given up after one timeout; as long again it rests.
   l.makes_way_at = now_ + 2ULL * options_.election_timeout_ticks;
   if (transfer_leadership(best->id)) {

@@ -8,6 +8,8 @@ namespace {
 /// From then on the core's own timers decide.
 constexpr std::uint32_t campaigns_max = 3;
 constexpr std::chrono::minutes offer_interval{5};
+/// If all disks are full, leadership comes back at once, and each election uses up more space.
+constexpr std::uint32_t handovers_per_offer_max = 3;
 
 }  // namespace
 
@@ -46,8 +48,13 @@ bool candidacy::is_due(bool has_leader, clock::time_point now) {
 /// An idle group may notice long after the disk filled up, so the offer starts only then.
 bool candidacy::yields_to_full_disk(bool is_full, bool leads, clock::time_point now) {
   if (!is_full) offered_at_.reset();
+  if (std::exchange(has_led_, leads) && !leads) ++handovers_;
   if (!is_full || !leads) return false;
-  if (!offered_at_ || now - *offered_at_ >= offer_interval) offered_at_ = now;
+  if (!offered_at_ || now - *offered_at_ >= offer_interval) {
+    offered_at_ = now;
+    handovers_ = 0;
+  }
+  if (handovers_ >= handovers_per_offer_max) return false;
   return now == *offered_at_ || yields_while_unfit(now - *offered_at_);
 }
 

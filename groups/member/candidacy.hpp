@@ -33,8 +33,8 @@ class candidacy {
   /// Takes the duration of the current log write. True if that is too long for a leader.
   bool look_at_disk(clock::duration at_one_write);
   /// True if this replica should offer leadership to others because its disk is full: when it first
-  /// notices as the leader, and then periodically. Not constantly, because if all disks are full
-  /// one node must still lead.
+  /// notices as the leader, and then periodically. An offer ends after a short time or a few
+  /// handovers, because if all disks are full one node must still lead.
   bool yields_to_full_disk(bool is_full, bool leads, clock::time_point now);
   /// Whether `unfit_for` after the start of an offer falls within that offer or a periodic repeat.
   [[nodiscard]] bool yields_while_unfit(clock::duration unfit_for) const;
@@ -52,6 +52,8 @@ class candidacy {
   std::uint32_t campaigns_ = 0;  ///< since a leader was last known
   bool makes_way_ = false;
   std::optional<clock::time_point> offered_at_;  ///< the start of the last offer of leadership
+  std::uint32_t handovers_ = 0;                  ///< since then
+  bool has_led_ = false;                         ///< at the last call of yields_to_full_disk()
 };
 
 }  // namespace troupe::groups

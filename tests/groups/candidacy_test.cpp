@@ -132,4 +132,16 @@ TEST_CASE("with a full disk, leadership is offered briefly and then every five m
   CHECK(c.yields_to_full_disk(true, true, elected + 9min));
 }
 
+TEST_CASE("with a full disk, leadership that keeps coming back stays after three handovers") {
+  const auto facts = facts_of(1);
+  candidacy c(facts, orders);
+  for (const auto offer : {start, start + 5min}) {
+    for (int handover = 0; handover < 3; ++handover) {
+      CHECK(c.yields_to_full_disk(true, true, offer + handover * 1ms));
+      CHECK_FALSE(c.yields_to_full_disk(true, false, offer + handover * 1ms));
+    }
+    CHECK_FALSE(c.yields_to_full_disk(true, true, offer + 3ms));
+  }
+}
+
 }  // namespace candidacy_test

@@ -81,6 +81,7 @@ class FullDiskTest(unittest.TestCase):
 
     def test_with_all_disks_full_reads_work_and_writes_fail_with_disk_full(self):
         self.assertTrue(self.writes(self.cluster.nodes[0], "before"))
+        term = self.cluster.newest_term(KV)
         for node in self.cluster.nodes:
             fill(node)
         # A write before all have noticed could commit without one of them, which then cannot read.
@@ -94,6 +95,8 @@ class FullDiskTest(unittest.TestCase):
             for node in self.cluster.nodes:
                 self.assertTrue(node.is_running())
                 self.assertEqual(self.ask(node, "GET", "before").status, 200)
+        # Leadership must not circle between the full nodes: every election is written to the logs.
+        self.assertLess(self.cluster.newest_term(KV), term + 20)
         for node in self.cluster.nodes:
             os.remove(ballast_of(node))
         wait_until(lambda: self.writes(self.cluster.nodes[0], "after"), "writes go on")

@@ -126,6 +126,19 @@ TEST_CASE("3.10: a leader whose storage stalls names the voter that has most, an
   CHECK(std::holds_alternative<timeout_now>(h.outbox[0].body));
 }
 
+TEST_CASE("3.10: among equal voters, a stalled leader chooses the next higher id") {
+  const auto [self, next] = GENERATE(table<std::uint64_t, std::uint64_t>({{1, 2}, {2, 3}, {3, 1}}));
+  host h(options_of(self), disk_of({1, 2, 3}));
+  h.receive(next, 1, timeout_now{});
+  h.receive(next, 2, granted());
+  REQUIRE(h->soft().role == role::leader);
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    if (id != self) h.receive(id, 2, accepted_to(1));
+  }
+  h->storage_stalled(true);
+  CHECK(h->status().transferee == node_id{next});
+}
+
 TEST_CASE("3.10: a leader whose storage stalls names nobody that has been silent") {
   auto h = leader_with(disk_of({1, 2, 3}));
   for (std::uint64_t id : {2, 3}) h.receive(id, 1, accepted_to(1));
