@@ -116,6 +116,7 @@ struct actor_definition {
   std::vector<std::string> indexes{};
   std::chrono::milliseconds expiry{};
   bool is_workflow = false;
+  bool has_private_migrate = false;  ///< it runs only from level 4
 
   /// Null if there is none.
   [[nodiscard]] const handler_definition* find_handler(std::string_view handler) const;

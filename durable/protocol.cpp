@@ -48,6 +48,7 @@ void fields(auto& f, codec::is<activation_request> auto& m) {
   f("worker", m.worker, codec::as::text{caller_bytes_max});
   f("is_by_operator", m.is_by_operator);
   f("earlier schema", m.earlier_schema, codec::as::binary{});
+  f("is_extension", m.is_extension);
   f.require(m.is_by_operator || m.earlier_schema.empty(), "earlier schema: needs an operator");
 }
 
@@ -58,7 +59,7 @@ void fields(auto& f, codec::is<declare_command> auto& m) {
   if (!final_part(f, m.by.has_value())) {
     return f.require(m.place.count > 1, "shard count: must be left out if it is 1");
   }
-  f("by", m.by, codec::as::optional{codec::as::tuple{4}});
+  f("by", m.by, codec::as::optional{codec::as::tuple{5}});
   f.require(m.by.has_value(), "by: must be left out if there is none");
 }
 

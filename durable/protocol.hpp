@@ -240,6 +240,8 @@ struct activation_request {
   bool is_by_operator = false;
   /// Only from an operator: workers of this schema get the turns, instead of the declared one's.
   std::string earlier_schema{};
+  /// Only on a development cluster: the schema may add to the stored one of the same version.
+  bool is_extension = false;
 };
 /// Stores the schema of the active version.
 struct declare_command {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 
 #include "cluster/planning/worker_app_rules.hpp"
 
@@ -24,5 +25,10 @@ error check_level_for_workers(node& on);
 /// of `wanted.registration` was removed). After any other, repeat the call.
 void register_worker_app(node& on, worker_app_request wanted,
                          std::function<void(registration_result)> done);
+
+/// Deletes the app with its data, unless `registration` is no longer that of the app. `done` is
+/// called once, on any thread.
+void remove_worker_app(node& on, const std::string& name, std::uint64_t registration,
+                       std::function<void(error)> done);
 
 }  // namespace troupe::groups

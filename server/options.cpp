@@ -105,7 +105,12 @@ std::optional<early_exit> check_exposure(const program& p, const trouped_options
     doors.emplace_back(s.name, parse_address(at->second.text).value());
   }
   for (const auto& [name, address] : doors) {
-    if (address.empty() || is_loopback(address) || options.insecure_listen) continue;
+    if (address.empty() || is_loopback(address)) continue;
+    if (options.development) {
+      return refuse(named(found, name, address),
+                    "with --development, which may delete data, a node listens on loopback only");
+    }
+    if (options.insecure_listen) continue;
     const auto missing = missing_protection(options, name);
     if (missing.empty()) continue;
     return refuse(named(found, name, address),

@@ -49,6 +49,7 @@ struct trouped_options {
   std::uint32_t log_mib_max = 0;
   std::uint32_t snapshot_mib_per_second = 0;
   bool insecure_listen = false;
+  bool development = false;
   bool auth = false;
   bool auth_clients = false;   ///< native ones, too
   std::string auth_token_key;  ///< Base64, not looked into here

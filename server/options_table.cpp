@@ -155,6 +155,10 @@ const setting settings[] = {
      "allow listening beyond loopback without TLS or without authentication",
      toggle<&o::insecure_listen>,
      {.waives_check = true}},
+    {addresses, "development", "", "false",
+     "let a worker change its schema without a new version, which may delete the app's data; "
+     "loopback only",
+     toggle<&o::development>},
 
     {leaders,
      "election-timeout-ms",

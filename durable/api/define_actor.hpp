@@ -138,10 +138,9 @@ actor_definition define_actor() {
     actor.state = &type_of<Actor>;
     actor.event = &type_of<event_t<Actor>>;
     actor.create = &create_actor<Actor>;
-    if constexpr (has_migrate<Actor>) {
-      actor.migrate = [](void* a, context& c, int from) {
-        static_cast<void>(static_cast<Actor*>(a)->migrate(c, from));
-      };
+    if constexpr (member_access::can_migrate<Actor, context>()) {
+      actor.migrate = &member_access::migrate<Actor, context>;
+      actor.has_private_migrate = !has_migrate<Actor>;
     } else {
       static_assert(
           !requires { &Actor::migrate; },

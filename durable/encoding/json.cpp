@@ -90,11 +90,16 @@ void reject_rounded_integers(const nlohmann::json& value, const value_path& at) 
   for (const auto& inner : value) reject_rounded_integers(inner, at);
 }
 
+struct import_options {
+  fidelity detail = fidelity::plain;
+  bool is_worker = false;
+  bool may_be_rounded = false;
+};
+
 class json_importer {
  public:
-  json_importer(const schema& active, value_writer& out, bool is_worker,
-                bool may_be_rounded = false)
-      : active_(active), out_(out), is_worker_(is_worker), may_be_rounded_(may_be_rounded) {}
+  json_importer(const schema& active, value_writer& out, import_options options)
+      : active_(active), out_(out), options_(options) {}
 
   void write(const schema_type& type, const nlohmann::json& value, const value_path& at) {
     switch (type.kind) {
@@ -108,7 +113,8 @@ class json_importer {
       case type_kind::unsigned_integer:
         return write_integer(type, value, at);
       case type_kind::real:
-        if (is_worker_ && type.bits == 0 && value.is_string()) {
+        if ((options_.is_worker || options_.detail == fidelity::exact) && type.bits == 0 &&
+            value.is_string()) {
           for (const auto& [name, number] : special_reals) {
             if (value.get_ref<const std::string&>() == name) return out_.real(number);
           }
@@ -202,7 +208,7 @@ class json_importer {
     std::vector<std::string> entries;
     for (const auto& [key, element] : members_of(value, at)) {
       value_writer entry;
-      json_importer inner(active_, entry, is_worker_);
+      json_importer inner(active_, entry, options_);
       const auto member = at.field(key);
       inner.write_checked(key_type, integer_in(key_type, key, true), member.field("(key)"));
       inner.write(type.element.front(), element, member);
@@ -216,7 +222,7 @@ class json_importer {
     std::vector<std::string> entries;
     for (std::size_t i = 0; i < value.size(); ++i) {
       value_writer entry;
-      json_importer(active_, entry, is_worker_).write(element, value[i], at.element(i));
+      json_importer(active_, entry, options_).write(element, value[i], at.element(i));
       entries.push_back(std::move(entry).take());
     }
     if (!out_.sorted(type_kind::set, element.kind, entries)) at.fail("has an element twice");
@@ -233,7 +239,7 @@ class json_importer {
   }
 
   void write_json_text(const nlohmann::json& value, const value_path& at) {
-    if (may_be_rounded_) reject_rounded_integers(value, at);
+    if (options_.may_be_rounded) reject_rounded_integers(value, at);
     const auto text = value.dump();
     if (json_nests_deeper(text, value_depth_max)) {
       at.fail("is nested more than " + std::to_string(value_depth_max) + " levels deep");
@@ -242,22 +248,33 @@ class json_importer {
   }
 
   void write_fields(const schema_type& type, const nlohmann::json& value, const value_path& at) {
-    auto open = out_.begin_struct();
-    for (const auto& member : members_of(value, at)) {
-      const auto& field = settable_field(active_, type, member.first, at);
-      out_.field(open, member.first, field.default_value.view(),
-                 [&] { write(field.type, member.second, at.field(member.first)); });
+    const auto& fields = active_.structs.at(type.name);
+    const auto& members = members_of(value, at);
+    const auto is_in_use = [](const auto& field) { return !field.second.is_retired; };
+    if (options_.detail == fidelity::exact &&
+        std::ssize(members) < std::ranges::count_if(fields, is_in_use)) {
+      out_.partial_struct(members.size());
+      for (const auto& [name, given] : members) {
+        out_.text(name);
+        write(settable_field(active_, type, name, at).type, given, at.field(name));
+      }
+    } else {
+      auto open = out_.begin_struct();
+      for (const auto& member : members) {
+        const auto& field = settable_field(active_, type, member.first, at);
+        out_.field(open, member.first, field.default_value.view(),
+                   [&] { write(field.type, member.second, at.field(member.first)); });
+      }
+      out_.end_struct(open);
     }
-    out_.end_struct(open);
-    for (const auto& [name, field] : active_.structs.at(type.name)) {
+    for (const auto& [name, field] : fields) {
       if (field.is_required && !value.contains(name)) at.field(name).fail("is required");
     }
   }
 
   const schema& active_;
   value_writer& out_;
-  bool is_worker_;
-  bool may_be_rounded_;
+  import_options options_;
 };
 
 struct json_too_large {};
@@ -265,8 +282,8 @@ struct json_too_large {};
 /// Builds text instead of a tree, and counts each byte when it is first written.
 class json_exporter {
  public:
-  json_exporter(const schema& active, std::size_t bytes_max, int64_form wide, bool is_worker)
-      : active_(active), bytes_left_(bytes_max), wide_(wide), is_worker_(is_worker) {}
+  json_exporter(const schema& active, std::size_t bytes_max, json_form form, bool is_worker)
+      : active_(active), bytes_left_(bytes_max), form_(form), is_worker_(is_worker) {}
 
   std::string text_of(const schema_type& type, value_reader& in, const value_path& at) {
     // Defaults add levels below the stored ones.
@@ -279,7 +296,8 @@ class json_exporter {
         return scalar(in.boolean(at));
       case type_kind::signed_integer:
       case type_kind::unsigned_integer:
-        return scalar(integer_of(type, in, at, type.bits == 64 && wide_ == int64_form::string));
+        return scalar(
+            integer_of(type, in, at, type.bits == 64 && form_.wide == int64_form::string));
       case type_kind::real:
         return real_of(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
       case type_kind::text:
@@ -325,7 +343,8 @@ class json_exporter {
   using member_texts = std::map<std::string_view, std::string>;
 
   std::string real_of(double value) {
-    if (!is_worker_ || std::isfinite(value)) return scalar(value);
+    const bool has_names = is_worker_ || form_.detail == fidelity::exact;
+    if (!has_names || std::isfinite(value)) return scalar(value);
     if (std::isnan(value)) return scalar("NaN");
     return scalar(value > 0 ? "Infinity" : "-Infinity");
   }
@@ -365,6 +384,7 @@ class json_exporter {
 
   member_texts fields_of(const schema_type& type, value_reader& in, const value_path& at) {
     const auto& fields = active_.structs.at(type.name);
+    const bool omits_unset = form_.detail == fidelity::exact && in.is_partial_struct();
     member_texts members;
     for (auto left = in.map(at); left > 0; --left) {
       const auto name = in.text(at.field("(name)"));
@@ -375,6 +395,7 @@ class json_exporter {
         members[name] = text_of(field->second.type, in, at.field(name));
       }
     }
+    if (omits_unset) return members;
     for (const auto& [name, field] : fields) {
       if (field.is_retired || members.contains(name)) continue;
       value_reader default_value(field.default_value.view());
@@ -414,17 +435,16 @@ class json_exporter {
 
   const schema& active_;
   std::size_t bytes_left_;
-  int64_form wide_;
+  json_form form_;
   bool is_worker_;
 };
 
 /// `tree` returns the JSON value, and may throw bad_value.
 raft::expected<std::string, error> import_json(const schema& active, const schema_type& type,
-                                               const auto& tree, bool is_worker,
-                                               bool may_be_rounded = false) {
+                                               const auto& tree, import_options options) {
   try {
     value_writer out;
-    json_importer(active, out, is_worker, may_be_rounded).write(type, tree(), {});
+    json_importer(active, out, options).write(type, tree(), {});
     auto bytes = std::move(out).take();
     auto failure = check_value(active, type, bytes);
     if (failure.code != error_code::ok) return raft::unexpected(std::move(failure));
@@ -436,10 +456,10 @@ raft::expected<std::string, error> import_json(const schema& active, const schem
 
 raft::expected<std::string, error> export_json(const schema& active, const schema_type& type,
                                                std::string_view bytes, std::size_t bytes_max,
-                                               int64_form wide, bool is_worker) {
+                                               json_form form, bool is_worker) {
   try {
     value_reader in(bytes);
-    auto text = json_exporter(active, bytes_max, wide, is_worker).text_of(type, in, {});
+    auto text = json_exporter(active, bytes_max, form, is_worker).text_of(type, in, {});
     in.finish();
     return text;
   } catch (const json_too_large&) {
@@ -455,31 +475,33 @@ raft::expected<std::string, error> export_json(const schema& active, const schem
 }  // namespace
 
 raft::expected<std::string, error> value_from_json(const schema& active, const schema_type& type,
-                                                   std::string_view text) {
+                                                   std::string_view text, fidelity detail) {
   if (text.size() > json_text_bytes_max) {
     return raft::unexpected(error{error_code::too_large,
                                   "the JSON text has " + std::to_string(text.size()) +
                                       " bytes; the limit is " + std::to_string(json_text_bytes_max),
                                   {}});
   }
-  return import_json(
-      active, type, [&] { return parse_json_text(text); }, false, has_huge_integer(text));
+  return import_json(active, type, [&] { return parse_json_text(text); },
+                     {detail, false, has_huge_integer(text)});
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
                                                  std::string_view bytes, std::size_t bytes_max,
-                                                 int64_form wide) {
-  return export_json(active, type, bytes, bytes_max, wide, false);
+                                                 json_form form) {
+  return export_json(active, type, bytes, bytes_max, form, false);
 }
 
 raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
-                                                     const nlohmann::json& value) {
-  return import_json(active, type, [&]() -> const nlohmann::json& { return value; }, true);
+                                                     const nlohmann::json& value, fidelity detail) {
+  return import_json(active, type, [&]() -> const nlohmann::json& { return value; },
+                     {detail, true});
 }
 
 raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,
-                                                    std::string_view bytes) {
-  return export_json(active, type, bytes, json_output_bytes_max, int64_form::number, true);
+                                                    std::string_view bytes, fidelity detail) {
+  return export_json(active, type, bytes, json_output_bytes_max, {int64_form::number, detail},
+                     true);
 }
 
 }  // namespace troupe::durable

@@ -23,6 +23,10 @@ struct member_access {
       actor.migrate(c, 1);
     };
   }
+  template <class T, class Context>
+  static void migrate(void* actor, Context& c, int from) {
+    static_cast<void>(static_cast<T*>(actor)->migrate(c, from));
+  }
   template <class T>
   static constexpr bool has_one_migrate() {
     return requires {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/json_schema.hpp"
 #include "durable/encoding/schema_lookup.hpp"
 
 namespace troupe::durable {
@@ -16,10 +17,6 @@ using document = nlohmann::json;
 
 /// A response has null for NaN and infinity, which a request cannot have.
 enum class json_direction : std::uint8_t { request, response };
-
-document component_reference(const std::string& name) {
-  return {{"$ref", "#/components/schemas/" + name}};
-}
 
 document number_schema(const schema_type& type) {
   const bool is_signed = type.kind == type_kind::signed_integer;
@@ -86,7 +83,8 @@ document real_schema(const schema_type& type, json_direction direction) {
 /// Describes types, and the structs that clients can see in them.
 class openapi_types {
  public:
-  openapi_types(const schema& active, int64_form wide) : active_(active), wide_(wide) {
+  openapi_types(const schema& active, const openapi_options& options)
+      : active_(active), wide_(options.wide), json_schemas_(options.json_schemas) {
     std::vector<std::string> in_responses;
     for (const auto& entry : active.actors) {
       add_struct_names(entry.second.event, in_responses);
@@ -111,8 +109,10 @@ class openapi_types {
     }
   }
 
-  document describe(const schema_type& type, json_direction direction) {
-    const auto element = [&] { return describe(type.element.front(), direction); };
+  /// `place` is a key of openapi_options::json_schemas.
+  document describe(const schema_type& type, json_direction direction,
+                    const std::string& place = {}) {
+    const auto element = [&] { return describe(type.element.front(), direction, place); };
     switch (type.kind) {
       case type_kind::nothing:
         return {{"type", "object"}, {"nullable", true}, {"description", "Always null."}};
@@ -124,12 +124,12 @@ class openapi_types {
       case type_kind::real:
         return real_schema(type, direction);
       case type_kind::text:
-        if (type.unit == json_unit) return {{"description", "Any JSON value."}};
+        if (type.unit == json_unit) return untyped_schema(place);
         return {{"type", "string"}};
       case type_kind::bytes:
         return {{"type", "string"}, {"format", "byte"}};
       case type_kind::optional:
-        return nullable(element());
+        return nullable_schema(element());
       case type_kind::list: {
         document described = {{"type", "array"}, {"items", element()}};
         if (type.length != 0) described["minItems"] = described["maxItems"] = type.length;
@@ -157,13 +157,12 @@ class openapi_types {
 
   /// The structs that describe() has referred to, and those inside them.
   document take_components() {
-    auto components = document::object();
     while (!pending_.empty()) {
       const auto next = std::move(pending_.back());
       pending_.pop_back();
-      components[next.component] = struct_schema(active_.structs.at(next.name), next.direction);
+      components_[next.component] = struct_schema(next.name, next.direction);
     }
-    return components;
+    return std::move(components_);
   }
 
  private:
@@ -193,12 +192,12 @@ class openapi_types {
     return found;
   }
 
-  static document nullable(document inner) {
-    // OpenAPI 3.0 ignores the siblings of a reference, and `nullable` without a type.
-    if (inner.contains("$ref")) inner = {{"type", "object"}, {"allOf", document::array({inner})}};
-    if (inner.contains("enum")) inner["enum"].push_back(nullptr);
-    if (inner.contains("type")) inner["nullable"] = true;
-    return inner;
+  document untyped_schema(const std::string& place) {
+    const auto found = json_schemas_.find(place);
+    if (found == json_schemas_.end()) return {{"description", "Any JSON value."}};
+    auto prefix = place;
+    std::ranges::replace(prefix, '/', '-');
+    return to_openapi_schema(document::parse(found->second), prefix, components_);
   }
 
   /// Generators handle this better than `oneOf`.
@@ -214,12 +213,13 @@ class openapi_types {
     return described;
   }
 
-  document struct_schema(const by_name<schema_field>& fields, json_direction direction) {
+  document struct_schema(const std::string& type, json_direction direction) {
     auto properties = document::object();
     auto required = document::array();
-    for (const auto& [name, field] : fields) {
+    for (const auto& [name, field] : active_.structs.at(type)) {
       if (field.is_retired) continue;
-      auto& property = properties[name] = describe(field.type, direction);
+      auto& property = properties[name] =
+          describe(field.type, direction, (type + '/').append(name));
       if (field.is_required) required.push_back(name);
       // Generators differ on other defaults.
       if (field.is_required || field.type.kind > type_kind::text || field.type.unit == json_unit) {
@@ -242,6 +242,8 @@ class openapi_types {
 
   const schema& active_;
   int64_form wide_;
+  const by_name<std::string>& json_schemas_;
+  document components_ = document::object();
   std::set<std::string> with_two_forms_;  ///< structs whose request and response differ
   std::set<std::string> referenced_;
   std::vector<pending_struct> pending_;
@@ -321,8 +323,9 @@ document call_operation(const std::string& actor, const std::string& name,
                            : parameter("Idempotency-Key", "header",
                                        "A repeat with the same key returns the first response.",
                                        key_schema()));
-  auto responses = responses_with("The handler's result.",
-                                  types.describe(handler.result, json_direction::response));
+  auto responses =
+      responses_with("The handler's result.",
+                     types.describe(handler.result, json_direction::response, actor + '.' + name));
   responses["200"]["headers"]["Troupe-Cursor"] = {
       {"description", "The position from which to watch for later events."},
       {"schema", {{"type", "string"}}}};
@@ -428,7 +431,7 @@ void make_operation_ids_unique(document& paths) {
 
 std::string openapi_document(const schema& active, const openapi_options& options) {
   auto paths = document::object();
-  openapi_types types(active, options.wide);
+  openapi_types types(active, options);
   for (const auto& [type, actor] : active.actors) {
     const auto prefix = "/actors/v1/" + active.app + "/" + type;
     const auto add = [&, is_workflow = actor.is_workflow](const std::string& suffix,
@@ -447,7 +450,7 @@ std::string openapi_document(const schema& active, const openapi_options& option
     }
     if (actor.event.kind == type_kind::nothing) continue;
     add("/{key}/events", "get",
-        events_operation(type, types.describe(actor.event, json_direction::response)));
+        events_operation(type, types.describe(actor.event, json_direction::response, type)));
   }
   make_operation_ids_unique(paths);
   if (options.wide == int64_form::string) require_int64_strings(paths);

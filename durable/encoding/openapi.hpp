@@ -14,6 +14,7 @@ struct openapi_options {
   /// With `string`, each operation has the required parameter `int64=string`.
   int64_form wide = int64_form::number;
   bool has_workers = false;  ///< commands then accept `Prefer: respond-async`
+  by_name<std::string> json_schemas{};  ///< see registration
 };
 
 /// JSON text with one operation for each public handler and each event stream.

@@ -34,9 +34,9 @@ encoded_elements split_elements(std::string_view bytes) {
   return all;
 }
 
-std::string join_members(const encoded_members& all) {
+std::string join_members(const encoded_members& all, bool is_partial = false) {
   value_writer head;
-  head.map(all.size());
+  is_partial ? head.partial_struct(all.size()) : head.map(all.size());
   auto bytes = std::move(head).take();
   for (const auto& [name, value] : all) {
     value_writer key;
@@ -59,31 +59,35 @@ bool is_nil(std::string_view bytes) {
 }
 
 std::string without_unknown(const schema& earlier, const schema_type& type, std::string_view bytes,
-                            known_part& found) {
+                            known_part& found, bool keeps_partial = true) {
+  const auto known_in = [&](const schema_type& inner, std::string_view value) {
+    return without_unknown(earlier, inner, value, found, keeps_partial);
+  };
   if (type.kind == type_kind::optional && !is_nil(bytes)) {
-    return without_unknown(earlier, type.element.front(), bytes, found);
+    return known_in(type.element.front(), bytes);
   }
   if (type.kind == type_kind::list) {
     auto all = split_elements(bytes);
-    for (auto& one : all) one = without_unknown(earlier, type.element.front(), one, found);
+    for (auto& one : all) one = known_in(type.element.front(), one);
     return join_elements(all);
   }
   if (type.kind == type_kind::map) {
     auto all = split_members(bytes);
-    for (auto& [key, one] : all) one = without_unknown(earlier, type.element.front(), one, found);
+    for (auto& [key, one] : all) one = known_in(type.element.front(), one);
     return join_members(all);
   }
   if (type.kind == type_kind::structure) {
     const auto& fields = earlier.structs.at(type.name);
+    const bool is_partial = keeps_partial && value_reader(bytes).is_partial_struct();
     encoded_members known;
     for (const auto& [name, value] : split_members(bytes)) {
       const auto field = fields.find(name);
       found.has_unknown_field = found.has_unknown_field || field == fields.end();
       if (field == fields.end() || field->second.is_retired) continue;
-      auto kept = without_unknown(earlier, field->second.type, value, found);
-      if (kept != field->second.default_value.view()) known[name] = std::move(kept);
+      auto kept = known_in(field->second.type, value);
+      if (is_partial || kept != field->second.default_value.view()) known[name] = std::move(kept);
     }
-    return join_members(known);
+    return join_members(known, is_partial);
   }
   if (!type.names.empty()) {
     const auto value = value_reader(bytes).integer({}, true, type.bits);
@@ -203,6 +207,7 @@ std::string list_with_unknown(const schema& earlier, const schema_type& element,
 
 std::string struct_with_unknown(const schema& earlier, const by_name<schema_field>& fields,
                                 std::string_view stored, std::string_view changed) {
+  const bool is_partial = value_reader(changed).is_partial_struct();
   auto all = split_members(changed);
   for (auto& [name, value] : split_members(stored)) {
     const auto field = fields.find(name);
@@ -210,12 +215,13 @@ std::string struct_with_unknown(const schema& earlier, const by_name<schema_fiel
       all[name] = std::move(value);
     } else if (!field->second.is_retired) {
       const auto unset = field->second.default_value.view();
+      const bool is_given = is_partial && all.contains(name);
       auto& own = all.try_emplace(name, unset).first->second;
       own = with_unknown(earlier, field->second.type, value, own);
-      if (own == unset) all.erase(name);
+      if (own == unset && !is_given) all.erase(name);
     }
   }
-  return join_members(all);
+  return join_members(all, is_partial);
 }
 
 std::string with_unknown(const schema& earlier, const schema_type& type, std::string_view stored,
@@ -250,6 +256,12 @@ known_part known_part_of(const schema& earlier, const schema_type& type, std::st
   } catch (const bad_value& bad) {
     throw std::runtime_error("a stored value is corrupt: " + bad.message);
   }
+}
+
+std::string without_partial_structs(const schema& active, const schema_type& type,
+                                    std::string_view bytes) {
+  known_part found;
+  return without_unknown(active, type, bytes, found, false);
 }
 
 std::string keep_unknown_fields(const schema& earlier, const schema_type& type,

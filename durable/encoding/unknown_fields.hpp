@@ -20,6 +20,10 @@ struct known_part {
 /// Throws std::runtime_error if the value is corrupt.
 known_part known_part_of(const schema& earlier, const schema_type& type, std::string_view bytes);
 
+/// The bytes that the same JSON has below level 4. The value has passed check_value().
+std::string without_partial_structs(const schema& active, const schema_type& type,
+                                    std::string_view bytes);
+
 /// `changed` is what a handler has made of the known part of `stored`. Returns it with the unknown
 /// fields of `stored`. Those in a map stay with their key, and those in a list with their element.
 /// Throws like known_part_of().

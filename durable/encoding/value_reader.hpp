@@ -64,6 +64,9 @@ struct wide_integer {
 };
 
 /// Every function throws bad_value. Views point into the input.
+/// The format map 32, which no other struct needs.
+inline constexpr char partial_struct_mark = '\xdf';
+
 class value_reader {
  public:
   explicit value_reader(std::string_view bytes) : rest_(bytes) {}
@@ -79,6 +82,8 @@ class value_reader {
   /// These return the number of elements or pairs that follow.
   std::size_t array(const value_path& at);
   std::size_t map(const value_path& at);
+  /// For a struct that is next: whether the fields that it leaves out were not given.
+  [[nodiscard]] bool is_partial_struct() const { return rest_.starts_with(partial_struct_mark); }
   /// Reads the start of a variant, and returns the position of the alternative that follows.
   std::size_t alternative(const value_path& at, const value_names& names);
 

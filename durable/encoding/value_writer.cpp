@@ -108,4 +108,9 @@ void value_writer::end_struct(const open_struct& in) {
   out_.replace(in.start, 1, header.out_);
 }
 
+void value_writer::partial_struct(std::size_t fields) {
+  out_ += partial_struct_mark;
+  append_big_endian(out_, fields, 32);
+}
+
 }  // namespace troupe::durable

@@ -50,6 +50,8 @@ class value_writer {
     }
   }
   void end_struct(const open_struct& in);
+  /// Starts a struct that has exactly the fields that were given, even those at their defaults.
+  void partial_struct(std::size_t fields);
 
   [[nodiscard]] std::string take() && { return std::move(out_); }
 

@@ -6,15 +6,17 @@
 #include <string>
 #include <string_view>
 
-#include "durable/encoding/schema.hpp"
+#include "durable/encoding/json.hpp"
 
 namespace troupe::durable {
 
 /// Like value_from_json(). The caller has limited the nesting of `value`.
 raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
-                                                     const nlohmann::json& value);
+                                                     const nlohmann::json& value,
+                                                     fidelity detail = fidelity::plain);
 /// Like value_to_json().
 raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,
-                                                    std::string_view bytes);
+                                                    std::string_view bytes,
+                                                    fidelity detail = fidelity::plain);
 
 }  // namespace troupe::durable

@@ -5,6 +5,7 @@
 #include "actors/gather.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/shard/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -45,13 +46,15 @@ error superseded_by(std::uint32_t active, const schema& own) {
 struct worker_host::enrolment {
   registration_ptr app;
   applicant from;
-  std::function<void(error)> done;
+  std::function<void(enrolment_outcome)> done;
   std::uint64_t until_ms = 0;
+  enrolment_outcome outcome{};  ///< constant once a shard is asked to store the schema
   std::atomic<std::uint32_t> declared{0};
   std::atomic<bool> has_ended{false};
 };
 
-void worker_host::enroll(registration_ptr app, applicant from, std::function<void(error)> done) {
+void worker_host::enroll(registration_ptr app, applicant from,
+                         std::function<void(enrolment_outcome)> done) {
   compare(std::make_shared<enrolment>(std::move(app), std::move(from), std::move(done),
                                       steady_ms() + enrolment_ms));
 }
@@ -64,7 +67,7 @@ void worker_host::conclude(enrolment& e, const error& why) {
     registrations_.push_front(e.app);
     if (registrations_.size() > registrations_max) registrations_.pop_back();
   }
-  e.done(why);
+  e.done({why, e.outcome.change, e.outcome.needs_reset});
 }
 
 void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
@@ -91,8 +94,26 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
     if (e->app->schema.version < all->active && !e->from.is_running) {
       return self->stand_by(e, conflict);
     }
+    const auto& [newest, stored] = *all->schemas.rbegin();
+    // A running worker with another schema is the one that is being replaced.
+    if (conflict.code != error_code::ok && e->from.is_development && !e->from.is_running &&
+        e->app->schema.version == newest && all->active == newest && self->has_level_4()) {
+      return self->change_schema(e, decode_schema(stored).value(), conflict);
+    }
     self->conclude(*e, conflict);
   });
+}
+
+void worker_host::change_schema(const std::shared_ptr<enrolment>& e, const schema& stored,
+                                const error& conflict) {
+  const auto& own = e->app->schema;
+  const std::string before = "the stored schema";
+  const std::string after = "this worker's";
+  auto difference = first_difference(stored, before, own, after);
+  if (!difference) difference = first_difference(own, after, stored, before);
+  e->outcome.change = difference.value_or("an option differs from " + before);
+  e->outcome.needs_reset = check_extension(stored, own).code != error_code::ok;
+  e->outcome.needs_reset ? conclude(*e, conflict) : declare_first(e, 0);
 }
 
 /// Only the shards' leaders know whether the app is pinned, and their reply to a take shows it.
@@ -117,7 +138,8 @@ void worker_host::stand_by(const std::shared_ptr<enrolment>& e, const error& con
 /// Shard 0 is first; see relay::declare().
 void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
   declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  if (has_level_4()) declare.by = {e->from.account, e->from.worker};
+  const bool is_extension = !e->outcome.change.empty();
+  if (has_level_4()) declare.by = {e->from.account, e->from.worker, false, {}, is_extension};
   send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
     if (!r) return self->retry(e, r.error(), [self, e, shard] { self->declare_first(e, shard); });
     for (std::uint32_t other = 1; shard == 0 && other < self->shard_count_; ++other) {
@@ -142,6 +164,10 @@ void worker_host::share_registrations() {
     done(response{raft::bytes(found ? found->json : ""), {}, {}});
   };
   node_.nodes->serve(std::string(registration_part) + app_, std::move(respond));
+}
+
+void worker_host::fetch(const schema& of, std::function<void(std::string)> done) const {
+  fetch(hex_of_number(hash_of_schema(encode_schema(of))), std::move(done));
 }
 
 void worker_host::fetch(const std::string& key, std::function<void(std::string)> done) const {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "actors/loop_actor.hpp"
+#include "durable/encoding/json.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/workers/relay.hpp"
 #include "durable/workers/waiting_calls.hpp"
@@ -29,6 +30,13 @@ struct applicant {
   std::string account{};
   std::string worker{};
   bool is_running = false;  ///< it has registered before
+  bool is_development = false;  ///< it may change the schema of the active version
+};
+
+struct enrolment_outcome {
+  error failure{};
+  std::string change{};  ///< if the schema of the active version is changed: the first difference
+  bool needs_reset = false;  ///< instead of that, because the stored data may not fit it
 };
 
 struct activation_outcome {
@@ -77,11 +85,16 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
 
   /// Compares it with the stored schema, or stores it if the app is new. `done` may get
   /// term_mismatch, which means that a higher version is active and the app is not pinned.
-  void enroll(registration_ptr app, applicant from, std::function<void(error)> done);
+  void enroll(registration_ptr app, applicant from, std::function<void(enrolment_outcome)> done);
   /// By its name, or its schema's hash in hexadecimal. Null unless it was enrolled on this node.
   [[nodiscard]] registration_ptr find(const std::string& key) const;
   /// Asks all nodes. `done` gets the registration's JSON, which is empty if none has it.
   void fetch(const std::string& key, std::function<void(std::string)> done) const;
+  void fetch(const schema& of, std::function<void(std::string)> done) const;
+  /// For JSON that is to be stored.
+  [[nodiscard]] fidelity stored_fidelity() const {
+    return has_level_4() ? fidelity::exact : fidelity::plain;
+  }
   [[nodiscard]] std::shared_ptr<worker_presence> presence_of(const std::string& worker);
   /// Returns a function to call if the worker no longer waits.
   std::function<void()> exchange(worker_exchange request, exchange_callback done);
@@ -135,6 +148,9 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   void compare(const std::shared_ptr<enrolment>& e);
   /// For a version below the active one. `conflict` is with the stored schema.
   void stand_by(const std::shared_ptr<enrolment>& e, const error& conflict);
+  /// For a development cluster. `stored` is the schema of the active version.
+  void change_schema(const std::shared_ptr<enrolment>& e, const schema& stored,
+                     const error& conflict);
   void declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard);
   /// Calls `again` after a pause if the error may pass and time is left; otherwise ends `e`.
   void retry(const std::shared_ptr<enrolment>& e, const error& why, std::function<void()> again);

@@ -4,7 +4,9 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
+#include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/key_periods.hpp"
+#include "durable/shard/result_check.hpp"
 
 namespace troupe::durable {
 
@@ -124,7 +126,7 @@ std::optional<reply> call_record::find_by_key() {
     stored = find_in_periods(w_, period_key_id_);
   }
   if (stored) {
-    if (stored->command_hash == command_hash_) {
+    if (is_same_call(stored->command_hash)) {
       return repeat_reply(w_, decode_row<call_reply>(stored->response));
     }
     return failed_reply(error_code::invalid_argument,
@@ -137,6 +139,19 @@ std::optional<reply> call_record::find_by_key() {
   return failed_reply(error_code::overloaded, "idempotency keys take their limit of " +
                                                   std::to_string(w_.limits.idempotency_bytes_max) +
                                                   " bytes; retry when some have expired");
+}
+
+/// The same JSON had no partial struct if it was first sent below level 4, or before a new version
+/// added a field.
+bool call_record::is_same_call(std::uint64_t stored_hash) const {
+  if (stored_hash == command_hash_) return true;
+  if (active_ == nullptr || w_.record.status.level < codec::group_level::level_4) return false;
+  const auto handler = find_handler(*active_, call_.actor.type, call_.name);
+  if (!handler) return false;
+  const auto& type = (*handler)->message;
+  return check_value(*active_, type, call_.message).code == error_code::ok &&
+         stored_hash == codec::checksum64(call_.name + '\0',
+                                          without_partial_structs(*active_, type, call_.message));
 }
 
 /// At level 3, only pending calls and keys from level 2 have a row outside the periods.

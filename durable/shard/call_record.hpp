@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "durable/encoding/schema.hpp"
 #include "durable/shard/shard_write.hpp"
 
 namespace troupe::durable {
@@ -21,7 +22,9 @@ struct lane_record {
 /// For one call. The arguments must outlive it.
 class call_record {
  public:
-  call_record(shard_write& w, const call_command& call) : w_(w), call_(call) {}
+  /// A worker app passes its `active` schema.
+  call_record(shard_write& w, const call_command& call, const schema* active = nullptr)
+      : w_(w), active_(active), call_(call) {}
 
   /// The reply to send if the call must not run. Writes nothing.
   [[nodiscard]] std::optional<reply> find_reply();
@@ -34,10 +37,12 @@ class call_record {
 
  private:
   std::optional<reply> find_by_key();
+  [[nodiscard]] bool is_same_call(std::uint64_t stored_hash) const;
   [[nodiscard]] bool may_have_key_rows() const;
   std::optional<reply> find_by_lane();
 
   shard_write& w_;
+  const schema* active_;
   const call_command& call_;
   std::string key_;  ///< of the row; empty if the call is not deduplicated
   std::string period_key_id_;  ///< only at level 3

@@ -85,7 +85,7 @@ reply entry_run::operator()(const call_command& call) {
   }
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   // Before the message is checked: a newer schema may reject what has already run.
-  call_record record(w_, call);
+  call_record record(w_, call, w_.has_workers ? &active_ : nullptr);
   if (auto repeated = record.find_reply()) return *std::move(repeated);
   auto target =
       check_request(scope_.app, scope_.running(), call.actor, call.name, call.message, false);

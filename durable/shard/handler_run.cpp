@@ -71,7 +71,9 @@ run_result handler_run::invoke(const actor_definition& type, const handler_defin
 run_result handler_run::run_or_fail(const actor_definition& type, const handler_definition& handler,
                                     handler_input input) {
   input.state = record_.state;
-  input.migrate_from = record_.version < version() ? record_.version : 0;
+  const bool may_migrate =
+      !type.has_private_migrate || scope_.shard.status.level >= codec::group_level::level_4;
+  input.migrate_from = may_migrate && record_.version < version() ? record_.version : 0;
   try {
     auto* const decoded = scope_.decoded;
     auto output = run_handler(scope_.app, type, handler, *this, input,

@@ -87,6 +87,13 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     return raft::unexpected(
         error{error_code::no_leader, "the shard is not at feature level 3 yet", {}});
   }
+  if (declare.by && declare.by->is_extension && stored != nullptr && !has_gone_back &&
+      declared->app == app && declared->version == stored->version &&
+      declare.by->earlier_schema.empty()) {
+    auto conflict = check_extension(*stored, *declared);
+    if (conflict.code != error_code::ok) return raft::unexpected(std::move(conflict));
+    return declared;
+  }
   // Any later version is the next of a worker app. An equal one must have an equal schema.
   const bool is_next = stored == nullptr || declared->version > stored->version ||
                        (defined.has_workers && encode_schema(*stored) == declare.schema);

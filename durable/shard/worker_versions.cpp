@@ -19,6 +19,7 @@ void record_activation(shard_write& w, const declare_command& declare) {
   all.active = version_of_schema(activated);
   all.history.push_back({all.active, w.now_ms(), by.account, by.worker, by.is_by_operator});
   if (all.history.size() > activations_max) all.history.erase(all.history.begin());
+  if (by.is_extension) all.schemas.erase(all.active);
   all.schemas.try_emplace(version_of_schema(declare.schema), declare.schema);
   all.schemas.try_emplace(all.active, activated);
   std::size_t bytes = 0;
@@ -67,6 +68,11 @@ error check_going_back(const schema& newest, const schema& earlier) {
   return {};
 }
 
+error check_extension(const schema& stored, schema extended) {
+  ++extended.version;
+  return check_compatible(stored, extended);
+}
+
 bool activate_version(shard_write& w, const declare_command& declare) {
   auto& status = w.record.status;
   auto newest = decode_schema(declare.schema).value();
@@ -75,7 +81,9 @@ bool activate_version(shard_write& w, const declare_command& declare) {
   const auto stored_earlier = w.batch.get(earlier_key).value_or("");
   // So a worker of a version from which an operator has gone back does not activate it again.
   const bool switches = declare.by && declare.by->is_by_operator && earlier != stored_earlier;
-  if (status.schema_version >= newest.version && !switches) return false;
+  const bool extends = declare.by && declare.by->is_extension && stored_earlier.empty() &&
+                       w.record.schema_hash != hash_of_schema(declare.schema);
+  if (status.schema_version >= newest.version && !switches && !extends) return false;
 
   if (declare.by && status.place.index == 0) record_activation(w, declare);
   status.schema_version = newest.version;
@@ -88,7 +96,7 @@ bool activate_version(shard_write& w, const declare_command& declare) {
   }
   w.batch.put(row_key(row_kind::schema), row);
   w.record.schema_hash = hash_of_schema(row + earlier);
-  if (switches) status.options_version = 0;
+  if (switches || extends) status.options_version = 0;
   return true;
 }
 

@@ -19,6 +19,9 @@ schema with_options_of(schema newest, const schema& earlier);
 /// refused if a field was retired.
 [[nodiscard]] error check_going_back(const schema& newest, const schema& earlier);
 
+/// Whether `extended` could be the next version of `stored`. Error: invalid_argument.
+[[nodiscard]] error check_extension(const schema& stored, schema extended);
+
 /// Stores the schemas of a command that has passed the checks. Returns false if it changes nothing.
 bool activate_version(shard_write& w, const declare_command& declare);
 

@@ -53,8 +53,11 @@ turn_id turn_id_in(const nlohmann::json* text, const char* where) {
 /// Converts the results of one turn.
 class result_reader {
  public:
-  result_reader(const schema& active, const turn_id& id)
-      : active_(active), id_(id), type_(checked(find_actor(active, id.basis.actor.type))) {}
+  result_reader(const schema& active, const turn_id& id, fidelity detail)
+      : active_(active),
+        id_(id),
+        type_(checked(find_actor(active, id.basis.actor.type))),
+        detail_(detail) {}
 
   [[nodiscard]] item_result read(const nlohmann::json& value, std::size_t index) const {
     const json_object in(value, "result");
@@ -75,9 +78,10 @@ class result_reader {
     in.allow({"value", "state", "actions", "reject", "error", "retry_ms"});
     item_result out;
     if (const auto& name = id_.handlers[index]; !name.empty()) {
-      out.value = in.value("value", active_, handler_of(id_.basis.actor.type, name).result);
+      out.value =
+          in.value("value", active_, handler_of(id_.basis.actor.type, name).result, detail_);
     }
-    if (in.find("state") != nullptr) out.state = in.value("state", active_, type_.state);
+    if (in.find("state") != nullptr) out.state = in.value("state", active_, type_.state, detail_);
     for (const auto& action : in.list("actions", result_actions_max)) {
       out.actions.push_back(action_in({action, "actions", &in}));
     }
@@ -120,7 +124,7 @@ class result_reader {
     const auto with_message = [&](action_kind kind, actor_address to) {
       const auto& name = in.text("name");
       const auto& type = kind == action_kind::set_timer ? id_.basis.actor.type : to.type;
-      auto payload = in.value("params", active_, handler_of(type, name).message);
+      auto payload = in.value("params", active_, handler_of(type, name).message, detail_);
       return worker_action{kind, std::move(to), name, std::move(payload)};
     };
     const auto& verb = in.text("do");
@@ -153,7 +157,8 @@ class result_reader {
       out = {.kind = action_kind::cancel_timer, .label = label_in(in, "timer")};
     } else if (verb == "publish") {
       in.allow({"do", "event"});
-      out = {.kind = action_kind::publish, .payload = in.value("event", active_, type_.event)};
+      out = {.kind = action_kind::publish,
+             .payload = in.value("event", active_, type_.event, detail_)};
     } else if (verb == "destroy") {
       in.allow({"do"});
       out.kind = action_kind::destroy;
@@ -178,18 +183,19 @@ class result_reader {
   const schema& active_;
   const turn_id& id_;
   const schema_actor& type_;
+  fidelity detail_;
 };
 
 void add_problem(parsed_exchange& out, std::string problem) {
   if (out.problems.size() < problems_max) out.problems.push_back(std::move(problem));
 }
 
-void read_finished(const json_object& in, parsed_exchange& out) {
+void read_finished(const json_object& in, fidelity detail, parsed_exchange& out) {
   in.allow({"id", "results"});
   auto id = turn_id_in(in.find("id"), "finished.id");
   const auto& active = out.request.app->schema;
   if (id.basis.version != active.version) in.fail("id", "is that of a turn of another version");
-  const result_reader reader(active, id);
+  const result_reader reader(active, id, detail);
   std::vector<item_result> results;
   try {
     std::size_t bytes = 0;
@@ -228,7 +234,8 @@ void append_text(std::string& out, std::string_view text) {
 /// Appends the members of one object, after its first.
 class member_writer {
  public:
-  member_writer(std::string& out, const schema& active) : out_(out), active_(active) {}
+  member_writer(std::string& out, const schema& active, fidelity detail)
+      : out_(out), active_(active), detail_(detail) {}
 
   void json(std::string_view name, std::string_view text) {
     out_.append(",\"").append(name).append("\":").append(text);
@@ -246,7 +253,7 @@ class member_writer {
     out_ += '}';
   }
   void value(std::string_view name, const schema_type& type, std::string_view bytes) {
-    const auto converted = value_for_worker(active_, type, bytes);
+    const auto converted = value_for_worker(active_, type, bytes, detail_);
     if (!converted) {
       throw bad_member{
           {converted.error().code, std::string(name) + ": " + converted.error().message, {}}};
@@ -257,16 +264,18 @@ class member_writer {
  private:
   std::string& out_;
   const schema& active_;
+  fidelity detail_;
 };
 
-void append_item(std::string& out, const schema& active, const turn& of, const turn_item& item) {
+void append_item(std::string& out, const schema& active, const turn& of, const turn_item& item,
+                 fidelity detail) {
   constexpr std::array kinds{"message", "request", "response", "timer", "call", "query"};
   const bool is_response = item.kind == item_kind::response;
   const auto handler =
       find_handler(active, is_response ? item.sender.type : of.basis.actor.type, item.name);
   if (!handler) throw bad_member{handler.error()};
   out.append(R"({"kind":")").append(kinds.at(static_cast<std::size_t>(item.kind))).append(1, '"');
-  member_writer add(out, active);
+  member_writer add(out, active, detail);
   add.text("name", item.name);
   if (!is_response) {
     add.value("params", (*handler)->message, item.payload);
@@ -292,13 +301,13 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
 }
 
 /// Ends the turn before a later item that has no JSON form, or that would make it too long.
-void append_turn(std::string& out, const registration& app, const turn& read) {
+void append_turn(std::string& out, const registration& app, const turn& read, fidelity detail) {
   const auto& actor = read.basis.actor;
   const auto type = find_actor(app.schema, actor.type);
   if (!type) throw bad_member{type.error()};
   const auto start = out.size();
   append_text(out.append(R"({"type":)"), actor.type);
-  member_writer add(out, app.schema);
+  member_writer add(out, app.schema, detail);
   add.text("key", actor.key);
   add.value("state", (*type)->state, read.state.empty() ? encoded_defaults : read.state);
   add.number("state_version", read.state_version);
@@ -312,7 +321,7 @@ void append_turn(std::string& out, const registration& app, const turn& read) {
     const auto before = out.size();
     if (!id.handlers.empty() && before - start > json_output_bytes_max / 2) break;
     try {
-      append_item(out.append(id.handlers.empty() ? "" : ","), app.schema, read, item);
+      append_item(out.append(id.handlers.empty() ? "" : ","), app.schema, read, item, detail);
     } catch (const bad_member&) {
       if (id.handlers.empty()) throw;
       out.resize(before);
@@ -336,7 +345,8 @@ void append_texts(std::string& out, std::string_view name, const std::vector<std
 }  // namespace
 
 raft::expected<parsed_exchange, error> parse_exchange(
-    std::string_view json, const std::function<registration_ptr(const std::string&)>& find) {
+    std::string_view json, const std::function<registration_ptr(const std::string&)>& find,
+    fidelity detail) {
   try {
     const auto body = parse_worker_body(json, exchange_body_bytes_max);
     const json_object in(body, {});
@@ -366,7 +376,7 @@ raft::expected<parsed_exchange, error> parse_exchange(
     each(in.list("running", running_turns_max),
          [&](const nlohmann::json& one) { request.running.push_back(named_in(one, "running")); });
     each(in.list("finished", finished_turns_max),
-         [&](const nlohmann::json& one) { read_finished({one, "finished"}, out); });
+         [&](const nlohmann::json& one) { read_finished({one, "finished"}, detail, out); });
     if (const auto* const alone = in.find("alone")) {
       each({alone, 1}, [&](const nlohmann::json& one) { request.alone = named_in(one, "alone"); });
     }
@@ -382,7 +392,7 @@ std::uint64_t lease_in(const std::string& id) {
 }
 
 written_exchange write_exchange(const registration& app, const exchange_reply& reply,
-                                const std::vector<std::string>& problems) {
+                                const std::vector<std::string>& problems, fidelity detail) {
   written_exchange out{R"({"turns":[)"};
   auto& json = out.json;
   for (const auto& read : reply.turns) {
@@ -390,7 +400,7 @@ written_exchange write_exchange(const registration& app, const exchange_reply& r
     std::vector<item_result> results;
     try {
       if (before < json_output_bytes_max) {
-        append_turn(json.append(json.back() == '[' ? "" : ","), app, read);
+        append_turn(json.append(json.back() == '[' ? "" : ","), app, read, detail);
         continue;
       }
     } catch (const bad_member& bad) {

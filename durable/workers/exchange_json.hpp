@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "durable/encoding/json.hpp"
 #include "durable/workers/relay.hpp"
 
 namespace troupe::durable {
@@ -22,7 +23,8 @@ struct parsed_exchange {
 /// Accepts any bytes. `find` returns null for an unknown registration. A bad result becomes a
 /// failed one and a problem. Errors: invalid_argument, too_large.
 raft::expected<parsed_exchange, error> parse_exchange(
-    std::string_view json, const std::function<registration_ptr(const std::string&)>& find);
+    std::string_view json, const std::function<registration_ptr(const std::string&)>& find,
+    fidelity detail = fidelity::plain);
 
 /// 0 if it is not the ID of a turn.
 std::uint64_t lease_in(const std::string& id);
@@ -34,6 +36,7 @@ struct written_exchange {
 };
 
 written_exchange write_exchange(const registration& app, const exchange_reply& reply,
-                                const std::vector<std::string>& problems);
+                                const std::vector<std::string>& problems,
+                                fidelity detail = fidelity::plain);
 
 }  // namespace troupe::durable

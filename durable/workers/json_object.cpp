@@ -126,12 +126,13 @@ json_object json_object::object(std::string_view name) const {
   return {found == nullptr ? no_members() : *found, name, this};
 }
 
-std::string json_object::value(std::string_view name, const schema& active,
-                               const schema_type& type) const {
+std::string json_object::value(std::string_view name, const schema& active, const schema_type& type,
+                               fidelity detail) const {
   static const nlohmann::json null;
   const auto found = members_->find(name);
   const auto& missing = type.kind == type_kind::structure ? no_members() : null;
-  auto bytes = value_from_worker(active, type, found == members_->end() ? missing : found->second);
+  auto bytes =
+      value_from_worker(active, type, found == members_->end() ? missing : found->second, detail);
   if (!bytes) fail(name, bytes.error().message, bytes.error().code);
   return *std::move(bytes);
 }

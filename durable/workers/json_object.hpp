@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "durable/encoding/schema.hpp"
+#include "durable/encoding/json.hpp"
 
 namespace troupe::durable {
 
@@ -43,7 +43,7 @@ class json_object {
   [[nodiscard]] json_object object(std::string_view name) const;
   /// Encoded. A missing member counts as {} for a struct, and otherwise as null.
   [[nodiscard]] std::string value(std::string_view name, const schema& active,
-                                  const schema_type& type) const;
+                                  const schema_type& type, fidelity detail = fidelity::plain) const;
 
   /// `name` may be empty, for the object itself.
   [[noreturn]] void fail(std::string_view name, const std::string& problem,

@@ -240,7 +240,7 @@ raft::expected<registration, error> parse_registration(const std::string& app,
     const auto body = parse_worker_body(json, registration_bytes_max);
     const json_object in(body, {});
     in.allow({"version", "shards", "actors", "structs", "starts", "idempotency_key_ttl_ms",
-              "workflow_retention_ms", "previous"});
+              "workflow_retention_ms", "json_schemas", "previous"});
     out.instance = instance_in(in);
     out.shard_count = static_cast<std::uint32_t>(in.number("shards", 1, shard_count_max, 1));
     if (!is_valid_shard_count(out.shard_count)) in.fail("shards", "must be a power of two");
@@ -252,6 +252,8 @@ raft::expected<registration, error> parse_registration(const std::string& app,
     described.workflow_retention_ms =
         in.number("workflow_retention_ms", 1'000, 3'650 * day_ms, described.workflow_retention_ms);
     schema_reader(in, out).read();
+    const auto json_schemas = in.object("json_schemas");
+    for (const auto& [place, one] : json_schemas.members()) out.json_schemas[place] = one.dump();
   } catch (const bad_member& bad) {
     return raft::unexpected(bad.why);
   }
@@ -265,6 +267,7 @@ raft::expected<registration, error> parse_registration(const std::string& app,
   for (const auto& one : out.timeouts) {
     rest += one.type + '=' + std::to_string(one.timeout_ms) + ' ';
   }
+  for (const auto& [place, text] : out.json_schemas) rest.append(place).append(text);
   out.hash = codec::checksum64(out.encoded_schema, rest);
   return out;
 }

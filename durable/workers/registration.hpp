@@ -21,7 +21,10 @@ struct registration {
   std::uint64_t schema_hash = 0;
   std::uint32_t shard_count = 1;
   std::vector<type_timeout> timeouts{};  ///< those that differ from the default
-  std::uint64_t hash = 0;                ///< of the schema and the timeouts
+  std::uint64_t hash = 0;                ///< of the schema, the timeouts and `json_schemas`
+  /// JSON text that describes a value of the type `json`. The key is STRUCT/FIELD, TYPE.HANDLER for
+  /// a result, or TYPE for an event.
+  by_name<std::string> json_schemas{};
   /// Identifies the app until it is removed. After parsing: that of `previous`, or 0.
   std::uint64_t instance = 0;
   std::string json{};  ///< that it was parsed from, for other nodes

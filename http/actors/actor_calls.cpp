@@ -1,9 +1,9 @@
 #include "http/actors/actor_calls.hpp"
 
 #include <algorithm>
-#include <boost/beast/core/string.hpp>
 
 #include "durable/encoding/json.hpp"
+#include "durable/host/worker_host.hpp"
 #include "durable/trace_link.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "http/access/guard.hpp"
@@ -24,7 +24,7 @@ struct called_handler {
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
-                                                    durable::int64_form wide,
+                                                    durable::json_form form,
                                                     std::size_t json_bytes_max) const {
     std::optional<response> out;
     if (!reply.pending_key.empty()) {
@@ -32,7 +32,7 @@ struct called_handler {
     } else if (reply.failure.code != error_code::ok) {
       out = answer_of(reply.failure);
     } else if (auto text =
-                   json_of_value(*active, described->result, reply.value, json_bytes_max, wide)) {
+                   json_of_value(*active, described->result, reply.value, json_bytes_max, form)) {
       out = json_text_response(*std::move(text));
     } else if (json_bytes_max < durable::json_output_bytes_max) {
       return std::nullopt;
@@ -47,16 +47,15 @@ struct called_handler {
   }
 
   /// On the connection's strand. The size of the JSON shows only while it is written.
-  void respond(const exchange_ptr& call, const troupe::response& r,
-               durable::int64_form wide) const {
+  void respond(const exchange_ptr& call, const troupe::response& r, durable::json_form form) const {
     if (r.data.size() <= inline_json_bytes_max) {
-      auto out = response_to(reply_in<durable::call_reply>(r), wide, inline_json_bytes_max);
+      auto out = response_to(reply_in<durable::call_reply>(r), form, inline_json_bytes_max);
       if (out) return call->respond(*std::move(out));
     }
-    auto work = [call, called = *this, r, wide] {
+    auto work = [call, called = *this, r, form] {
       const auto reply = reply_in<durable::call_reply>(r);
       respond_within_budget(call,
-                            called.response_to(reply, wide, durable::json_output_bytes_max).value(),
+                            called.response_to(reply, form, durable::json_output_bytes_max).value(),
                             !called.described->is_query);
     };
     auto* const aside = dynamic_cast<answers_aside*>(call.get());
@@ -67,9 +66,9 @@ struct called_handler {
 };
 
 completion respond_to_call(const exchange_ptr& call, const called_handler& called,
-                           durable::int64_form wide) {
+                           durable::json_form form) {
   return on_strand(
-      call, [call, called, wide](const troupe::response& r) { called.respond(call, r, wide); },
+      call, [call, called, form](const troupe::response& r) { called.respond(call, r, form); },
       [](const error& why) { return answer_of(why); });
 }
 
@@ -77,12 +76,12 @@ completion respond_to_call(const exchange_ptr& call, const called_handler& calle
 /// type.
 completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app,
                                     const actor_path& path, const called_handler& called,
-                                    durable::int64_form wide) {
-  auto respond = [call, app, actor = path.actor, name = path.name, called, wide](result r) {
+                                    durable::json_form form) {
+  auto respond = [call, app, actor = path.actor, name = path.name, called, form](result r) {
     const auto active = app->active_schema(app->shard_of(actor));
     const auto newest = durable::find_public_handler(*active, actor.type, name);
     const bool is_newer = newest && active->version > called.active->version;
-    respond_to_call(call, is_newer ? called_handler{active, *newest} : called, wide)(std::move(r));
+    respond_to_call(call, is_newer ? called_handler{active, *newest} : called, form)(std::move(r));
   };
   return [app, shard = app->shard_of(path.actor), timeout = schema_timeout(call->request()),
           respond = std::move(respond)](result r) {
@@ -97,29 +96,15 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
   if (!given) return call->respond(given.error());
   app->query(app->shard_of(path.actor),
              durable::actor_query{path.actor, path.name, std::move(message), call->user()},
-             given->options, respond_to_call(call, called, given->wide));
-}
-
-/// RFC 7240: a list of case-insensitive tokens, which may have values and parameters.
-bool prefers_async(const request& r) {
-  return std::ranges::any_of(r.headers, [](const auto& header) {
-    if (!boost::beast::iequals({header.first.data(), header.first.size()}, "Prefer")) return false;
-    for (auto rest = header.second; !rest.empty();) {
-      rest.remove_prefix(std::min(rest.size(), rest.find_first_not_of(" \t,")));
-      const auto token = rest.substr(0, rest.find_first_of(" \t,;="));
-      if (boost::beast::iequals({token.data(), token.size()}, "respond-async")) return true;
-      rest.remove_prefix(std::min(rest.size(), rest.find(',')));
-    }
-    return false;
-  });
+             given->options, respond_to_call(call, called, given->form));
 }
 
 void send_actor_command(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                         const called_handler& called, std::string message) {
   const auto query = read_query(call->request(), propose_options{}.timeout);
   if (!query) return call->respond(query.error());
-  const auto wide = read_int64_form(*query);
-  if (!wide) return call->respond(wide.error());
+  const auto form = read_json_form(call->request(), *query);
+  if (!form) return call->respond(form.error());
   durable::call_command command{path.actor, path.name, std::move(message), call->user()};
   if (const auto key = call->request().header("Idempotency-Key")) {
     const auto problem = durable::check_key("Idempotency-Key", *key);
@@ -127,7 +112,7 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
     command.idempotency_key = *key;
   }
   const bool has_workers = app->definition().has_workers;
-  command.is_async = has_workers && prefers_async(call->request());
+  command.is_async = has_workers && prefers(call->request(), "respond-async");
   propose_options options;
   options.timeout = query->timeout;
   options = with_trace(call, options);
@@ -136,17 +121,20 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
       options.trace == nullptr ? traceparent_of(call->request())
                                : codec::encode_traceparent(options.trace->context()));
   app->propose(app->shard_of(path.actor), std::move(command), options,
-               has_workers ? respond_by_newest_schema(call, app, path, called, *wide)
-                           : respond_to_call(call, called, *wide));
+               has_workers ? respond_by_newest_schema(call, app, path, called, *form)
+                           : respond_to_call(call, called, *form));
 }
 
-durable::encoded_outcome message_in(const request& r, const called_handler& called) {
+durable::encoded_outcome message_in(const request& r, const durable::hosted_app& app,
+                                    const called_handler& called) {
   constexpr std::string_view blanks = " \t\r\n";
   const auto body = r.body.substr(std::min(r.body.size(), r.body.find_first_not_of(blanks)));
   // Generated clients send this for an optional body.
   const bool is_null = body.substr(0, body.find_last_not_of(blanks) + 1) == "null";
+  const auto workers = app.workers();
   return durable::value_from_json(*called.active, called.described->message,
-                                  is_null ? std::string_view() : r.body);
+                                  is_null ? std::string_view() : r.body,
+                                  workers ? workers->stored_fidelity() : durable::fidelity::plain);
 }
 
 /// For an app whose schema may differ from the program's, by which the request was admitted.
@@ -189,13 +177,14 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
   if (!described) return call->respond(answer_of(described.error()));
   const called_handler called{std::move(active), *described};
   if (call->request().body.size() <= inline_json_bytes_max) {
-    return send_actor_call(call, app, path, called, late, message_in(call->request(), called));
+    return send_actor_call(call, app, path, called, late,
+                           message_in(call->request(), *app, called));
   }
   post_aside(call, [call, app, path, called, late] {
-    call->post(
-        [call, app, path, called, late, message = message_in(call->request(), called)]() mutable {
-          send_actor_call(call, app, path, called, late, std::move(message));
-        });
+    call->post([call, app, path, called, late,
+                message = message_in(call->request(), *app, called)]() mutable {
+      send_actor_call(call, app, path, called, late, std::move(message));
+    });
   });
 }
 

@@ -18,11 +18,11 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
   if (!given) return call->respond(given.error());
   const auto poll = [app](const durable::poll_query& sent, const query_options& options,
                           completion done) { return app->poll(sent, options, std::move(done)); };
-  const auto to_json = [app, shard, active, name = path.actor.type, wide = given->wide](
+  const auto to_json = [app, shard, active, name = path.actor.type, form = given->form](
                            std::string_view value, std::size_t bytes_max) {
     auto current = output_schema(app, shard);
     if (current->version < active->version) current = active;
-    return json_of_value(*current, current->actors.at(name).event, value, bytes_max, wide);
+    return json_of_value(*current, current->actors.at(name).event, value, bytes_max, form);
   };
   serve_events(call,
                {.actor = path.actor,

@@ -93,11 +93,11 @@ response describe_keys(const durable::actors_reply& page) {
 
 /// The page ends before a state that does not fit. One that fits no page is null.
 response describe_states(const durable::schema& active, const std::string& type,
-                         durable::actors_reply page, durable::int64_form wide) {
+                         durable::actors_reply page, durable::json_form form) {
   std::vector<std::string> states;
   auto bytes_left = durable::json_output_bytes_max;
   for (const auto& state : page.states) {
-    auto text = json_of_value(active, active.actors.at(type).state, state, bytes_left, wide);
+    auto text = json_of_value(active, active.actors.at(type).state, state, bytes_left, form);
     if (!text && !states.empty()) {
       page.next = page.keys.at(states.size());
       page.keys.resize(states.size());
@@ -119,8 +119,8 @@ void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path&
   const auto query = read_list_query(*app->active_schema(0), path.actor.type, given->query);
   if (!query) return call->respond(query.error());
   const auto with_states = [app, type = path.actor.type,
-                            wide = given->wide](durable::actors_reply page) {
-    return describe_states(*output_schema(app, 0), type, std::move(page), wide);
+                            form = given->form](durable::actors_reply page) {
+    return describe_states(*output_schema(app, 0), type, std::move(page), form);
   };
   // A few bytes of a state can become megabytes of JSON, so those are never written inline.
   auto respond = query->wants_states ? respond_to_read<durable::actors_reply>(call, with_states, 0)

@@ -60,7 +60,7 @@ json describe_progress(const progress_by_id& known, std::uint64_t id) {
 
 /// A payload that cannot be decoded is shown as null: it may be why the item is a dead letter.
 std::string describe_work(const durable::schema& active, const durable::work_item& item,
-                          const progress_by_id* progress, durable::int64_form wide,
+                          const progress_by_id* progress, durable::json_form form,
                           std::size_t& json_bytes_left) {
   json out{{"kind", name_of(item.kind)},
            {"name", item.name},
@@ -86,7 +86,7 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
   }
   const auto* const type = payload_type(active, item);
   if (type == nullptr) return with_json_member(out, "value", "null");
-  const auto value = durable::value_to_json(active, *type, item.payload, json_bytes_left, wide);
+  const auto value = durable::value_to_json(active, *type, item.payload, json_bytes_left, form);
   if (value) {
     json_bytes_left -= value->size();
   } else if (value.error().code == error_code::too_large) {
@@ -96,13 +96,13 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
 }
 
 std::string describe_work(const durable::schema& active,
-                          const std::vector<durable::work_item>& items, durable::int64_form wide,
+                          const std::vector<durable::work_item>& items, durable::json_form form,
                           const progress_by_id* progress = nullptr) {
   std::vector<std::string> described;
   described.reserve(items.size());
   auto json_bytes_left = durable::json_output_bytes_max;
   for (const auto& item : items) {
-    described.push_back(describe_work(active, item, progress, wide, json_bytes_left));
+    described.push_back(describe_work(active, item, progress, form, json_bytes_left));
   }
   return json_array_of(described);
 }
@@ -120,7 +120,7 @@ json describe_backlog(const durable::backlog& backlog) {
 }
 
 response describe_actor(const durable::schema& active, const durable::actor_address& actor,
-                        const durable::inspect_reply& reply, durable::int64_form wide) {
+                        const durable::inspect_reply& reply, durable::json_form form) {
   const auto backlog = reply.backlog.value_or(durable::backlog{});
   const bool has_backlog = backlog.pause != durable::pause_reason::none ||
                            backlog.inbox.count != 0 || backlog.message_bytes != 0;
@@ -130,27 +130,27 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
   std::string state = "null";
   if (reply.exists) {
     auto converted = json_of_value(active, active.actors.at(actor.type).state, reply.state,
-                                   durable::json_output_bytes_max, wide);
+                                   durable::json_output_bytes_max, form);
     if (!converted) return answer_of(converted.error());
     state = *std::move(converted);
   }
   json head{{"version", reply.version}, {"truncated", reply.is_truncated}};
   if (reply.backlog) head.update(describe_backlog(backlog));
   auto text = with_json_member(head, "state", state);
-  append_json_member(text, "pending", describe_work(active, reply.pending, wide));
+  append_json_member(text, "pending", describe_work(active, reply.pending, form));
   return json_text_response(std::move(text));
 }
 
 /// list_work() has checked the parameters.
 response describe_page(const exchange_ptr& call, const app_ptr& app,
                        const durable::work_reply& page, const progress_by_id* progress) {
-  const auto wide = parameters_of_read(call->request()).value().wide;
+  const auto form = parameters_of_read(call->request()).value().form;
   // The shards may be at different versions.
   const auto stored = app->definition().has_workers ? app->active_schema(0) : nullptr;
   const auto& newest = stored ? *stored : app->definition().schema;
   return json_text_response(with_json_member({{"next", page.has_more ? json(page.next) : json()}},
                                              "items",
-                                             describe_work(newest, page.items, wide, progress)));
+                                             describe_work(newest, page.items, form, progress)));
 }
 
 template <class Query>
@@ -228,8 +228,8 @@ void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_pat
   app->query(shard, durable::inspect_query{path.actor}, given->options,
              respond_to_read<durable::inspect_reply>(
                  call,
-                 [app, shard, actor = path.actor, wide = given->wide](const auto& reply) {
-                   return describe_actor(*output_schema(app, shard), actor, reply, wide);
+                 [app, shard, actor = path.actor, form = given->form](const auto& reply) {
+                   return describe_actor(*output_schema(app, shard), actor, reply, form);
                  },
                  values_inline_bytes_max));
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "durable/encoding/openapi.hpp"
+#include "durable/host/worker_host.hpp"
 
 namespace troupe::http {
 
@@ -37,10 +38,21 @@ void serve_openapi_document(const exchange_ptr& call, const app_ptr& app) {
   if (!given) return call->respond(given.error());
   const auto base_path = base_path_of(call->request());
   if (!base_path) return call->respond(base_path.error());
-  const durable::openapi_options options{*base_path, given->wide, app->definition().has_workers};
-  post_aside(call, [call, app, options] {
-    call->respond(json_text_response(durable::openapi_document(*app->active_schema(0), options)));
-  });
+  const durable::openapi_options options{*base_path, given->form.wide,
+                                         app->definition().has_workers};
+  const auto active = app->active_schema(0);
+  const auto respond = [call, active, options](std::string registration) {
+    post_aside(call, [call, active, options, registration = std::move(registration)] {
+      auto described = options;
+      if (const auto parsed = durable::parse_registration(active->app, registration)) {
+        described.json_schemas = parsed->json_schemas;
+      }
+      call->respond(json_text_response(durable::openapi_document(*active, described)));
+    });
+  };
+  const auto workers = app->workers();
+  if (!workers) return respond({});
+  post_aside(call, [workers, active, respond] { workers->fetch(*active, respond); });
 }
 
 }  // namespace troupe::http

@@ -1,5 +1,8 @@
 #include "http/actors/app_request.hpp"
 
+#include <algorithm>
+#include <boost/beast/core/string.hpp>
+
 #include "actors/links/memory_budget.hpp"
 #include "http/wire/paced_response.hpp"
 
@@ -28,10 +31,29 @@ or_refusal<std::uint32_t> read_page_limit(const query_string& query) {
   return static_cast<std::uint32_t>(*limit);
 }
 
-or_refusal<durable::int64_form> read_int64_form(const query_string& query) {
+/// RFC 7240: a list of case-insensitive tokens, which may have values and parameters.
+bool prefers(const request& r, std::string_view preference) {
+  return std::ranges::any_of(r.headers, [preference](const auto& header) {
+    if (!boost::beast::iequals({header.first.data(), header.first.size()}, "Prefer")) return false;
+    for (auto rest = header.second; !rest.empty();) {
+      rest.remove_prefix(std::min(rest.size(), rest.find_first_not_of(" \t,")));
+      const auto token = rest.substr(0, rest.find_first_of(" \t,;="));
+      if (boost::beast::iequals({token.data(), token.size()},
+                                {preference.data(), preference.size()})) {
+        return true;
+      }
+      rest.remove_prefix(std::min(rest.size(), rest.find(',')));
+    }
+    return false;
+  });
+}
+
+or_refusal<durable::json_form> read_json_form(const request& r, const query_string& query) {
   const auto wanted = query.values.find("int64").value_or("number");
-  if (wanted == "number") return durable::int64_form::number;
-  if (wanted == "string") return durable::int64_form::string;
+  const auto detail =
+      prefers(r, "exact-json") ? durable::fidelity::exact : durable::fidelity::plain;
+  if (wanted == "number") return durable::json_form(durable::int64_form::number, detail);
+  if (wanted == "string") return durable::json_form(durable::int64_form::string, detail);
   return malformed_part(R"(int64: is neither "number" nor "string")");
 }
 
@@ -40,9 +62,9 @@ or_refusal<read_parameters> parameters_of_read(const request& r) {
   if (!query) return raft::unexpected(query.error());
   const auto options = read_options(*query);
   if (!options) return raft::unexpected(options.error());
-  const auto wide = read_int64_form(*query);
-  if (!wide) return raft::unexpected(wide.error());
-  return read_parameters{*std::move(query), *options, *wide};
+  const auto form = read_json_form(r, *query);
+  if (!form) return raft::unexpected(form.error());
+  return read_parameters{*std::move(query), *options, *form};
 }
 
 std::chrono::milliseconds schema_timeout(const request& r) {
@@ -59,8 +81,8 @@ std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::ui
 raft::expected<std::string, error> json_of_value(const durable::schema& active,
                                                  const durable::schema_type& type,
                                                  std::string_view bytes, std::size_t bytes_max,
-                                                 durable::int64_form wide) {
-  auto text = durable::value_to_json(active, type, bytes, bytes_max, wide);
+                                                 durable::json_form form) {
+  auto text = durable::value_to_json(active, type, bytes, bytes_max, form);
   if (!text && text.error().code != error_code::too_large) {
     throw std::runtime_error("cannot convert a value to JSON: " + text.error().message);
   }

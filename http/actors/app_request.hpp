@@ -35,14 +35,17 @@ or_refusal<std::uint64_t> read_number(const query_string& query, const char* nam
 /// Reads `limit`, whose default is 100.
 or_refusal<std::uint32_t> read_page_limit(const query_string& query);
 
-/// Reads `int64`, whose default is `number`.
-or_refusal<durable::int64_form> read_int64_form(const query_string& query);
+/// Whether the header Prefer has this token.
+bool prefers(const request& r, std::string_view preference);
+
+/// Reads `int64`, whose default is `number`, and the preference exact-json.
+or_refusal<durable::json_form> read_json_form(const request& r, const query_string& query);
 
 /// The parameters of a read, with `timeout_ms`, `consistency` and `int64` parsed.
 struct read_parameters {
   query_string query;
   query_options options;
-  durable::int64_form wide;
+  durable::json_form form;
 };
 or_refusal<read_parameters> parameters_of_read(const request& r);
 /// How long the request may wait for hosted_app::fetch_schema().
@@ -56,8 +59,7 @@ std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::ui
 /// Error: too_large.
 raft::expected<std::string, error> json_of_value(
     const durable::schema& active, const durable::schema_type& type, std::string_view bytes,
-    std::size_t bytes_max = durable::json_output_bytes_max,
-    durable::int64_form wide = durable::int64_form::number);
+    std::size_t bytes_max = durable::json_output_bytes_max, durable::json_form form = {});
 
 /// Add a member whose value is JSON text already. `object` has at least one member.
 void append_json_member(std::string& object, std::string_view name, std::string_view value);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "actors/logging.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workers/exchange_json.hpp"
@@ -32,52 +33,100 @@ std::vector<resource> served_app(const request& r, const form_ptr& /*form*/) {
 
 // ---- registration ------------------------------------------------------------------------------
 
-using enrolment_callback = std::function<void(raft::expected<durable::registration_ptr, error>)>;
+/// The registration is null if it cannot be parsed.
+using enrolment_callback =
+    std::function<void(const durable::registration_ptr&, const durable::enrolment_outcome&)>;
 
 /// What the routes need of the node.
 struct worker_apps {
   app_source apps;
   app_registrar registrar;
+  app_remover remover;
 
   /// `known_as` is the name of the registration if the worker has sent it to another node.
   void enroll(const std::string& name, std::string_view body, durable::applicant from,
               const std::string& known_as, const enrolment_callback& done) const {
     auto parsed = durable::parse_registration(name, body);
-    if (!parsed) return done(raft::unexpected(parsed.error()));
+    if (!parsed) return done(nullptr, {parsed.error()});
     const auto app = std::make_shared<durable::registration>(*std::move(parsed));
     if (!known_as.empty()) app->instance = durable::instance_named(known_as);
     from.is_running = app->instance != 0;
     auto enroll_here = [source = apps, app, from = std::move(from), done](const auto& instance) {
-      if (!instance) return done(raft::unexpected(instance.error()));
+      if (!instance) return done(app, {instance.error()});
       app->instance = *instance;
       const auto host = host_of(source, app->schema.app);
       if (!host) {
-        return done(raft::unexpected(
-            error{troupe::error_code::no_leader, "the app is not running here yet", {}}));
+        return done(app, {{troupe::error_code::no_leader, "the app is not running here yet", {}}});
       }
-      host->enroll(app, from, [app, done](const error& why) {
-        if (why.code != troupe::error_code::ok) return done(raft::unexpected(why));
-        done(durable::registration_ptr(app));
-      });
+      host->enroll(app, from, [app, done](const auto& outcome) { done(app, outcome); });
     };
     registrar(name, app->shard_count, app->instance, std::move(enroll_here));
   }
 };
 using worker_apps_ptr = std::shared_ptr<const worker_apps>;
 
-void register_worker(const exchange_ptr& call, const std::string& name, const worker_apps& on) {
+/// One PUT, until its response.
+struct registration_call {
+  exchange_ptr call;
+  worker_apps_ptr on;
+  std::string name;
+  durable::applicant from;
+  std::string warning{};  ///< about discarded data
+
+  void start() const {
+    on->enroll(name, call->request().body, from, {},
+               [self = *this](const auto& app, const auto& outcome) {
+                 if (outcome.needs_reset) return self.reset(app->instance, outcome.change);
+                 self.respond(app, outcome);
+               });
+  }
+
+  void respond(const durable::registration_ptr& app,
+               const durable::enrolment_outcome& outcome) const {
+    const auto& why = outcome.failure;
+    if (why.code == troupe::error_code::term_mismatch) {
+      return call->respond(answer_of(409, "superseded", why.message));
+    }
+    if (why.code != troupe::error_code::ok) return call->respond(answer_of(why));
+    nlohmann::ordered_json body{{"registration", app->name()}};
+    if (!warning.empty()) body["warning"] = warning;
+    if (!outcome.change.empty()) {
+      body["warning"] =
+          "this development cluster accepts the changed schema of app " + name +
+          " and keeps its data, but production needs a new version: " + outcome.change;
+    }
+    call->respond(json_answer(body));
+  }
+
+  void reset(std::uint64_t instance, const std::string& change) const {
+    const auto app = on->apps.find(name);
+    if (!app) return respond(nullptr, {{troupe::error_code::no_leader, "the app was removed", {}}});
+    app->survey([next = *this, instance, change](const auto& shards) mutable {
+      std::uint64_t count = 0;
+      for (const auto& shard : shards) count += shard.status.actors;
+      next.from.is_development = false;  // at most one reset
+      next.warning = "this development cluster has discarded all data of app " + next.name +
+                     " (actors and runs: " + std::to_string(count) +
+                     "). Production would reject this change: " + change;
+      next.on->remover(next.name, instance, [next](const error& why) {
+        if (why.code != troupe::error_code::ok) return next.respond(nullptr, {why});
+        actors::log_warning("{}", next.warning);
+        post_aside(next.call, [next] { next.start(); });
+      });
+    });
+  }
+};
+
+void register_worker(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on) {
   const auto& r = call->request();
   parameters query;
   if (!query.add_form(r.query)) return call->respond(invalid_argument(std::string(bad_escape)));
   const auto worker = query.find("worker").value_or(r.client_address());
-  on.enroll(name, r.body,
-            {call->user(), std::string(worker.substr(0, durable::worker_name_bytes_max))}, {},
-            [call](const auto& app) {
-              if (app) return call->respond(json_answer({{"registration", (*app)->name()}}));
-              const auto& why = app.error();
-              const bool is_old = why.code == troupe::error_code::term_mismatch;
-              call->respond(is_old ? answer_of(409, "superseded", why.message) : answer_of(why));
-            });
+  const durable::applicant from{
+      .account = call->user(),
+      .worker = std::string(worker.substr(0, durable::worker_name_bytes_max)),
+      .is_development = on->remover != nullptr};
+  registration_call{call, on, name, from}.start();
 }
 
 // ---- exchanges ---------------------------------------------------------------------------------
@@ -88,6 +137,7 @@ struct worker_call {
   host_ptr host;
   durable::worker_exchange sender;  ///< the request, without its turns and its capacity
   std::vector<std::string> problems;
+  durable::fidelity detail;
 
   void finish(std::vector<durable::worker_results> turns) const {
     auto request = sender;
@@ -96,7 +146,7 @@ struct worker_call {
   }
 
   void respond(const durable::exchange_reply& reply) const {
-    auto written = durable::write_exchange(*sender.app, reply, problems);
+    auto written = durable::write_exchange(*sender.app, reply, problems, detail);
     if (!written.left_out.empty()) finish(std::move(written.left_out));
     call->respond(json_text_response(std::move(written.json)));
   }
@@ -136,6 +186,11 @@ or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   return true;
 }
 
+durable::fidelity fidelity_of(const request& r, const durable::worker_host& host) {
+  const bool is_wanted = prefers(r, "exact-json");
+  return is_wanted ? host.stored_fidelity() : durable::fidelity::plain;
+}
+
 /// A connection that closes shows that its worker has died, unless it is that of a proxy.
 void watch_connection(exchange& call, durable::worker_host& host, const std::string& worker) {
   constexpr std::array of_proxies{"X-Forwarded-For", "Forwarded", "Via", "X-Real-IP"};
@@ -166,7 +221,8 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
                                                        .account = request.account,
                                                        .held_bytes_max = request.held_bytes_max,
                                                        .blocked = request.blocked},
-                                                      std::move(parsed.problems)});
+                                                      std::move(parsed.problems),
+                                                      fidelity_of(call->request(), *host)});
   const bool may_wait = request.capacity != 0;
   auto abandon = host->exchange(std::move(request), [current](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
@@ -191,9 +247,11 @@ void fetch_registration(const exchange_ptr& call, const std::string& name,
                         const worker_apps_ptr& on, const host_ptr& host,
                         const durable::parsed_exchange& parsed) {
   if (durable::instance_named(parsed.registration) == 0) return not_registered(call);
-  const auto resume = [call, name, on](const auto& app) {
-    if (!app && is_retriable(app.error().code)) return call->respond(answer_of(app.error()));
-    if (!app) return not_registered(call);  // the worker's own PUT gets the reason
+  const auto resume = [call, name, on](const auto& /*app*/, const auto& outcome) {
+    const auto& why = outcome.failure;
+    if (is_retriable(why.code)) return call->respond(answer_of(why));
+    // The worker's own PUT gets the reason.
+    if (why.code != troupe::error_code::ok) return not_registered(call);
     call->post([call, name, on] { exchange_turns(call, name, on, false); });
   };
   host->fetch(parsed.registration, [call, name, on, resume, known_as = parsed.registration,
@@ -211,8 +269,9 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
   if (!host) return not_registered(call);
   const bool is_inline = call->request().body.size() <= inline_json_bytes_max;
   const auto work = [call, name, on, host, may_fetch, is_inline] {
-    auto parsed = durable::parse_exchange(call->request().body,
-                                          [&](const std::string& key) { return host->find(key); });
+    auto parsed = durable::parse_exchange(
+        call->request().body, [&](const std::string& key) { return host->find(key); },
+        fidelity_of(call->request(), *host));
     if (!parsed) return call->respond(answer_of(parsed.error()));
     if (!parsed->request.app) {
       return may_fetch ? fetch_registration(call, name, on, host, *parsed) : not_registered(call);
@@ -227,12 +286,13 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
 
 }  // namespace
 
-extension workers_extension(const app_source& apps, const app_registrar& registrar) {
+extension workers_extension(const app_source& apps, const app_registrar& registrar,
+                            const app_remover& remover) {
   extension added;
-  const auto on = std::make_shared<const worker_apps>(worker_apps{apps, registrar});
+  const auto on = std::make_shared<const worker_apps>(worker_apps{apps, registrar, remover});
   added.add_routes = [on](router& routes, const guard& /*door*/) {
     routes.add("PUT", "/workers/v1/{app}", [on](const exchange_ptr& call, const std::string& name) {
-      post_aside(call, [=] { register_worker(call, name, *on); });
+      post_aside(call, [=] { register_worker(call, name, on); });
     });
     routes.add("POST", "/workers/v1/{app}/turns",
                [on](const exchange_ptr& call, const std::string& name) {

@@ -2,7 +2,7 @@ import js from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 export default tseslint.config(
-  { ignores: ["build", "eslint.config.mjs"] },
+  { ignores: ["build", "eslint.config.mjs", "embed-thread.mjs"] },
   js.configs.recommended,
   tseslint.configs.recommendedTypeChecked,
   {

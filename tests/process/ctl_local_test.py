@@ -107,6 +107,16 @@ class LocalTest(unittest.TestCase):
             os.kill(pid, signal.SIGKILL)
         self.assert_fails(process, "all nodes have exited")
 
+    def test_a_worker_may_change_its_schema(self) -> None:
+        self.start()
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        for name in ("Old", "New"):
+            body = json.dumps({"actors": {name: {}}}).encode()
+            request = urllib.request.Request(self.console + "workers/v1/a", body, method="PUT")
+            with direct.open(request, timeout=PATIENCE_S) as response:
+                warning = json.load(response).get("warning")
+        self.assertIn("has discarded all data of app a", warning)
+
     def test_the_nodes_end_when_it_is_killed(self) -> None:
         self.start().kill()
         wait_until(lambda: not any(map(is_running, self.pids)), "the end of the nodes")

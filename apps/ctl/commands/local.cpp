@@ -235,6 +235,7 @@ outcome run_local(session& s, const local_arguments& given) {
   const std::string directory = failed ? "" : std::filesystem::canonical(given.directory, failed);
   if (failed) return local_failure("cannot create " + given.directory + ": " + failed.message());
 
+  setenv("TROUPE_DEVELOPMENT", "true", 0);
   local_cluster cluster;
   if (auto started = cluster.start(directory, given); !started) return started;
   const auto deadline = cluster_client::clock::now() + local_start_timeout;
@@ -271,7 +272,9 @@ void add_local_command(CLI::App& app, command& selected) {
       ->check(ports);
   local->footer(
       "Runs the trouped beside this program, or the server that TROUPED names.\n"
-      "The nodes read further settings from TROUPE_ variables.");
+      "The nodes read further settings from TROUPE_ variables.\n"
+      "A worker with an incompatible schema deletes its app's data, unless "
+      "TROUPE_DEVELOPMENT=false.");
 }
 
 }  // namespace troupe::apps

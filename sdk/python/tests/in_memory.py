@@ -7,7 +7,7 @@ from collections import deque
 
 from troupe._turn import Turn
 
-ZEROS = {"string": "", "int64": 0, "uint32": 0, "bool": False}
+ZEROS = {"string": "", "int64": 0, "uint32": 0, "bool": False, "json": None}
 
 
 def run_turn(app, kind, state, items, *, key="k", state_version=0, now_ms=0):

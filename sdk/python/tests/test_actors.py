@@ -93,7 +93,7 @@ class NoContext:
 
 @dataclasses.dataclass
 class RandomDefault:
-    value: uuid.UUID = dataclasses.field(default_factory=uuid.uuid4)
+    value: uuid.UUID | None = dataclasses.field(default_factory=uuid.uuid4)
 
 
 class NoFieldHint:
@@ -121,7 +121,7 @@ class NoNestedZero:
 @pytest.mark.parametrize("cls, text", [
     (NoZero, "add a default.*id: "), (NoNestedZero, "add a default.*seats.count: "),
     (Unstorable, "value: Troupe cannot store dict"), (NoHint, "amount: add a type hint"),
-    (NoContext, "must start with"), (RandomDefault, "must be constant"),
+    (NoContext, "must start with"), (RandomDefault, "a type without None"),
     (NoFieldHint, "items: add a type hint"), (WrongDefault, "value: expected a str")])
 def test_a_wrong_declaration_is_reported_with_its_line(cls, text):
     app = troupe.App("a")

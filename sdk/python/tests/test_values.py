@@ -161,6 +161,70 @@ def test_sets_in_an_exact_form_are_written_in_order():
     assert Types().codec(tuple[int, set[str]]).encode((1, names)) == [1, sorted(names)]
 
 
+def test_sets_in_an_exact_form_iterate_in_the_same_order_in_every_process():
+    names = {f"n{number}" for number in range(10)}
+    _, box = stored(tuple[int, Box[set[str]]], (1, Box(names)))
+    assert list(box.content) == sorted(names)
+
+
+def test_a_default_that_is_not_constant_is_made_once_for_each_actor_and_signal():
+    app = troupe.App("a")
+
+    @app.actor
+    class Ticket(pydantic.BaseModel):
+        id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+        day: date = pydantic.Field(default_factory=date.today)
+
+        @troupe.api
+        def name(self, c: troupe.Context) -> str:
+            return str(self.id)
+
+    @app.workflow(signals=[Stamped])
+    async def wait(w: troupe.Workflow) -> uuid.UUID:
+        return (await w.signal(Stamped)).id
+
+    assert app.schema()["actors"]["Ticket"]["fields"]["day"] == {"type": "json"}
+    shard = Shard(app)
+    first, again, other = (shard.call("Ticket", key, "name")["value"] for key in "aab")
+    assert first == again != other
+    shard.call("wait", "k", "start")
+    shard.call("wait", "k", "stamped")
+    assert uuid.UUID(shard.call("wait", "k", "status")["value"]["result"])
+
+
+def test_an_unset_field_is_left_out_only_if_the_receiver_gives_it_the_same_value():
+    class Line(pydantic.BaseModel):
+        note: str | None = None
+        count: int = 1
+        tags: list[str] = []
+
+    line = Line()
+    line.tags.append("a")
+    assert Types().codec(Line).encode(line) == {"tags": ["a"]}
+    assert encode_untyped(line, is_sent=True) == {"count": 1, "tags": ["a"]}
+    assert encode_untyped(line) == line.model_dump()  # The key of a step depends on this.
+
+
+def test_a_run_replays_arguments_that_an_earlier_release_recorded_with_all_fields():
+    app, patches = troupe.App("a"), [Patch(name="a", email=None)]
+
+    @app.actor
+    class Profile:
+        @troupe.api
+        def edit(self, c: troupe.Context, patch: Patch) -> None: ...
+
+    @app.workflow
+    async def edit(w: troupe.Workflow, first: Patch) -> None:
+        await w.call(Profile, "k", Profile.edit, patches[-1])
+
+    shard = Shard(app)
+    shard.call("edit", "k", "start", first={"name": "a", "email": None})
+    patches.append(Patch(name="a"))
+    assert shard.call("edit", "k", "start", first={"name": "a"}) == {"value": None}
+    shard.drain()
+    assert shard.states["edit", "k"]["phase"] == "completed"
+
+
 def test_a_message_by_name_is_checked_too():
     with pytest.raises(Mismatch, match="would come back"):
         encode_untyped({"password": pydantic.SecretStr("a")}, is_sent=True)
@@ -190,6 +254,8 @@ def test_a_run_replays_a_recorded_step_whose_arguments_would_now_be_rejected():
 def test_a_stored_value_that_no_longer_fits_is_an_error():
     with pytest.raises(Mismatch, match="title: Field required"):
         Types().codec(Movie).decode({"year": 1})
+    with pytest.raises(Mismatch, match="role: is missing"):
+        codec_of(Message).decode({"speaker": "a"})
 
 
 def test_a_type_without_a_json_form_is_rejected_when_it_is_declared():
@@ -219,9 +285,13 @@ def containers(inner):
     return one | two
 
 
-@hypothesis.settings(max_examples=500, derandomize=True, database=None, deadline=None,
-                     suppress_health_check=list(hypothesis.HealthCheck))
-@hypothesis.given(st.recursive(st.sampled_from(LEAVES), containers, max_leaves=5), st.data())
+TYPES = st.recursive(st.sampled_from(LEAVES), containers, max_leaves=5)
+SETTINGS = hypothesis.settings(derandomize=True, database=None, deadline=None,
+                               suppress_health_check=list(hypothesis.HealthCheck))
+
+
+@hypothesis.settings(SETTINGS, max_examples=500)
+@hypothesis.given(TYPES, st.data())
 def test_generated_values_come_back_equal_or_are_rejected_by_name(typed, data):
     hint, values = typed
     value = data.draw(values)

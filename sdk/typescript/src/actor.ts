@@ -46,16 +46,18 @@ type Declared<D, N> = (Part<D, "api"> & Part<D, "internal"> & Part<D, "queries">
   ? N extends keyof All ? All[N] : never
   : never;
 
+/** What code passes for a schema. With a codec in it, that is the decoded value. */
+export type Given<S> = [z.output<S>] extends [z.input<S>] ? z.input<S> : z.output<S>;
 /** The names of an actor's messages of these kinds. */
 export type Names<D, K extends Kind | "responses"> =
   K extends string ? keyof Part<D, K> & string : never;
 /** A message as its sender writes it: fields with defaults are optional. */
 export type ParamsIn<D, N> =
-  Declared<D, N> extends { params: infer S } ? z.input<S> : Record<string, never>;
+  Declared<D, N> extends { params: infer S } ? Given<S> : Record<string, never>;
 /** A message as its handler gets it. */
 export type ParamsOut<D, N> = Declared<D, N> extends { params: infer S } ? z.output<S> : Empty;
 /** What a handler returns. */
-export type ResultIn<D, N> = Declared<D, N> extends { result: infer S } ? z.input<S> : void;
+export type ResultIn<D, N> = Declared<D, N> extends { result: infer S } ? Given<S> : void;
 /** What a caller gets. */
 export type ResultOut<D, N> = Declared<D, N> extends { result: infer S } ? Value<S> : null;
 export type Value<S> = S extends z.ZodVoid ? null : z.output<S>;
@@ -63,7 +65,7 @@ export type ResponseValue<D, N> = N extends keyof Part<D, "responses">
   ? Value<Part<D, "responses">[N]>
   : never;
 export type State<D> = D extends { state: infer S } ? z.output<S> : Empty;
-export type EventIn<D> = D extends { event: infer S } ? z.input<S> : never;
+export type EventIn<D> = D extends { event: infer S } ? Given<S> : never;
 export type EventOut<D> = D extends { event: infer S } ? z.output<S> : never;
 /** The params, which may be left out if none is required, and then further arguments. */
 export type Args<D, N, Rest extends unknown[] = []> = Empty extends ParamsIn<D, N>

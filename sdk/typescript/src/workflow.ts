@@ -1,7 +1,7 @@
 // Declares a workflow type: an actor type with the public messages that every workflow has.
 
 import * as z from "zod";
-import { Actor, checkOptions, type Value } from "./actor.js";
+import { Actor, checkOptions, type Given, type Value } from "./actor.js";
 
 export interface WorkflowDeclaration {
   /** By default there is none. */
@@ -69,9 +69,9 @@ type Empty = Record<never, never>;
 type InputSchema<W> = W extends { input: infer S extends z.ZodObject } ? S : z.ZodObject<Empty>;
 type ResultSchema<W> = W extends { result: infer S } ? S : z.ZodVoid;
 export type Signals<W> = W extends { signals: infer S } ? S : Empty;
-export type InputIn<W> = z.input<InputSchema<W>>;
+export type InputIn<W> = Given<InputSchema<W>>;
 export type InputOut<W> = z.output<InputSchema<W>>;
-export type OutcomeIn<W> = z.input<ResultSchema<W>>;
+export type OutcomeIn<W> = Given<ResultSchema<W>>;
 export type OutcomeOut<W> = Value<ResultSchema<W>>;
 export type Status<W> = z.output<typeof status> & { result: OutcomeOut<W> | null };
 

@@ -54,8 +54,9 @@ class test_worker {
     }));
     host_ = durable::find_app(on, "tallies")->workers();
     REQUIRE(eventually([&] {
-      return awaited<error>([&](const auto& done) { host_->enroll(app_, {}, done); }).code ==
-             error_code::ok;
+      return awaited<enrolment_outcome>([&](const auto& done) {
+               host_->enroll(app_, {}, done);
+             }).failure.code == error_code::ok;
     }));
   }
 

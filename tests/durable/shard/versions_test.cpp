@@ -55,6 +55,16 @@ struct purse_v2 {
   }
 };
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+struct shy_purse : purse_v1 {
+  TROUPE_NAMED_FIELDS(shy_purse, "purse", "euros", euros)
+
+ private:
+  void migrate(context& /*c*/, int /*from*/) { euros *= 2; }
+};
+#pragma GCC diagnostic pop
+
 template <class Purse>
 std::shared_ptr<const app_definition> purses(std::uint32_t version) {
   return app("purses", {.version = version}).actors<Purse>().definition().value();
@@ -128,6 +138,18 @@ TEST_CASE("migrate runs before each query until a command has stored its result"
   s.call(add_money(0, 5));
   CHECK(balance_of(s) == 310);
   CHECK(s.rows('t') == 1);
+}
+
+TEST_CASE("a private migrate runs from level 4, so that released replicas write the same") {
+  const auto level = GENERATE(codec::group_level::level_3, codec::group_level::level_4);
+  test_shard s({}, purses<purse_v1>(1), true, 0, level);
+  s.call(add_money(3, 0));
+  const auto shy = purses<shy_purse>(2);
+  s.restart(shy);
+  s.version = 2;
+  REQUIRE(s.apply(declare_command{encode_schema(shy->schema)}).success);
+  s.call(add_money(1, 0));
+  CHECK(balance_of(s) == (level == codec::group_level::level_4 ? 700 : 400));
 }
 
 TEST_CASE("an actor that is created under the active version is not migrated") {

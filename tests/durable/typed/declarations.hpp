@@ -119,8 +119,9 @@ struct helps : pinged {
 struct idle { TROUPE_FIELDS(idle) };
 }  // namespace sound
 
-// Warning: migrate never
+// Warning: a private migrate
 struct shy final : pinged { TROUPE_FIELDS(shy) private: void migrate(context&, int) {} };
+// Warning: migrate never
 struct twice : pinged { TROUPE_FIELDS(twice) void migrate(int) {} void migrate(context&) {} };
 struct typo : pinged { TROUPE_FIELDS(typo) void on_migrate(context&, int) {} };
 // Warning: the result of

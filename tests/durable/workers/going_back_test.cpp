@@ -264,4 +264,23 @@ TEST_CASE("below feature level 4 a shard writes no record of versions") {
   CHECK(!s.state.keys().contains("V"));
 }
 
+TEST_CASE("only an extension changes the schema of a version, and it may only add") {
+  worker_shard s;
+  s.call(s.call_of("a", "x"));
+  const auto first = s.app;
+  const auto wider = registered(wider_app(1));
+  activation_request by{"", "w"};
+  CHECK_FALSE(s.apply(declare_command{wider->encoded_schema, {}, by}).success);
+  by.is_extension = true;
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    REQUIRE(s.apply(declare_command{wider->encoded_schema, {}, by}).success);
+  }
+  CHECK(s.summary.version.schema_hash == wider->schema_hash);
+  CHECK(s.read<versions_reply>(versions_query{}).schemas.at(1) == wider->encoded_schema);
+  CHECK_THAT(s.apply(declare_command{first->encoded_schema, {}, by}).error,
+             Catch::Contains("mood"));
+  s.app = wider;
+  CHECK(s.turn_of("a").at("state").at("mood") == "calm");
+}
+
 }  // namespace troupe::durable::worker_test

@@ -53,11 +53,21 @@ class Handler:
         self.function = function
         self.is_async = inspect.iscoroutinefunction(function)
         self.params = Record().define(known, params)
-        self.validate = Record().define(known.validating, params).decode
+        self._validating = Record().define(known.validating, params)
+        self._comparable = lambda: Record().define(known.comparing, params)
         self.result = result
         self._order = [each.name for each in params]
         self._required = {each.name for each in params if each.default is REQUIRED
                           and not each.factory}
+
+    def validate(self, encoded: dict[str, Any]) -> dict[str, Any]:
+        """The arguments for the function. Each call gets its own copy of a default."""
+        return self._validating.decode(self.params.with_defaults(encoded))
+
+    @cached_property
+    def upgrade(self) -> Callable[[dict[str, Any]], dict[str, Any]]:
+        """Encodes a message again, so that those of different versions can be compared."""
+        return self._comparable().upgrade
 
     def message(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         """Encodes the arguments of a call."""
@@ -233,6 +243,15 @@ class ActorType:
                            "result": each.result.type} for name, each in self.handlers.items()}
         event = {} if self.event is VOID else {"event": self.event.type}
         return {"fields": self.state.schema, "handlers": handlers, **event, **self._options}
+
+    def json_schemas(self) -> dict[str, Any]:
+        found = {f"{self.name}/{name}": each for name, each in self.state.json_schemas.items()}
+        found[self.name] = self.event.json_schema
+        for handler in self.handlers.values():
+            place = f"{self.name}.{handler.name}"
+            found[place] = handler.result.json_schema
+            found |= {f"{place}/{name}": each for name, each in handler.params.json_schemas.items()}
+        return {place: each for place, each in found.items() if each}
 
 
 def type_of(declared: object) -> ActorType:

@@ -143,16 +143,20 @@ class App:
             raise DefinitionError(f"the app {self.name} has no actor type and no workflow")
         actors = {name: each.schema() for name, each in self._types.items()}
         structs = {}
+        json_schemas = {place: schema for each in self._types.values()
+                        for place, schema in each.json_schemas().items()}
         for cls, record in self._known.structs.items():
             name = struct_name(cls)
             if name in structs or name in actors:
                 raise misdeclared(cls, "another struct or actor type has this name; rename one, "
                                        f"or use Annotated[{cls.__name__}, troupe.Exact]")
             structs[check_name(name)] = record.schema
+            json_schemas |= {f"{name}/{field}": each for field, each in record.json_schemas.items()}
         return {"version": self.version, "shards": self.shards, "actors": actors,
                 "structs": structs, "starts": [start() for start in self._starts],
                 "idempotency_key_ttl_ms": self._key_ttl_ms,
-                "workflow_retention_ms": self._retention_ms}
+                "workflow_retention_ms": self._retention_ms,
+                **({"json_schemas": json_schemas} if json_schemas else {})}
 
     async def serve(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
                     max_bytes: int | None = None, **access: Unpack[Access]) -> None:

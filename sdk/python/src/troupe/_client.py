@@ -279,7 +279,7 @@ class AsyncRef(Generic[A]):
 
     async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,
                     waits: bool = True, timeout_min: float = 0) -> Observed[Any]:
-        headers = {} if waits else {"Prefer": "respond-async"}
+        headers = {} if waits else {"Prefer": "respond-async, exact-json"}
         if not is_query:
             headers["Idempotency-Key"] = self._idempotency_key or secrets.token_hex(16)
         if self._traceparent:

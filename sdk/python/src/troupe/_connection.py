@@ -110,7 +110,7 @@ class Connection:
                 connector=_forks.Connector(limit=0),
                 cookie_jar=aiohttp.DummyCookieJar(),
                 skip_auto_headers=("Accept", "Accept-Encoding", "User-Agent"))
-        headers = {"Content-Type": "application/json", **(extra or {})}
+        headers = {"Content-Type": "application/json", "Prefer": "exact-json", **(extra or {})}
         if token:
             headers["Authorization"] = f"Bearer {token}"
         if progress:

@@ -5,6 +5,7 @@ import dataclasses
 import enum
 import inspect
 from collections import OrderedDict, deque
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Any
 
@@ -15,6 +16,18 @@ from ._errors import DefinitionError, Mismatch
 
 _CONFIG = pydantic.ConfigDict(ser_json_bytes="base64", val_json_bytes="base64",
                               ser_json_inf_nan="strings")
+
+
+class SortedSet(set[Any]):
+    """The order of a plain set differs between processes, and so would a workflow's replays."""
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(sorted(super().__iter__(), key=repr))
+
+
+class SortedFrozenSet(frozenset[Any]):
+    def __iter__(self) -> Iterator[Any]:
+        return iter(sorted(super().__iter__(), key=repr))
 
 
 def mismatch_of(error: pydantic.ValidationError) -> Mismatch:
@@ -53,6 +66,23 @@ def _sort_sets(encoded: Any, plain: Any) -> None:
             _sort_sets(*pair)
 
 
+def _with_sorted_sets(value: Any) -> Any:
+    """Changes a value that was just loaded."""
+    if type(value) in (set, frozenset):
+        return (SortedSet if type(value) is set else SortedFrozenSet)(map(_with_sorted_sets, value))
+    if isinstance(value, tuple):
+        return getattr(value, "_make", tuple)(map(_with_sorted_sets, value))
+    if isinstance(value, (list, deque, dict)):
+        for key, each in list(value.items() if isinstance(value, dict) else enumerate(value)):
+            value[key] = _with_sorted_sets(each)
+    elif isinstance(value, pydantic.BaseModel):
+        _with_sorted_sets(value.__dict__)
+    elif dataclasses.is_dataclass(value):
+        for field in dataclasses.fields(value):
+            object.__setattr__(value, field.name, _with_sorted_sets(getattr(value, field.name)))
+    return value
+
+
 def _as_stored(encoded: Any) -> Any:
     if isinstance(encoded, dict):
         return {name: _as_stored(encoded[name]) for name in sorted(encoded)}
@@ -86,13 +116,17 @@ class ExactForm:
         try:
             self._adapter = _adapter(hint)
             # This fails for a function, for example.
-            self._has_sets = "uniqueItems" in str(self._adapter.json_schema(mode="serialization"))
+            self.json_schema = self._adapter.json_schema(mode="serialization", by_alias=False)
         except (pydantic.PydanticUserError, TypeError) as error:
             name = inspect.formatannotation(hint)
             why = "" if isinstance(error, pydantic.PydanticSchemaGenerationError) else (
                 f" ({str(error).splitlines()[0]})")
             raise DefinitionError(f"Troupe cannot store {name}; use a type that Pydantic can "
                                   f"write as JSON and read again{why}") from None
+        self._has_sets = "uniqueItems" in str(self.json_schema)
+        # It has no computed fields, which are not stored. Some validators have no schema.
+        with contextlib.suppress(pydantic.PydanticUserError):
+            self.json_schema = self._adapter.json_schema(mode="validation", by_alias=False)
 
     def dump(self, value: Any) -> Any:
         def dumped(**how: Any) -> Any:
@@ -112,9 +146,10 @@ class ExactForm:
 
     def load(self, encoded: Any) -> Any:
         try:
-            return self._adapter.validate_json(to_json(encoded), by_name=True, by_alias=False)
+            value = self._adapter.validate_json(to_json(encoded), by_name=True, by_alias=False)
         except pydantic.ValidationError as error:
             raise mismatch_of(error) from None
+        return _with_sorted_sets(value) if self._has_sets else value
 
     def verify(self, value: Any, encoded: Any) -> None:
         loaded = self.load(encoded)

@@ -10,7 +10,7 @@ from ._actors import Handler
 from ._context import Context
 from ._errors import CodedReject
 from ._journal import Entry, Journal, label
-from ._values import JSON, VOID, Codec, Field, Types, same
+from ._values import JSON, VOID, Codec, Field, Types, or_null, same
 
 if TYPE_CHECKING:
     from ._runs import RunActor
@@ -51,7 +51,8 @@ def queries(known: Types, workflow: str, result: Codec) -> list[Handler]:
     is_nullable = result in (VOID, JSON) or "optional" in result.type
     # The journal has the result in its encoded form.
     stored = Codec({"optional": result.type} if not is_nullable
-                   else "json" if result is VOID else result.type, same, same)
+                   else "json" if result is VOID else result.type, same, same,
+                   or_null(result.json_schema))
     status = make_dataclass(f"{workflow}_run_status", [
         ("phase", str), ("version", _Count), ("result", Annotated[Any, stored]), ("error", str),
         ("cancel_requested", bool), ("started_ms", int | None), ("ended_ms", int | None),

@@ -140,13 +140,14 @@ class RunActor:
     journal: str = ""
 
     def start(self, c: Context, /, **values: Any) -> None:
-        params = self.workflow._start.params
-        given = params.encode(values)
+        start = self.workflow._start
+        given = start.params.encode(values)
         if not self.phase:
             self._begin(c, given, {})
             return
         journal = _journal.read(self.journal)
-        if digest(params.upgrade(journal.get("first", journal["input"]))) != digest(given):
+        first = journal.get("first", journal["input"])
+        if digest(start.upgrade(first)) != digest(start.upgrade(given)):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def queue(self, c: Context, name: str, value: Any) -> None:
@@ -221,7 +222,7 @@ class RunActor:
             raise Reject(f"{self._name(c)} already exists; give the child another key")
         start = self.workflow._start
         try:
-            values = start.validate(start.params.with_defaults(from_json(input)))
+            values = start.validate(from_json(input))
         except ValueError as error:
             raise Reject(str(error)) from None
         self._begin(c, start.params.encode(values), {"parent": _parent(c, tag)})

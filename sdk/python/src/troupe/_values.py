@@ -17,7 +17,7 @@ import re
 import time
 import types
 import typing
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
@@ -25,9 +25,10 @@ from uuid import UUID
 
 import pydantic
 
+from . import _unset
 from ._errors import DefinitionError, log, misdeclared
 from ._errors import Mismatch as Mismatch
-from ._exact import ExactForm, mismatch_of
+from ._exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
 
 REQUIRED: Any = inspect.Parameter.empty
 ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
@@ -50,6 +51,7 @@ class Codec(NamedTuple):
     type: Any  # As in a registration.
     encode: Callable[[Any], Any]
     decode: Callable[[Any], Any]
+    json_schema: Any = None  # Of the "json" in `type`.
 
 
 class Field(NamedTuple):
@@ -207,7 +209,7 @@ _SIMPLE: dict[Any, Codec] = {
     type(None): VOID,
     bool: Codec("bool", _instance(bool, "a bool"), same),
     int: Codec("int64", _integer, int),
-    # The routes for clients write a number that is not finite as null.
+    # Earlier releases give clients a number that is not finite as null.
     float: Codec("double", _double, lambda value: math.nan if value is None else float(value)),
     str: Codec("string", text, same),
     bytes: Codec("bytes", _bytes, base64.b64decode),
@@ -245,7 +247,7 @@ def _exact(hint: Any, verifies: bool) -> Codec:
             form.verify(value, encoded)
         return encoded
 
-    return Codec("json", encode, form.load)
+    return Codec("json", encode, form.load, form.json_schema)
 
 
 def _choice(by_name: dict[str, Any]) -> Codec:
@@ -260,18 +262,6 @@ def _choice(by_name: dict[str, Any]) -> Codec:
     return Codec({"enum": list(by_name)}, encode, by_name.__getitem__)
 
 
-class SortedSet(set[Any]):
-    """The order of a plain set differs between processes, and so would a workflow's replays."""
-
-    def __iter__(self) -> Iterator[Any]:
-        return iter(sorted(super().__iter__(), key=repr))
-
-
-class SortedFrozenSet(frozenset[Any]):
-    def __iter__(self) -> Iterator[Any]:
-        return iter(sorted(super().__iter__(), key=repr))
-
-
 def _sequence(kind: type, element: Codec) -> Codec:
     is_set = kind in (set, frozenset)
     made = SortedSet if kind is set else SortedFrozenSet if kind is frozenset else kind
@@ -282,7 +272,8 @@ def _sequence(kind: type, element: Codec) -> Codec:
         encoded = _each(element.encode, values)
         return sorted(encoded, key=repr) if is_set else encoded
 
-    return Codec({"list": element.type}, encode, lambda values: made(_each(element.decode, values)))
+    return Codec({"list": element.type}, encode, lambda values: made(_each(element.decode, values)),
+                 element.json_schema)
 
 
 def _optional(element: Codec) -> Codec:
@@ -290,7 +281,13 @@ def _optional(element: Codec) -> Codec:
         return JSON
     return Codec("json" if element.type == "json" else {"optional": element.type},
                  lambda value: None if value is None else element.encode(value),
-                 lambda value: None if value is None else element.decode(value))
+                 lambda value: None if value is None else element.decode(value),
+                 or_null(element.json_schema) if element.type == "json" else element.json_schema)
+
+
+def or_null(json_schema: Any) -> Any:
+    return json_schema and {"anyOf": [json_schema, {"type": "null"}],
+                            "$defs": json_schema.get("$defs", {})}
 
 
 def _resolve_names(hint: Any, namespace: dict[str, Any]) -> Any:
@@ -371,6 +368,9 @@ def fields_of(cls: type) -> list[Field]:
 def _restore_model(cls: type[pydantic.BaseModel], values: dict[str, Any]) -> Any:
     made = cls.model_construct(**values)
     made.__dict__.update(values)  # `model_post_init` has run.
+    if len(values) < len(cls.__pydantic_fields__):
+        if missing := cls.__pydantic_fields__.keys() - made.__dict__.keys():
+            raise Mismatch("is missing", min(missing))
     return made
 
 
@@ -414,36 +414,50 @@ def _needs_arguments(function: Callable[..., Any]) -> bool:
                for each in inspect.signature(function).parameters.values())
 
 
+def _is_constant(factory: Callable[[], Any], codec: Codec) -> bool:
+    first = factory()
+    # Two readings of the clock may be equal.
+    if isinstance(first, datetime):
+        is_now = abs(first.timestamp() - time.time()) < 86_400
+    else:
+        is_now = isinstance(first, date) and abs((first - date.today()).days) <= 1
+    return not (is_now or codec.type == "time_ms") and (
+        codec.encode(first) == codec.encode(factory()))
+
+
 class Record:
     """Named fields: an actor's state, a handler's parameters or a struct."""
 
     def __init__(self) -> None:
         self.schema: dict[str, Any] = {}
+        self.json_schemas: dict[str, Any] = {}
+        self._defaults: dict[str, Any] = {}
+        self._generated: list[tuple[str, Callable[[], Any]]] = []
         self._encoders: list[tuple[str, Callable[[Any], Any]]] = []
         self._decoders: list[tuple[str, Callable[[Any], Any]]] = []
 
     def define(self, known: "Types", fields: Iterable[Field]) -> "Record":
         for field in sorted(fields, key=lambda each: each.name):
             try:
-                self._add(field, known.codec(field.hint, field.name), known.is_registered)
+                self._add(field, known)
             except (DefinitionError, Mismatch) as error:
                 raise DefinitionError(f"{field.name}: {error}") from None
         return self
 
-    def _add(self, field: Field, codec: Codec, is_registered: bool) -> None:
+    def _add(self, field: Field, known: "Types") -> None:
+        codec = known.codec(field.hint, field.name)
         if codec is VOID:
             raise DefinitionError("only a result can have the type None")
         described = self.schema[check_name(field.name)] = {"type": codec.type}
         if field.factory:
             if inspect.isfunction(field.factory) and _needs_arguments(field.factory):
                 raise DefinitionError("a default cannot depend on other fields")
-            first = field.factory()
-            # Two readings of the clock may be equal.
-            is_now = codec.type == "time_ms" or (
-                isinstance(first, datetime) and abs(first.timestamp() - time.time()) < 86_400)
-            if is_registered and (is_now or codec.encode(first) != codec.encode(field.factory())):
-                raise DefinitionError("a default is part of the schema, so it must be constant")
-            described["default"] = codec.encode(first)
+            if known.is_registered and not _is_constant(field.factory, codec):
+                codec = known.generated(field.hint)
+                described["type"] = codec.type
+                self._generated.append((field.name, field.factory))
+            else:
+                described["default"] = codec.encode(field.factory())
         elif field.default is REQUIRED:
             described["required"] = True
         elif field.default is not ZERO:
@@ -455,6 +469,10 @@ class Record:
         else:
             self._encoders.append((field.name, codec.encode))
             self._decoders.append((field.name, codec.decode))
+            if "default" in described:
+                self._defaults[field.name] = described["default"]
+            if codec.json_schema:
+                self.json_schemas[field.name] = codec.json_schema
 
     def encode(self, values: dict[str, Any]) -> dict[str, Any]:
         return _convert(self._encoders, values)
@@ -469,11 +487,14 @@ class Record:
         return done
 
     def decode(self, values: dict[str, Any]) -> dict[str, Any]:
-        return _convert(self._decoders, values)
+        done = _convert(self._decoders, values)
+        for name, factory in self._generated:
+            if done.get(name) is None:
+                done[name] = factory()
+        return done
 
     def with_defaults(self, encoded: dict[str, Any]) -> dict[str, Any]:
-        return {name: field["default"] for name, field in self.schema.items()
-                if "default" in field and "retired" not in field} | encoded
+        return self._defaults | encoded
 
     def upgrade(self, encoded: dict[str, Any]) -> dict[str, Any]:
         """As this version encodes it. The version that did may have had other fields."""
@@ -496,20 +517,37 @@ class Types:
     """Compiles hints, and collects the structs that they refer to."""
 
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
-                 is_registered: bool = True, has_exact_forms: bool = True) -> None:
-        """`is_one_way`: the encoded values need not come back equal. `is_registered`: the types
-        are part of an app's schema, so their defaults must be constant."""
+                 is_registered: bool = True, has_exact_forms: bool = True,
+                 mark_unset: _unset.Marker = _unset.omit_defaults) -> None:
+        """`is_one_way`: the encoded values need not come back equal, and have all their fields.
+        `is_registered`: the types are part of an app's schema, with their constant defaults."""
         self.is_registered = is_registered
         self.structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
         self._validates = validates
         self._is_one_way = is_one_way
         self._has_exact_forms = has_exact_forms
+        self._mark_unset = mark_unset
 
     @functools.cached_property
     def validating(self) -> "Types":
         """Its decoders also run constraints, validators and `__post_init__`."""
         return Types(validates=True)
+
+    @functools.cached_property
+    def comparing(self) -> "Types":
+        """Its encoders give equal JSON for equal values, whichever fields were set."""
+        return Types(is_one_way=True)
+
+    def generated(self, hint: Any) -> Codec:
+        """For a field whose default is not constant. The cluster has null in its place."""
+        exact = _exact(hint, verifies=not self._is_one_way)
+        try:
+            if not self._has_exact_forms or exact.decode(None) is None:
+                raise DefinitionError("a default that is not constant needs a type without None")
+        except Mismatch:
+            pass
+        return exact._replace(decode=lambda value: None if value is None else exact.decode(value))
 
     def codec(self, hint: Any, place: str = "") -> Codec:
         """The cluster's own type if there is one, and otherwise an exact form. `place` is the name
@@ -537,7 +575,7 @@ class Types:
         elif origin is dict and arguments[:1] == (str,):
             element = self.codec(arguments[1], place)
             return Codec({"map": element.type}, lambda value: _each_member(element.encode, value),
-                         lambda value: _each_member(element.decode, value))
+                         lambda value: _each_member(element.decode, value), element.json_schema)
         elif origin is None:
             if codec := self._named(hint, place):
                 return codec
@@ -597,7 +635,7 @@ class Types:
         parts = (hint, *constraints)
         constrained: Any = Annotated[parts]
         check = _validating(pydantic.TypeAdapter(constrained).validate_python)
-        return Codec(plain.type, plain.encode, lambda value: check(plain.decode(value)))
+        return plain._replace(decode=lambda value: check(plain.decode(value)))
 
     def struct(self, cls: type) -> Codec:
         if cls in self._codecs:
@@ -605,16 +643,26 @@ class Types:
         record, construct = Record(), constructor_of(cls, self._validates)
         check = _instance(cls, f"a {cls.__name__}")
         is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
+        is_model = issubclass(cls, pydantic.BaseModel)
 
         def encode(value: Any) -> dict[str, Any]:
             if (is_open or type(value) is not cls) and not self._is_one_way:
                 _check_nothing_is_lost(cls, check(value))
-            return record.encode_attributes(check(value))
+            encoded = record.encode_attributes(check(value))
+            if is_model and not self._is_one_way:
+                if unset := encoded.keys() - value.__pydantic_fields_set__:
+                    self._mark_unset(encoded, unset, record.schema)
+            return encoded
+
+        def decode(encoded: dict[str, Any]) -> Any:
+            value = construct(record.decode(encoded))
+            if is_model and _unset.LISTED in encoded:
+                value.__pydantic_fields_set__.difference_update(encoded[_unset.LISTED])
+            return value
 
         before = dict(self._codecs), dict(self.structs)
         # Known before its fields, which may refer to it.
-        codec = self._codecs[cls] = Codec({"struct": struct_name(cls)}, encode,
-                                          lambda value: construct(record.decode(value)))
+        codec = self._codecs[cls] = Codec({"struct": struct_name(cls)}, encode, decode)
         try:
             self.structs[cls] = record.define(self, fields_of(cls))
         except DefinitionError as error:
@@ -626,12 +674,13 @@ class Types:
 @functools.lru_cache(maxsize=1024)
 def codec_of(hint: Any) -> Codec:
     """For a value that is no part of an app's schema."""
-    return Types(is_registered=False).codec(hint)
+    return Types(is_registered=False, mark_unset=_unset.list_names).codec(hint)
 
 
 @functools.lru_cache(maxsize=1024)
 def _codec_of_class(cls: type, is_sent: bool = False) -> Codec:
-    return Types(is_one_way=not is_sent, is_registered=is_sent).codec(cls)
+    return Types(is_one_way=not is_sent, is_registered=is_sent,
+                 mark_unset=_unset.omit_nulls).codec(cls)
 
 
 def encode_untyped(value: Any, is_sent: bool = False) -> Any:

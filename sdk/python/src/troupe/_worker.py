@@ -361,10 +361,19 @@ class Worker:
                 if error.code != "not_registered":
                     raise
         is_first = not self._registration
-        schema = to_json({**self._schema, "previous": self._registration or None})
-        response = await send("PUT", f"?{urlencode({'worker': self._name})}", schema,
-                              14 if is_first else 1, "registration")
+        schema = {**self._schema, "previous": self._registration or None}
+        while True:
+            try:
+                response = await send("PUT", f"?{urlencode({'worker': self._name})}",
+                                      to_json(schema), 14 if is_first else 1, "registration")
+                break
+            except Error as error:
+                # They only serve OpenAPI, and a node of an earlier release rejects them.
+                if error._status not in (400, 413) or not schema.pop("json_schemas", None):
+                    raise
         self._registration = response["registration"]
+        if "warning" in response:
+            log.warning("%s", response["warning"])
         if is_first:
             log.info("serving version %d of %s through %s", self._app.version, self._app.name,
                      request.endpoint)

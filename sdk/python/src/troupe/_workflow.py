@@ -134,7 +134,7 @@ class Workflow:
         given = self._pass.arguments(lambda: workflow._input(args, kwargs))
         return self._pass.start({"kind": "child", "name": workflow.name,
                                  "to": f"{workflow.name}/{checked_key(key)}", "args": given},
-                                workflow._result, workflow._start.params.upgrade)
+                                workflow._result, workflow._start.upgrade)
 
     async def race(self, first: S, *others: S) -> S:
         """Returns the step that finishes first, even if it failed. The others continue."""
@@ -153,4 +153,4 @@ class Workflow:
         given = self._pass.arguments(lambda: command.message(args, kwargs))
         return self._pass.start({"kind": kind, "name": command.name,
                                  "to": f"{target.name}/{checked_key(key)}", "args": given},
-                                command.result, command.params.upgrade)
+                                command.result, command.upgrade)

@@ -1,9 +1,8 @@
 // Handles to one actor or one workflow run.
 
-import type * as z from "zod";
 import {
-  checkOptions, type Actor, type ActorDeclaration, type Args, type EventOut, type Names,
-  type ResultOut,
+  checkOptions, type Actor, type ActorDeclaration, type Args, type EventOut, type Given,
+  type Names, type ResultOut,
 } from "../actor.js";
 import { TroupeError } from "../errors.js";
 import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
@@ -81,7 +80,7 @@ export class ActorRef<D extends ActorDeclaration> {
   ): Promise<void>;
   async send(name: string, params?: unknown, options: CallOptions = {}): Promise<void> {
     this.type.message(name, "api");
-    await this.#post(name, params, options, { Prefer: "respond-async" });
+    await this.#post(name, params, options, { Prefer: "respond-async, exact-json" });
   }
 
   /** Runs a query, and also returns the cursor from which `watch` misses no event. */
@@ -180,7 +179,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   }
 
   async signal<N extends keyof Signals<W> & string>(
-    name: N, value: z.input<Signals<W>[N]>, options?: CallOptions,
+    name: N, value: Given<Signals<W>[N]>, options?: CallOptions,
   ): Promise<void> {
     await this.request(name, value, options);
   }

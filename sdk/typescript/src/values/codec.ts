@@ -2,8 +2,8 @@
 
 import * as z from "zod";
 import { InvalidValue, messageOf } from "../errors.js";
-import { FormatBuilder, type WireFields } from "./formats.js";
-import { inside, isPlainObject, parseJson } from "./json.js";
+import { FormatBuilder, hasPipes, type WireFields } from "./formats.js";
+import { inside, isPlainObject, parseJson, writeJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
 import type { Format, WireType } from "./scalars.js";
 
@@ -24,12 +24,28 @@ function droppedField(given: unknown, parsed: unknown): string[] | undefined {
   return undefined;
 }
 
+function withoutNulls(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(withoutNulls);
+  if (!isPlainObject(json)) return json;
+  const members = Object.entries(json).filter(([, one]) => one !== null);
+  return Object.fromEntries(members.map(([key, one]) => [key, withoutNulls(one)]));
+}
+
+function valueOf(result: z.ZodSafeParseResult<unknown>): unknown {
+  if (result.success) return result.data;
+  const issue = result.error.issues[0];
+  throw new InvalidValue(issue?.message ?? "is invalid", issue?.path);
+}
+
 /** Its methods throw InvalidValue, with a path that starts at `path`. */
 export class Codec {
   readonly type: WireType;
   /** The structs in the type. If it is a struct itself, that is the last one. */
   readonly structs: readonly [name: string, fields: WireFields][];
+  readonly jsonSchema: object | undefined;
   readonly #schema: z.ZodType;
+  /** The format then works on Zod's input, and the user's code on its output. */
+  readonly #isPiped: boolean;
   readonly #format: Format;
   readonly #overwrites: boolean;
   readonly #mayDrop: boolean;
@@ -49,7 +65,9 @@ export class Codec {
     this.structs = builder.structs;
     this.#overwrites = builder.overwrites;
     this.#mayDrop = builder.structs.length > 0 || builder.hasTags;
+    this.jsonSchema = this.#format.jsonSchema;
     this.#schema = schema;
+    this.#isPiped = hasPipes(schema);
   }
 
   get isStruct(): boolean {
@@ -64,12 +82,12 @@ export class Codec {
   /** Validates a value, and returns its JSON text. */
   encode(value: unknown): string {
     if (this.type === "void") return "null";
-    const valid = this.#validate(value);
+    const valid = this.#check(this.#toInput(value), this.#parse);
     const dropped = this.#mayDrop && droppedField(value, valid);
     if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
     const text = this.write(valid);
     // A state is validated after every handler, and a message by its sender and its receiver.
-    if (this.#overwrites && this.write(this.#validate(valid)) !== text) {
+    if (this.#overwrites && this.write(this.#check(this.#toInput(valid), this.#parse)) !== text) {
       throw new InvalidValue("an .overwrite() would change it again each time; transform the " +
         "value in the handler instead", [this.path]);
     }
@@ -78,15 +96,42 @@ export class Codec {
 
   /** Converts and validates parsed JSON. */
   decode(json: unknown): unknown {
-    return this.type === "void" ? null : this.#validate(this.read(json));
+    return this.type === "void" ? null : this.#check(this.#readInput(json), this.#parse);
   }
 
   decodeText(text: string): unknown {
     return this.decode(parseJson(text));
   }
 
-  /** `decode` without validation, for stored values: a stricter rule must not lock them away. */
+  /**
+   * `decode` without validation, for stored values: a stricter rule must not lock them away. Zod
+   * cannot run a codec that way.
+   */
   read(json: unknown): unknown {
+    return this.#isPiped ? this.decode(json) : this.#readInput(json);
+  }
+
+  /** `encode` without validation, for a value from `read`. */
+  write(value: unknown): string {
+    const input = this.#toInput(value);
+    try {
+      return this.#format.write(input, 0);
+    } catch (error) {
+      throw inside(this.path, error);
+    }
+  }
+
+  /**
+   * Whether `text` is the same value as `stored`, whose version may have had other fields. Earlier
+   * releases wrote null for an absent field.
+   */
+  matches(stored: string, text: string): boolean {
+    const plain = (one: string): string =>
+      writeJson(withoutNulls(parseJson(this.write(this.read(parseJson(one))))));
+    return stored === text || plain(stored) === plain(text);
+  }
+
+  #readInput(json: unknown): unknown {
     try {
       return this.#format.read(json);
     } catch (error) {
@@ -94,32 +139,18 @@ export class Codec {
     }
   }
 
-  /** `encode` without validation, for a value from `read`. */
-  write(value: unknown): string {
+  #toInput(value: unknown): unknown {
+    if (!this.#isPiped) return value;
+    return this.#check(value, (output) => valueOf(z.safeEncode(this.#schema, output)));
+  }
+
+  #check(value: unknown, convert: (value: unknown) => unknown): unknown {
     try {
-      return this.#format.write(value, 0);
+      return hasProtoKey(value) ? keepingProtoKey(value, convert) : convert(value);
     } catch (error) {
       throw inside(this.path, error);
     }
   }
 
-  /** Whether `text` is the same value as `stored`, whose version may have had other fields. */
-  matches(stored: string, text: string): boolean {
-    return stored === text || this.write(this.read(parseJson(stored))) === text;
-  }
-
-  #validate(value: unknown): unknown {
-    try {
-      return hasProtoKey(value) ? keepingProtoKey(value, this.#parse) : this.#parse(value);
-    } catch (error) {
-      throw inside(this.path, error);
-    }
-  }
-
-  readonly #parse = (value: unknown): unknown => {
-    const parsed = this.#schema.safeParse(value);
-    if (parsed.success) return parsed.data;
-    const issue = parsed.error.issues[0];
-    throw new InvalidValue(issue?.message ?? "is invalid", issue?.path);
-  };
+  readonly #parse = (value: unknown): unknown => valueOf(this.#schema.safeParse(value));
 }

@@ -12,6 +12,7 @@ export interface WireField {
   default?: string;
   required: boolean;
   retired: boolean;
+  jsonSchema?: object;
 }
 
 export type WireFields = Record<string, WireField>;
@@ -20,7 +21,7 @@ type Schema = z.core.$ZodType;
 
 export const NAME = /^[A-Za-z_]\w{0,63}$/;
 
-const UNSTORABLE = new Set(["pipe", "transform", "function", "promise", "symbol", "file"]);
+const UNSTORABLE = new Set(["transform", "function", "promise", "symbol", "file"]);
 
 const retiredSchemas = new WeakMap<Schema, Schema>();
 const doubles = new WeakSet<object>();
@@ -69,26 +70,49 @@ function choiceOf(values: unknown[], isEnum: boolean): Format {
 
 function unstorable(schema: Schema, path: string): TypeError {
   const { type } = definitionOf(schema);
-  const advice = type === "pipe" || type === "transform"
-    ? "transform the value in the handler instead"
+  const advice = type === "transform"
+    ? "use z.codec, or transform the value in the handler"
     : 'see "Values" in docs/reference/typescript.md';
   return new TypeError(`${path}: a Zod "${type}" cannot be stored; ${advice}`);
 }
 
-/** `part` is a schema, or anything in the definition of one. */
-function checkStorable(part: unknown, path: string, seen = new Set<unknown>()): void {
+/** Visits the schemas in `part`, but not the output of a pipe. */
+function walk(part: unknown, visit: (schema: Schema) => void, seen = new Set<unknown>()): void {
   if (seen.has(part)) return;
   seen.add(part);
   let inner: unknown[] = Array.isArray(part) || isPlainObject(part) ? Object.values(part) : [];
   if (part instanceof z.core.$ZodType) {
     const def = definitionOf(part);
-    const isClass = def.type === "custom" && ![undefined, Uint8Array].includes(
-      part._zod.bag.Class as undefined);
-    if (isClass || UNSTORABLE.has(def.type)) throw unstorable(part, path);
+    visit(part);
+    if (def.type === "pipe") return walk(def.in, visit, seen);
     inner = def.type === "lazy" ? [(part as z.core.$ZodLazy)._zod.innerType] : Object.values(def);
     if (def.type === "object") inner.push(def.shape);
   }
-  for (const one of inner) checkStorable(one, path, seen);
+  for (const one of inner) walk(one, visit, seen);
+}
+
+function checkStorable(schema: Schema, path: string): void {
+  walk(schema, (part) => {
+    const { type } = definitionOf(part);
+    const isClass = type === "custom" && ![undefined, Uint8Array].includes(
+      part._zod.bag.Class as undefined);
+    if (isClass || UNSTORABLE.has(type)) throw unstorable(part, path);
+  });
+}
+
+/** Whether it has a codec or another pipe. Those are stored as their input. */
+export function hasPipes(schema: Schema): boolean {
+  let found = false;
+  walk(schema, (part) => (found ||= definitionOf(part).type === "pipe"));
+  return found;
+}
+
+function checkReversible(schema: Schema, path: string): void {
+  walk(schema, (part) => {
+    const def = definitionOf(part);
+    if (def.type === "transform") throw unstorable(part, path);
+    if (def.type === "pipe") checkReversible(def.out, path);
+  });
 }
 
 function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
@@ -99,11 +123,16 @@ function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
   }
 }
 
+function orNull(schema?: { $defs?: unknown }): object | undefined {
+  return schema && { anyOf: [schema, { type: "null" }], $defs: schema.$defs };
+}
+
 function optionalOf(inner: Format, absent: null | undefined): Format {
   const isOptional = typeof inner.type === "object" && "optional" in inner.type;
   return {
     type: isOptional || inner.type === "json" ? inner.type : { optional: inner.type },
     zero: () => "null",
+    jsonSchema: inner.type === "json" ? orNull(inner.jsonSchema) : inner.jsonSchema,
     read: (json) => (json === null ? absent : inner.read(json)),
     write: (value, depth) =>
       value === null || value === undefined ? "null" : inner.write(value, depth),
@@ -114,6 +143,7 @@ function listOf(element: Format): Format {
   return {
     type: { list: element.type },
     zero: () => "[]",
+    jsonSchema: element.jsonSchema,
     read: (json) =>
       Array.isArray(json) ? json.map((one, index) => readMember(index, element, one)) : json,
     write: (value, depth) => writeArray(value as unknown[], depth, element.write),
@@ -124,6 +154,7 @@ function mapOf(element: Format): Format {
   return {
     type: { map: element.type },
     zero: () => "{}",
+    jsonSchema: element.jsonSchema,
     read: (json) => {
       if (!isPlainObject(json)) return json;
       const entries = Object.entries(json);
@@ -136,7 +167,9 @@ function mapOf(element: Format): Format {
 interface Member {
   name: string;
   format: Format;
-  default: string | undefined;
+  default?: string;
+  /** Null and absent are different values of it. */
+  isNullish?: boolean;
 }
 
 function structOf(name: string, members: readonly Member[]): Format {
@@ -147,7 +180,8 @@ function structOf(name: string, members: readonly Member[]): Format {
     read: (json) => {
       if (!isPlainObject(json)) return json;
       const value: Record<string, unknown> = {};
-      for (const { name, format, default: text } of members) {
+      for (const { name, format, default: text, isNullish } of members) {
+        if (isNullish && json[name] === undefined) continue;
         // Zod's own default would share its nested objects with every other value.
         const given = json[name] === undefined && text ? parseJson(text) : json[name];
         const member = readMember(name, format, given);
@@ -158,10 +192,11 @@ function structOf(name: string, members: readonly Member[]): Format {
     write: (value, depth) => {
       const below = deeper(depth);
       let text = "";
-      for (const { name, format } of members) {
+      for (const { name, format, isNullish } of members) {
+        const member = (value as Record<string, unknown>)[name];
+        if (isNullish && member === undefined) continue;
         try {
-          const member = format.write((value as Record<string, unknown>)[name], below);
-          text += `${text && ","}"${name}":${member}`;
+          text += `${text && ","}"${name}":${format.write(member, below)}`;
         } catch (error) {
           throw inside(name, error);
         }
@@ -183,6 +218,7 @@ export class FormatBuilder {
   /** `path` says where the schema is, such as "Seat.hold.guest". */
   build(schema: Schema, path: string): Format {
     const def = definitionOf(schema);
+    if (def.type === "pipe") checkReversible(schema, path);
     this.overwrites ||= def.checks?.some((one) => one._zod.def.check === "overwrite") ?? false;
     switch (def.type) {
       case "void":
@@ -215,6 +251,8 @@ export class FormatBuilder {
       case "readonly":
       case "catch":
         return this.build(def.innerType, path);
+      case "pipe":
+        return this.build(def.in, path);
       case "lazy":
         return this.build((schema as z.core.$ZodLazy)._zod.innerType, path);
       case "array":
@@ -240,16 +278,18 @@ export class FormatBuilder {
         return this.#untyped(schema, path, () => new Map());
       case "custom":
         if (schema._zod.bag.Class === Uint8Array) return scalars.BYTES;
-        if (doubles.has(def.fn)) return scalars.DOUBLE;
+        return doubles.has(def.fn) ? scalars.DOUBLE : this.#untyped(schema, path);
     }
     throw unstorable(schema, path);
   }
 
   /** For a schema that the cluster has no type for: plain JSON if that can hold all its values. */
   #untyped(schema: Schema, path: string, empty?: () => unknown): Format {
+    checkReversible(schema, path);
     try {
-      z.toJSONSchema(schema);
-      return scalars.JSON_VALUE;
+      const jsonSchema = z.toJSONSchema(schema, { io: hasPipes(schema) ? "input" : "output" });
+      const isAnything = Object.keys(jsonSchema).every((name) => name === "$schema");
+      return { ...scalars.JSON_VALUE, jsonSchema: isAnything ? undefined : jsonSchema };
     } catch {
       checkStorable(schema, path);
       this.hasTags = true;
@@ -270,13 +310,14 @@ export class FormatBuilder {
           "and no member of Object.prototype");
       }
       const former = retiredSchemas.get(declared);
-      const format = this.build(former ?? declared, `${path}.${key}`);
-      const member: Member = { name: key, format, default: undefined };
+      const place = `${path}.${key}`;
+      const member: Member = { name: key, format: this.build(former ?? declared, place) };
       if (!former) members.push(member);
       defaults.push(() => {
-        member.default = defaultOf(former ?? declared, format, `${path}.${key}`);
-        const required = member.default === undefined;
-        fields[key] = { type: format.type, default: member.default, required, retired: !!former };
+        settleDefault(member, former ?? declared, place);
+        const { default: text, format: { type, jsonSchema } } = member;
+        const required = text === undefined;
+        fields[key] = { type, default: text, required, retired: !!former, jsonSchema };
       });
     }
     // A default may contain this struct, so all members must be known first.
@@ -287,16 +328,31 @@ export class FormatBuilder {
   }
 }
 
-function defaultOf(schema: Schema, format: Format, path: string): string | undefined {
-  const [first, second] = [0, 1].map(() => {
-    const parsed = z.safeParse(schema, undefined);
-    return parsed.success ? format.write(parsed.data, 0) : undefined;
-  });
+function isConstant(first: string, second: string): boolean {
   // The clock usually gives the same value twice.
-  const time = first && (/"\$date":("[^"]*")/.exec(first)?.[1] ?? first);
-  const isNow = time && Math.abs(+new Date(JSON.parse(time) as string) - Date.now()) < 1000;
-  if (first !== second || isNow) {
-    throw new TypeError(`${path}: a default must be a constant, because the cluster stores it`);
+  const time = /"\$date":("[^"]*")/.exec(first)?.[1] ?? first;
+  const isNow = Math.abs(+new Date(JSON.parse(time) as string) - Date.now()) < 1000;
+  return first === second && !isNow;
+}
+
+/** The cluster has null in place of a default that is not constant, and reading replaces it. */
+function settleDefault(member: Member, schema: Schema, path: string): void {
+  const parsed = z.safeParse(schema, undefined);
+  if (!parsed.success) return;
+  const { format } = member;
+  const isPiped = hasPipes(schema);
+  const generate = (): unknown => {
+    const value = z.parse(schema, undefined);
+    return isPiped ? z.encode(schema, value) : value;
+  };
+  const allowsNull = z.safeParse(schema, null).data === null;
+  member.isNullish = allowsNull && parsed.data === undefined && schema._zod.optin === "optional";
+  member.default = format.write(generate(), 0);
+  if (isConstant(member.default, format.write(generate(), 0))) return;
+  if (allowsNull) {
+    throw new TypeError(`${path}: a default that is not constant needs a type without null`);
   }
-  return first;
+  const read = (json: unknown): unknown => (json === null ? generate() : format.read(json));
+  member.format = { ...optionalOf(format, null), read };
+  member.default = "null";
 }

@@ -20,6 +20,8 @@ export interface Format {
   /** Takes parsed JSON. Returns what it does not recognize unchanged, for Zod to report. */
   readonly read: (json: unknown) => unknown;
   readonly write: (value: unknown, depth: number) => string;
+  /** Of the "json" in `type`. */
+  readonly jsonSchema?: object;
 }
 
 function scalar<T>(

@@ -48,18 +48,35 @@ function read(json: unknown): unknown {
   }
 }
 
+function wrap(value: unknown, depth: number): string {
+  const text = write(value, deeper(depth));
+  return text.includes('"$') ? `{"$tagged":${text}}` : text;
+}
+
+function isWrapped(json: unknown): json is { $tagged: unknown } {
+  return isPlainObject(json) && Object.hasOwn(json, "$tagged");
+}
+
+/** For a value without a schema: plain JSON, as earlier releases wrote it, if that holds it. */
+export function writeUntyped(value: unknown): string {
+  try {
+    if (!isWrapped(value)) return writeJson(value);
+  } catch (error) {
+    if (!(error instanceof InvalidValue)) throw error;
+  }
+  return wrap(value, 0);
+}
+
+export function readUntyped(json: unknown): unknown {
+  return isWrapped(json) ? read(json.$tagged) : json;
+}
+
 /** `empty` makes the value of a field that was never set. */
 export function tagged(empty: () => unknown = () => null): Format {
-  const wrap = (value: unknown, depth: number): string => {
-    const text = write(value, deeper(depth));
-    return text.includes('"$') ? `{"$tagged":${text}}` : text;
-  };
-  const unwrap = (json: unknown): unknown =>
-    isPlainObject(json) && Object.hasOwn(json, "$tagged") ? read(json.$tagged) : json;
   return {
     type: "json",
     zero: () => wrap(empty(), 0),
-    read: (json) => (json === null ? empty() : unwrap(json)),
+    read: (json) => (json === null ? empty() : readUntyped(json)),
     write: wrap,
   };
 }

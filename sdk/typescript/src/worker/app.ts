@@ -4,14 +4,15 @@ import {
   checkOptions, type Actor, type ActorDeclaration, type Args, type Names, type ParamsOut,
   type ResponseValue, type ResultIn,
 } from "../actor.js";
-import { messageOf, Reject, StepUncertain } from "../errors.js";
+import { messageOf } from "../errors.js";
 import { parseJson } from "../values/json.js";
-import { Workflow, type InputOut, type OutcomeIn, type WorkflowDeclaration } from "../workflow.js";
+import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
 import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import { implementWorkflow } from "../workflow/handlers.js";
 import type { Context, QueryContext, Response } from "./context.js";
 import { locationIn } from "./location.js";
 import { registrationOf } from "./registration.js";
+import { watchRejections } from "./rejections.js";
 import type { Handler, Implementation } from "./turn.js";
 import { Worker, type Program, type WorkerOptions } from "./worker.js";
 
@@ -118,12 +119,9 @@ export class App {
   async start(options: WorkerOptions = {}): Promise<Worker> {
     const worker = await Worker.start(this.program(), options);
     const log = options.logger ?? console;
-    const ended = worker.stopped
-      .catch((error: unknown) => log.error(`troupe: ${this.name} stopped: ${messageOf(error)}`));
-    if ([...this.#types.values()].some(({ type }) => type instanceof Workflow)) {
-      process.on("unhandledRejection", ignoreStepErrors);
-      void ended.then(() => process.off("unhandledRejection", ignoreStepErrors));
-    }
+    void worker.stopped
+      .catch((error: unknown) => log.error(`troupe: ${this.name} stopped: ${messageOf(error)}`))
+      .then(watchRejections());
     return worker;
   }
 
@@ -149,27 +147,19 @@ export class App {
   /** @internal */
   program(): Program {
     const { version = 1, shards, idempotencyKeyTtlMs, workflowRetentionMs } = this.#options;
-    const schema = registrationOf(this.#types.values(), {
+    const registration = registrationOf(this.#types.values(), {
       version,
       shards,
       starts: this.#starts,
       idempotency_key_ttl_ms: idempotencyKeyTtlMs,
       workflow_retention_ms: workflowRetentionMs,
     });
-    return { name: this.name, version, schema, types: new Map(this.#types) };
+    return { name: this.name, version, ...registration, types: new Map(this.#types) };
   }
 
   #add(implementation: Implementation): void {
     const { name } = implementation.type;
     if (this.#types.has(name)) throw new TypeError(`${this.name} already has a type ${name}`);
     this.#types.set(name, implementation);
-  }
-}
-
-/** A workflow may await a failed branch only days later, which must not end the process. */
-function ignoreStepErrors(reason: unknown): void {
-  if (reason instanceof Reject || reason instanceof StepUncertain) return;
-  if (process.listeners("unhandledRejection").every((one) => one === ignoreStepErrors)) {
-    throw reason;
   }
 }

@@ -43,7 +43,8 @@ export class Connections {
     method: string, path: string, token: string, body: string, timeoutMs: number,
   ): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
-      const headers: http.OutgoingHttpHeaders = { "Content-Type": "application/json" };
+      const headers: http.OutgoingHttpHeaders =
+        { "Content-Type": "application/json", Prefer: "exact-json" };
       if (token) headers.Authorization = `Bearer ${token}`;
       const request = this.#module.request({
         ...this.#authority?.current(),

@@ -9,7 +9,8 @@ import { locationIn } from "./location.js";
 
 const REPORT_MS = 1000;
 
-const list = new LeaseList(workerData as SharedArrayBuffer);
+const { memory, ownFolder } = workerData as { memory: SharedArrayBuffer; ownFolder?: string };
+const list = new LeaseList(memory);
 let connections: Connections | undefined;
 let place = "";
 
@@ -47,7 +48,7 @@ async function blockingLine(): Promise<string | undefined> {
       (error, reply) => resolve(error ?? reply.result.value));
   });
   session.disconnect();
-  return locationIn(String(stack));
+  return locationIn(String(stack), ownFolder);
 }
 
 async function report(): Promise<void> {

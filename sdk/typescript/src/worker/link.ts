@@ -10,6 +10,7 @@ import { parseJson } from "../values/json.js";
 import { Connections, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
 import type { ExchangeResponse } from "./protocol.js";
+import type { Registration } from "./registration.js";
 
 /** A new app responds when all its shards have leaders. */
 const REGISTRATION_MS = 14_000;
@@ -47,7 +48,8 @@ export class Link {
   readonly #credentials: Credentials;
   readonly #path: string;
   readonly #turnsPath: string;
-  readonly #schema: string;
+  readonly #app: Registration;
+  readonly #warn: (text: string) => void;
   readonly #allowancesMs = { small: ALLOWANCE_MS, large: ALLOWANCE_MS };
   #registration = "";
   #head = "";
@@ -55,12 +57,18 @@ export class Link {
   /** Where the next request goes. */
   node: Connections;
 
-  constructor(app: string, schema: string, options: ConnectionOptions, maxBytes?: number) {
+  constructor(
+    app: Registration & { name: string },
+    options: ConnectionOptions & { maxBytes?: number },
+    warn: (text: string) => void,
+  ) {
+    const { maxBytes } = options;
     this.#nodes = endpointsOf(options).map((url) => new Connections(url, authorityOf(options)));
     this.#credentials = new Credentials(options);
-    this.#path = `/workers/v1/${encodeURIComponent(app)}`;
+    this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
     this.#turnsPath = `${this.#path}/turns${maxBytes ? `?bytes_max=${maxBytes}` : ""}`;
-    this.#schema = schema;
+    this.#app = app;
+    this.#warn = warn;
     this.node = this.#nodes[0] as Connections;
   }
 
@@ -89,11 +97,19 @@ export class Link {
     // Without the previous registration, a repeat would undo a removal of the app.
     const previous = this.#registration && `"previous":${JSON.stringify(this.#registration)},`;
     const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}`;
-    return (this.#registering ??= this
-      .#send(node, "PUT", path, `{${previous}${this.#schema.slice(1)}`,
-        previous ? ALLOWANCE_MS : REGISTRATION_MS)
+    const { schema, jsonSchemas } = this.#app;
+    const put = (more: string): Promise<unknown> => this.#send(node, "PUT", path,
+      `{${previous}${more}${schema.slice(1)}`, previous ? ALLOWANCE_MS : REGISTRATION_MS);
+    return (this.#registering ??= put(jsonSchemas ? `"json_schemas":${jsonSchemas},` : "")
+      .catch((error: unknown) => {
+        // They only serve OpenAPI, and a node of an earlier release rejects them.
+        const code = error instanceof TroupeError && error.code;
+        if (jsonSchemas && (code === "invalid_argument" || code === "too_large")) return put("");
+        throw error;
+      })
       .then((json) => {
-        const { registration } = json as { registration: string };
+        const { registration, warning } = json as { registration: string; warning?: string };
+        if (warning) this.#warn(warning);
         this.#registration = registration;
         this.#head = JSON.stringify({ worker: this.#worker, registration }).slice(0, -1);
       })
@@ -147,7 +163,8 @@ export class Link {
       if (isRetriable(body) !== false || status >= 500 || error.code === "not_registered") {
         throw error;
       }
-      throw new (VERDICTS.includes(error.code) ? FatalError : Rejection)(error.code, error.message);
+      const message = error.message.replace("in C++, with TROUPE_RETIRED_FIELDS", "with retired()");
+      throw new (VERDICTS.includes(error.code) ? FatalError : Rejection)(error.code, message);
     }
   }
 

@@ -1,20 +1,17 @@
 // Finds the user's line in a stack trace.
 
 import { basename } from "node:path";
-import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 
-const PACKAGE = new URL("../../../", import.meta.url);
-// With source maps, frames name the sources.
-const OWN_FOLDERS = ["build/lib/", "src/"]
-  .map((folder) => new URL(folder, PACKAGE))
-  .flatMap((url) => [url.href, fileURLToPath(url)]);
+/** As frames spell it, which depends on source maps. Undefined in a bundle without them. */
+export const OWN_FOLDER =
+  /^ +at (?:.*? \()?(.+)worker[\\/]location\.[jt]s:\d/m.exec(new Error().stack ?? "")?.[1];
 
 /** Such as "shop.ts:12". Without the folder, because callers see it. */
-export function locationIn(stack = ""): string | undefined {
+export function locationIn(stack = "", ownFolder = OWN_FOLDER): string | undefined {
   for (const [, file = "", line] of stack.matchAll(/^ +at (?:.*?\(|async )?(.+):(\d+):\d+\)?$/gm)) {
     const isLibrary = /^node:|^<anonymous>$|node_modules/.test(file);
-    if (!isLibrary && !OWN_FOLDERS.some((folder) => file.startsWith(folder))) {
+    if (!isLibrary && !(ownFolder && file.startsWith(ownFolder))) {
       return `${basename(file)}:${line}`;
     }
   }

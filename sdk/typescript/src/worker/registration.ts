@@ -21,21 +21,30 @@ function fieldsOf(fields: WireFields, mayRequire: boolean): object {
 /** The named structs of an app. */
 class Structs {
   readonly all = new Map<string, object>();
+  readonly jsonSchemas = new Map<string, object>();
 
   /** Adds the structs that a type refers to, and returns it. */
-  type(codec: Codec): unknown {
+  type(codec: Codec, place: string): unknown {
+    if (codec.jsonSchema) this.jsonSchemas.set(place, codec.jsonSchema);
     for (const [name, fields] of codec.structs) this.#add(name, fields, codec);
     return codec.type;
   }
 
   /** The same for a state or message, whose own fields are listed in place. */
-  fields(codec: Codec, mayRequire: boolean): object {
+  fields(codec: Codec, place: string, mayRequire: boolean): object {
     const [own, fields] = codec.structs.at(-1) ?? ["", {}];
     const isRecursive = JSON.stringify(codec.structs).includes(`{"struct":"${own}"}`);
     for (const [name, inner] of codec.structs) {
       if (inner !== fields || isRecursive) this.#add(name, inner, codec);
     }
+    this.#addJsonSchemas(place, fields);
     return fieldsOf(fields, mayRequire);
+  }
+
+  #addJsonSchemas(struct: string, fields: WireFields): void {
+    for (const [name, { jsonSchema }] of Object.entries(fields)) {
+      if (jsonSchema) this.jsonSchemas.set(`${struct}/${name}`, jsonSchema);
+    }
   }
 
   #add(name: string, fields: WireFields, { path }: Codec): void {
@@ -45,28 +54,40 @@ class Structs {
         'name one with .meta({ id: "Name" })');
     }
     this.all.set(name, described);
+    this.#addJsonSchemas(name, fields);
   }
 }
 
 function handlersOf(type: Actor, structs: Structs): object {
   return Object.fromEntries([...type.messages].map(([name, { kind, params, result }]) => [name, {
     kind: kind === "queries" ? "query" : kind,
-    params: structs.fields(params, true),
-    result: structs.type(result),
+    params: structs.fields(params, `${type.name}.${name}`, true),
+    result: structs.type(result, `${type.name}.${name}`),
   }]));
 }
 
+export interface Registration {
+  /** The body of the request. */
+  schema: string;
+  /** Its member `json_schemas`, if there are any. */
+  jsonSchemas?: string;
+}
+
 /** `members` are the registration's members other than `actors` and `structs`. */
-export function registrationOf(types: Iterable<Implementation>, members: object): string {
+export function registrationOf(types: Iterable<Implementation>, members: object): Registration {
   const structs = new Structs();
   const actors = Object.fromEntries([...types].map(({ type, timeoutMs }) => [type.name, {
-    fields: structs.fields(type.state, false),
+    fields: structs.fields(type.state, type.name, false),
     handlers: handlersOf(type, structs),
-    event: structs.type(type.event),
+    event: structs.type(type.event, type.name),
     indexes: type.declaration.indexes,
     expiry_ms: type.declaration.expiryMs,
     is_workflow: type instanceof Workflow,
     timeout_ms: timeoutMs,
   }]));
-  return writeJson({ ...members, actors, structs: Object.fromEntries(structs.all) });
+  const { all, jsonSchemas } = structs;
+  return {
+    schema: writeJson({ ...members, actors, structs: Object.fromEntries(all) }),
+    jsonSchemas: jsonSchemas.size > 0 ? JSON.stringify(Object.fromEntries(jsonSchemas)) : undefined,
+  };
 }

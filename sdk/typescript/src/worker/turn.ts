@@ -8,6 +8,7 @@ import { countValues, parseJson, shorten } from "../values/json.js";
 import { ItemContext, type Logger, type Response, type TurnScope } from "./context.js";
 import { describe } from "./location.js";
 import type { Item, Turn } from "./protocol.js";
+import { origin } from "./rejections.js";
 
 export type Handler = (c: ItemContext, input: unknown) => unknown;
 
@@ -17,6 +18,8 @@ export interface Implementation {
   readonly handlers: ReadonlyMap<string, Handler>;
   readonly migrate?: Handler;
   readonly timeoutMs?: number;
+  /** Its handlers replay a workflow's function. */
+  readonly isReplay?: boolean;
   /** Where the user added it, for errors that arise after a handler has returned. */
   readonly location: string | undefined;
 }
@@ -110,7 +113,9 @@ export class TurnRun implements TurnScope {
       const c = new ItemContext(this, item, undefined);
       try {
         // No item sees what another has put into an AsyncLocalStorage with `enterWith`.
-        const returned = new AsyncResource("troupe").runInAsyncScope(() => this.#begin(c));
+        const from = { c, type: this.type.name, isReplay: this.#code.isReplay };
+        const returned = new AsyncResource("troupe")
+          .runInAsyncScope(() => origin.run(from, () => this.#begin(c)));
         if (isThenable(returned)) return void this.#await(c, returned);
         this.#succeed(c, returned);
       } catch (error) {

@@ -10,9 +10,12 @@ import { messageOf } from "../errors.js";
 import type { Logger } from "./context.js";
 import type { Connections } from "./http.js";
 import { LeaseList, partOf, RENEW_MS } from "./lease-list.js";
+import { LEASE_SCRIPT } from "./lease-script.js";
 import { FatalError, Link, Rejection, TooLarge } from "./link.js";
+import { OWN_FOLDER } from "./location.js";
 import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import type { ExchangeResponse } from "./protocol.js";
+import type { Registration } from "./registration.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 
 export interface WorkerOptions extends ConnectionOptions {
@@ -29,11 +32,9 @@ export interface WorkerOptions extends ConnectionOptions {
 }
 
 /** @internal */
-export interface Program {
+export interface Program extends Registration {
   name: string;
   version: number;
-  /** The body of the registration. */
-  schema: string;
   types: ReadonlyMap<string, Implementation>;
 }
 
@@ -100,7 +101,7 @@ export class Worker {
       throw new RangeError(`graceMs must be from 0 to 24 days, not ${graceMs}`);
     }
     this.#program = program;
-    this.#link = new Link(program.name, program.schema, options, maxBytes);
+    this.#link = new Link(program, options, (text) => logger.warn(`troupe: ${text}`));
     this.#log = logger;
     this.#concurrency = concurrency;
     this.#graceMs = graceMs;
@@ -159,8 +160,8 @@ export class Worker {
   }
 
   async #serve(): Promise<void> {
-    const script = new URL("lease-thread.js", import.meta.url);
-    const thread = new Thread(script, { workerData: this.#leases.memory, execArgv: [] });
+    const workerData = { memory: this.#leases.memory, ownFolder: OWN_FOLDER };
+    const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });
     thread.on("error", (error) => this.#log.warn(
       `troupe: a handler that blocks for a second may run twice: ${error.message}`));
     const renewals = setInterval(() => this.#renew(), RENEW_MS);

@@ -1,7 +1,7 @@
 // What a workflow's function can do.
 
 import type * as z from "zod";
-import type { Actor, ActorDeclaration, Args, Names, ResultOut } from "../actor.js";
+import type { Actor, ActorDeclaration, Args, Given, Names, ResultOut } from "../actor.js";
 import type { InputIn, OutcomeOut, Signals, Workflow, WorkflowDeclaration } from "../workflow.js";
 
 /**
@@ -50,11 +50,11 @@ export interface WorkflowContext<W> {
 
   /**
    * Runs a function that does I/O, at least once, and records its result. An exception is retried,
-   * and a Reject fails the step. A result that is not plain JSON needs a `result` schema.
+   * and a Reject fails the step. An instance of your own class needs a codec as `result`.
    */
   run<S extends z.ZodType>(
     name: string,
-    action: (attempt: Attempt) => z.input<S> | Promise<z.input<S>>,
+    action: (attempt: Attempt) => Given<S> | Promise<Given<S>>,
     options: RetryOptions & { result: S },
   ): Step<z.output<S>>;
   run<T>(

@@ -6,6 +6,7 @@ import { Reject, Retry } from "../errors.js";
 import { shorten } from "../values/json.js";
 import type { ItemContext } from "../worker/context.js";
 import { describe } from "../worker/location.js";
+import { origin } from "../worker/rejections.js";
 import type { Handler, Implementation } from "../worker/turn.js";
 import type { History, Journal, Outcome } from "./journal.js";
 import { Replay, type Effect, type WorkflowCode } from "./replay.js";
@@ -78,7 +79,7 @@ export function implementEffects(code: WorkflowCode): Implementation {
     const found = (effect: Effect): void => {
       if (effect.name !== request.name) return;
       const label = `step ${effect.name} of ${code.type.name} ${JSON.stringify(request.run)}`;
-      outcome = attempt(c, effect, label);
+      outcome = origin.run({ c, type: code.type.name, step: label }, attempt, c, effect, label);
       outcome.catch(() => undefined);  // It may fail before it is awaited below.
     };
     const ending = await new Replay(code, JSON.parse(request.history) as History, {
@@ -94,6 +95,7 @@ export function implementEffects(code: WorkflowCode): Implementation {
     type: actor(stepTypeOf(code.type.name), { internal: { run: { params, result } } }),
     handlers: new Map([["run", run as Handler]]),
     timeoutMs: code.stepTimeoutMs,
+    isReplay: true,
     location: code.location,
   };
 }

@@ -84,6 +84,7 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
   const runs: Implementation = {
     type: type as unknown as Actor,
     handlers: new Map(Object.entries(handlers as Record<string, Handler>)),
+    isReplay: true,
     location: code.location,
   };
   return [runs, implementEffects(code)];

@@ -10,7 +10,8 @@ import type * as z from "zod";
 import { checkOptions, type Actor } from "../actor.js";
 import { Cancelled, Reject, StepFailed, StepUncertain } from "../errors.js";
 import { Codec } from "../values/codec.js";
-import { parseJson, writeJson } from "../values/json.js";
+import { parseJson } from "../values/json.js";
+import { readUntyped, writeUntyped } from "../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../worker/context.js";
 import { describe } from "../worker/location.js";
 import type { Workflow } from "../workflow.js";
@@ -351,12 +352,12 @@ export class Replay {
     checkOptions(options, ["result", "retries", ...DELAY_OPTIONS], "w.run");
     for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
     const codec = options.result && resultCodec(options.result);
-    const step = this.#start(
-      { kind: "effect", name }, codec ? (text) => codec.decodeText(text) : parseJson);
+    const step = this.#start({ kind: "effect", name },
+      (text) => (codec ? codec.decodeText(text) : readUntyped(parseJson(text))));
     const { find } = this.#options;
     if (find?.number === step.number && !this.#ending) {
       this.#ending = { kind: "waiting", text: "" };
-      const encode = (result: unknown): string => codec?.encode(result) ?? writeJson(result);
+      const encode = (result: unknown): string => codec?.encode(result) ?? writeUntyped(result);
       this.#isInEffect = true;
       find.found({ name, action, options, encode });
       this.#isInEffect = false;

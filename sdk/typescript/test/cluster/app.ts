@@ -19,6 +19,10 @@ app.actor(Account, {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
     return c.attempt;
   },
+  forget() {
+    void Promise.reject(new Reject("lost"));
+    void sleep(0).then(() => Promise.reject(new Error("lost too")));
+  },
   balance: (c) => c.state.cents,
 });
 
@@ -29,4 +33,4 @@ app.workflow(Transfer, async (w, { from, to, cents }) => {
   return w.run("receipt", () => `approved by ${by}`);
 });
 
-await app.run();
+void app.run();  // CommonJS has no top-level await.

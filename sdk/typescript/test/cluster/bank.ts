@@ -13,6 +13,7 @@ export const Account = actor("Account", {
   api: {
     deposit: { params: money, result: z.int64() },
     wait: { params: delay },
+    forget: {},
     block: { params: delay, result: z.int() },
   },
   queries: { balance: { result: z.int64() } },

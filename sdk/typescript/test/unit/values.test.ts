@@ -103,6 +103,40 @@ test("a field that an older version did not store gets its own copy of the defau
   assert.deepEqual(input.decodeText("{}"), { a: { all: [] } });
 });
 
+test("a default that is not constant is made when a value without it is read", () => {
+  const stamped = codec(z.object({
+    id: z.number().default(Math.random),
+    at: z.date().default(() => new Date()),
+  }));
+  assert.equal(stamped.zero(), '{"id":null,"at":null}');
+  const made = stamped.read(parseJson(stamped.zero())) as { id: number; at: Date };
+  assert.ok(made.id > 0 && made.at.getTime() > 0);
+  assert.deepEqual(stamped.decodeText(stamped.encode(made)), made);
+});
+
+test("a codec is stored as its input, and code has its output", () => {
+  const Link = z.codec(z.url(), z.instanceof(URL), { decode: (t) => new URL(t), encode: String });
+  const Hex = z.codec(z.hex(), z.string(), {
+    decode: (digits) => Buffer.from(digits, "hex").toString(),
+    encode: (text) => Buffer.from(text).toString("hex"),
+  });
+  const both = codec(z.object({ link: Link, text: Hex.default("b"), on: z.stringbool() }));
+  const value = { link: new URL("https://example.com/"), text: "ab", on: true };
+  const text = '{"link":"https://example.com/","text":"6162","on":"true"}';
+  assert.equal(both.encode(value), text);
+  assert.equal(both.write(both.read(parseJson(text))), text);
+  assert.equal(both.structs[0]?.[1].text?.default, '"62"');
+  assert.throws(() => both.encode({ ...value, link: "a" }), /v\.link: /);
+  assert.throws(() => both.encode({ ...value, more: 1 }), /v\.more: is not declared/);
+});
+
+test("a recorded null matches an absent field, which earlier releases wrote that way", () => {
+  const patch = codec(z.object({ a: z.int().nullish() }));
+  assert.equal(patch.encode({}), "{}");
+  assert.ok(patch.matches('{"a":null}', "{}"));
+  assert.ok(!patch.matches('{"a":1}', "{}"));
+});
+
 test("a rule that would change a value each time it is stored is an error", () => {
   const cents = codec(z.object({ a: z.array(z.int().overwrite((n) => n * 100)) }));
   assert.throws(() => cents.encode({ a: [1] }), /overwrite.* in the handler/);
@@ -121,12 +155,11 @@ test("a message is cut at a whole character", () => {
 
 test("a declaration that cannot be stored fails at once", () => {
   const fields: [z.ZodType, RegExp][] = [
-    [z.number().default(Math.random), /constant/],
-    [z.date().default(() => new Date()), /constant/],
+    [z.date().nullable().default(() => new Date()), /not constant needs a type without null/],
+    [z.string().pipe(z.string().transform(Number)), /use z\.codec/],
     [z.array(z.array(z.array(z.object({ s: z.map(z.int(), z.symbol()) })))), /A\.f\.s: /],
     [z.string().transform(Number), /in the handler/],
     [z.union([z.date(), z.object({ n: z.string().transform(Number) })]), /A\.f: .*the handler/],
-    [z.union([z.date(), z.string()]).default(() => new Date()), /constant/],
     [z.set(z.instanceof(URL)), /A\.f: .*"custom"/],
   ];
   for (const [f, cause] of fields) {
