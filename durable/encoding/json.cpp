@@ -384,7 +384,7 @@ class json_exporter {
 
   member_texts fields_of(const schema_type& type, value_reader& in, const value_path& at) {
     const auto& fields = active_.structs.at(type.name);
-    const bool omits_unset = form_.detail == fidelity::exact && in.is_partial_struct();
+    const bool shows_unset = form_.detail == fidelity::exact && in.is_partial_struct();
     member_texts members;
     for (auto left = in.map(at); left > 0; --left) {
       const auto name = in.text(at.field("(name)"));
@@ -395,12 +395,16 @@ class json_exporter {
         members[name] = text_of(field->second.type, in, at.field(name));
       }
     }
-    if (omits_unset) return members;
+    // A client may not know the defaults.
+    if (shows_unset && is_worker_) return members;
+    nlohmann::json unset;
     for (const auto& [name, field] : fields) {
       if (field.is_retired || members.contains(name)) continue;
       value_reader default_value(field.default_value.view());
       members[name] = text_of(field.type, default_value, at.field(name));
+      if (shows_unset) unset.push_back(name);
     }
+    if (!unset.empty()) members["$unset"] = scalar(unset);
     return members;
   }
 

@@ -48,7 +48,9 @@ struct worker_host::enrolment {
   applicant from;
   std::function<void(enrolment_outcome)> done;
   std::uint64_t until_ms = 0;
-  enrolment_outcome outcome{};  ///< constant once a shard is asked to store the schema
+  // These are constant once a shard is asked to store the schema.
+  enrolment_outcome outcome{};
+  bool is_extension = false;
   std::atomic<std::uint32_t> declared{0};
   std::atomic<bool> has_ended{false};
 };
@@ -96,8 +98,8 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
     }
     const auto& [newest, stored] = *all->schemas.rbegin();
     // A running worker with another schema is the one that is being replaced.
-    if (conflict.code != error_code::ok && e->from.is_development && !e->from.is_running &&
-        e->app->schema.version == newest && all->active == newest && self->has_level_4()) {
+    if (e->from.is_development && !e->from.is_running && e->app->schema.version == newest &&
+        all->active == newest && self->has_level_4()) {
       return self->change_schema(e, decode_schema(stored).value(), conflict);
     }
     self->conclude(*e, conflict);
@@ -106,6 +108,9 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
 
 void worker_host::change_schema(const std::shared_ptr<enrolment>& e, const schema& stored,
                                 const error& conflict) {
+  e->is_extension = true;
+  // An earlier extension may not have reached every shard.
+  if (conflict.code == error_code::ok) return declare_first(e, 0);
   const auto& own = e->app->schema;
   const std::string before = "the stored schema";
   const std::string after = "this worker's";
@@ -138,9 +143,10 @@ void worker_host::stand_by(const std::shared_ptr<enrolment>& e, const error& con
 /// Shard 0 is first; see relay::declare().
 void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
   declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  const bool is_extension = !e->outcome.change.empty();
-  if (has_level_4()) declare.by = {e->from.account, e->from.worker, false, {}, is_extension};
+  if (has_level_4()) declare.by = {e->from.account, e->from.worker, false, {}, e->is_extension};
   send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
+    const bool is_stopped = !r && r.error().code == error_code::refused;
+    if (is_stopped && e->is_extension && e->outcome.change.empty()) return self->conclude(*e, {});
     if (!r) return self->retry(e, r.error(), [self, e, shard] { self->declare_first(e, shard); });
     for (std::uint32_t other = 1; shard == 0 && other < self->shard_count_; ++other) {
       self->declare_first(e, other);

@@ -5,6 +5,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/encoding/unknown_fields.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/shard/key_periods.hpp"
 #include "durable/shard/result_check.hpp"
 
@@ -119,14 +120,14 @@ std::optional<reply> call_record::find_by_key() {
   key_ = row_key(row_kind::idempotency_key, call_.actor);
   append_sized(key_, call_.caller);
   key_.append(call_.idempotency_key);
-  command_hash_ = codec::checksum64(call_.name + '\0', call_.message);
+  command_hash_ = hash_of_call();
   auto stored = may_have_key_rows() ? find_row<idempotency_record>(w_.batch, key_) : std::nullopt;
   if (!stored && w_.has_level_3()) {
     period_key_id_ = period_key_id(call_.actor, key_);
     stored = find_in_periods(w_, period_key_id_);
   }
   if (stored) {
-    if (is_same_call(stored->command_hash)) {
+    if (stored->command_hash == command_hash_) {
       return repeat_reply(w_, decode_row<call_reply>(stored->response));
     }
     return failed_reply(error_code::invalid_argument,
@@ -141,17 +142,19 @@ std::optional<reply> call_record::find_by_key() {
                                                   " bytes; retry when some have expired");
 }
 
-/// The same JSON had no partial struct if it was first sent below level 4, or before a new version
-/// added a field.
-bool call_record::is_same_call(std::uint64_t stored_hash) const {
-  if (stored_hash == command_hash_) return true;
-  if (active_ == nullptr || w_.record.status.level < codec::group_level::level_4) return false;
-  const auto handler = find_handler(*active_, call_.actor.type, call_.name);
-  if (!handler) return false;
-  const auto& type = (*handler)->message;
-  return check_value(*active_, type, call_.message).code == error_code::ok &&
-         stored_hash == codec::checksum64(call_.name + '\0',
-                                          without_partial_structs(*active_, type, call_.message));
+/// Which structs of the same JSON are partial depends on the level and on the app's version.
+std::uint64_t call_record::hash_of_call() const {
+  const auto name = call_.name + '\0';
+  if (active_ != nullptr && w_.record.status.level >= codec::group_level::level_4 &&
+      call_.message.find(partial_struct_mark) != std::string::npos) {
+    const auto handler = find_handler(*active_, call_.actor.type, call_.name);
+    if (handler &&
+        check_value(*active_, (*handler)->message, call_.message).code == error_code::ok) {
+      return codec::checksum64(
+          name, without_partial_structs(*active_, (*handler)->message, call_.message));
+    }
+  }
+  return codec::checksum64(name, call_.message);
 }
 
 /// At level 3, only pending calls and keys from level 2 have a row outside the periods.

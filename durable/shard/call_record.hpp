@@ -37,7 +37,7 @@ class call_record {
 
  private:
   std::optional<reply> find_by_key();
-  [[nodiscard]] bool is_same_call(std::uint64_t stored_hash) const;
+  [[nodiscard]] std::uint64_t hash_of_call() const;
   [[nodiscard]] bool may_have_key_rows() const;
   std::optional<reply> find_by_lane();
 

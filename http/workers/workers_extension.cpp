@@ -84,6 +84,11 @@ struct registration_call {
   void respond(const durable::registration_ptr& app,
                const durable::enrolment_outcome& outcome) const {
     const auto& why = outcome.failure;
+    if (why.code != troupe::error_code::ok && !warning.empty()) {
+      // A worker would retry, and never learn of it.
+      return call->respond(answer_of(
+          {troupe::error_code::refused, warning + ". Restart this worker: " + why.message, {}}));
+    }
     if (why.code == troupe::error_code::term_mismatch) {
       return call->respond(answer_of(409, "superseded", why.message));
     }
@@ -109,7 +114,7 @@ struct registration_call {
                      " (actors and runs: " + std::to_string(count) +
                      "). Production would reject this change: " + change;
       next.on->remover(next.name, instance, [next](const error& why) {
-        if (why.code != troupe::error_code::ok) return next.respond(nullptr, {why});
+        if (why.code != troupe::error_code::ok) return next.call->respond(answer_of(why));
         actors::log_warning("{}", next.warning);
         post_aside(next.call, [next] { next.start(); });
       });

@@ -102,8 +102,9 @@ class worker_fleet::worker : public std::enable_shared_from_this<worker> {
     described["shards"] = fleet_.app_.shards;
     const auto app = std::make_shared<durable::registration>(
         durable::parse_registration(fleet_.app_.name, described.dump()).value());
-    const auto enrolled = [self = shared_from_this(), app, request](const error& why) {
-      if (why.code != error_code::ok) return self->failed(request);
+    const auto enrolled = [self = shared_from_this(), app,
+                           request](const durable::enrolment_outcome& outcome) {
+      if (outcome.failure.code != error_code::ok) return self->failed(request);
       self->registration_ = app->name();
       self->fleet_.registration_ = app->instance;
       if (request == self->requests_) self->send_after(timeout / 100);
@@ -112,7 +113,7 @@ class worker_fleet::worker : public std::enable_shared_from_this<worker> {
         on, {fleet_.app_.name, app->shard_count, fleet_.registration_},
         [this, &on, app, enrolled](const groups::registration_result& instance) {
           const auto host = instance ? host_on(on) : nullptr;
-          if (!host) return enrolled({error_code::no_leader, {}, {}});
+          if (!host) return enrolled({{error_code::no_leader, {}, {}}});
           app->instance = *instance;
           host->enroll(app, {{}, name_, !registration_.empty()}, enrolled);
         });

@@ -225,6 +225,33 @@ def test_a_run_replays_arguments_that_an_earlier_release_recorded_with_all_field
     assert shard.states["edit", "k"]["phase"] == "completed"
 
 
+def test_a_run_is_stuck_rather_than_getting_another_default_in_each_replay():
+    app = troupe.App("a")
+
+    @app.workflow
+    async def use(w: troupe.Workflow, order: Stamped) -> None:
+        await w.sleep(timedelta(seconds=1))
+
+    shard = Shard(app)
+    shard.call("use", "k", "start", order={})
+    state = shard.states["use", "k"]
+    journal = json.loads(state["journal"])
+    del journal["input"]["order"]["id"]  # As if an earlier version had started it.
+    state["journal"] = json.dumps(journal)
+    shard.drain(1000)
+    assert "order.id: was not recorded" in shard.states["use", "k"]["error"]
+
+
+def test_an_unset_field_still_gets_its_own_default_and_its_validator():
+    class Named(pydantic.BaseModel):
+        x: int = pydantic.Field(5, alias="y")
+        y: int = pydantic.Field(7, alias="z")
+        label: Annotated[str, pydantic.AfterValidator(lambda text: text or "auto")] = ""
+
+    assert stored(Named, Named(z=1)).model_dump() == {"x": 5, "y": 1, "label": ""}
+    assert Types().validating.codec(Named).decode({}).label == "auto"
+
+
 def test_a_message_by_name_is_checked_too():
     with pytest.raises(Mismatch, match="would come back"):
         encode_untyped({"password": pydantic.SecretStr("a")}, is_sent=True)

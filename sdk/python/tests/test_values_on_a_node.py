@@ -154,6 +154,7 @@ def test_a_partial_update_keeps_which_fields_were_set(cluster):
         # Plain HTTP has all fields in responses, but can leave some out of a request.
         whole = get(cluster, "/patches/Patches/plain/put", b'{"value":{"email":null}}')
         assert whole == Patch().model_dump()
+        assert cluster.client.ref("patches/Patches", "plain").call("get") == [whole]
         (_, state), = cluster.client.states(app._types["Patches"].cls, prefix="plain")
         assert state.kept[0].model_fields_set == {"email"}
 

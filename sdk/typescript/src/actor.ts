@@ -46,8 +46,8 @@ type Declared<D, N> = (Part<D, "api"> & Part<D, "internal"> & Part<D, "queries">
   ? N extends keyof All ? All[N] : never
   : never;
 
-/** What code passes for a schema. With a codec in it, that is the decoded value. */
-export type Given<S> = [z.output<S>] extends [z.input<S>] ? z.input<S> : z.output<S>;
+/** What code passes for a schema. With a codec in it, that must be the decoded value. */
+export type Given<S> = z.input<S> | z.output<S>;
 /** The names of an actor's messages of these kinds. */
 export type Names<D, K extends Kind | "responses"> =
   K extends string ? keyof Part<D, K> & string : never;

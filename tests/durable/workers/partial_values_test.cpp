@@ -3,6 +3,7 @@
 
 #include "durable/encoding/json.hpp"
 #include "durable/encoding/unknown_fields.hpp"
+#include "durable/encoding/worker_json.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
 
 namespace troupe::durable::worker_test {
@@ -31,8 +32,7 @@ std::string stored_patches(const registration_ptr& app, const std::string& list,
 
 std::string shown_patches(const registration_ptr& app, const std::string& bytes,
                           fidelity detail = fidelity::exact) {
-  const auto text = value_to_json(app->schema, edit_message(app), bytes, json_output_bytes_max,
-                                  {int64_form::number, detail});
+  const auto text = value_for_worker(app->schema, edit_message(app), bytes, detail);
   return json::parse(text.value()).at("patches").dump();
 }
 
@@ -47,6 +47,13 @@ TEST_CASE("a partial struct has exactly the fields that were given, for a reader
         json(4, json::parse(R"({"name":null,"tax":10})")));
   CHECK(stored_patches(app, R"([{"name":null}])") ==
         std::string("\x81\xa7patches\x91\xdf\0\0\0\x01\xa4name\xc0", 21));
+}
+
+TEST_CASE("a client that asks gets the defaults, and the names of the absent fields") {
+  const auto app = app_with_patches();
+  CHECK(value_to_json(app->schema, edit_message(app), stored_patches(app, R"([{"name":null}])"),
+                      json_output_bytes_max, {int64_form::number, fidelity::exact})
+            .value() == R"({"patches":[{"$unset":["tax"],"name":null,"tax":10}]})");
 }
 
 TEST_CASE("an object with all its fields has the bytes that earlier releases store") {
@@ -71,6 +78,18 @@ TEST_CASE("a call that was first sent below level 4 is recognised when it is rep
     call.message = other;
     CHECK_THAT(s.apply(call).error, Catch::Contains("a different request"));
   }
+}
+
+TEST_CASE("a call is recognised after a new version has added a field to its message") {
+  worker_shard s(app_with_patches());
+  const std::string given = R"([{},{"name":"a","tax":10}])";
+  call_command call{{"Log", "a"}, "edit", stored_patches(s.app, given)};
+  call.idempotency_key = "k";
+  const auto first = s.call(call);
+  s.app = app_with_patches(2);
+  REQUIRE(s.apply(declare_command{s.app->encoded_schema}).success);
+  call.message = stored_patches(s.app, given);
+  CHECK(s.call(call).pending_key == first.pending_key);
 }
 
 TEST_CASE("an earlier version that changes a partial struct keeps it partial") {

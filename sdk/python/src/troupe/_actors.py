@@ -54,7 +54,7 @@ class Handler:
         self.is_async = inspect.iscoroutinefunction(function)
         self.params = Record().define(known, params)
         self._validating = Record().define(known.validating, params)
-        self._comparable = lambda: Record().define(known.comparing, params)
+        self._known, self._fields = known, params
         self.result = result
         self._order = [each.name for each in params]
         self._required = {each.name for each in params if each.default is REQUIRED
@@ -67,7 +67,7 @@ class Handler:
     @cached_property
     def upgrade(self) -> Callable[[dict[str, Any]], dict[str, Any]]:
         """Encodes a message again, so that those of different versions can be compared."""
-        return self._comparable().upgrade
+        return Record().define(self._known.comparing, self._fields).upgrade
 
     def message(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         """Encodes the arguments of a call."""

@@ -16,7 +16,7 @@ from pydantic_core import to_json
 from typing_extensions import Self, Unpack
 
 from ._actors import ActorType, type_of
-from ._connection import Access, Connection, Reply, is_transient
+from ._connection import EXACT_JSON, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
 from ._runs import WorkflowType
@@ -62,6 +62,11 @@ class RunStatus(Generic[R]):
 class _Target(NamedTuple):
     path: str
     declared: ActorType | None
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """Without a class, the user gets the JSON itself."""
+        return EXACT_JSON if self.declared else {}
 
 
 def _path(*parts: str) -> str:
@@ -141,7 +146,8 @@ class AsyncClient:
             else:
                 query[f"where.{name}"] = to_json(value).decode()
         while True:
-            page = (await self._request("GET", target.path, query, None, self._timeout)).body
+            page = (await self._request("GET", target.path, query, None, self._timeout,
+                                        target.headers)).body
             yield page
             if page["next"] is None:
                 return
@@ -262,14 +268,15 @@ class AsyncRef(Generic[A]):
         query = {"key": self.key, "wait_ms": math.ceil(wait * 1000),
                  **({} if cursor is None else {"cursor": cursor})}
         return (await self._client._request("GET", f"{self._target.path}/-/events", query, None,
-                                            timeout)).body
+                                            timeout, self._target.headers)).body
 
     async def _call(self, method: Any, args: tuple[Any, ...], kwargs: dict[str, Any],
                     waits: bool = True) -> Observed[Any]:
         if isinstance(method, str):
             if args:
                 raise TypeError("with a handler's name, pass the arguments by keyword")
-            return await self._post(method, encode_untyped(kwargs, is_sent=True), waits=waits)
+            return await self._post(method, encode_untyped(kwargs, is_sent=True), waits=waits,
+                                    is_typed=False)
         if self._target.declared is None:
             raise TypeError("pass the handler's name, or make the ref from the actor's class")
         handler = self._target.declared.handler(method)
@@ -278,8 +285,9 @@ class AsyncRef(Generic[A]):
         return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
 
     async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,
-                    waits: bool = True, timeout_min: float = 0) -> Observed[Any]:
-        headers = {} if waits else {"Prefer": "respond-async, exact-json"}
+                    waits: bool = True, timeout_min: float = 0,
+                    is_typed: bool = True) -> Observed[Any]:
+        headers = {"Prefer": "respond-async"} if not waits else {**EXACT_JSON} if is_typed else {}
         if not is_query:
             headers["Idempotency-Key"] = self._idempotency_key or secrets.token_hex(16)
         if self._traceparent:

@@ -18,6 +18,7 @@ from ._saved_text import WatchedFile
 
 # Takes the seconds within which more must arrive, and whether the response has begun.
 Progress = Callable[[float, bool], None]
+EXACT_JSON = {"Prefer": "exact-json"}
 _SIGN_IN_SECONDS = 5
 
 
@@ -110,7 +111,7 @@ class Connection:
                 connector=_forks.Connector(limit=0),
                 cookie_jar=aiohttp.DummyCookieJar(),
                 skip_auto_headers=("Accept", "Accept-Encoding", "User-Agent"))
-        headers = {"Content-Type": "application/json", "Prefer": "exact-json", **(extra or {})}
+        headers = {"Content-Type": "application/json", **(extra or {})}
         if token:
             headers["Authorization"] = f"Bearer {token}"
         if progress:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 from ._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded, describe,
                       locate, log)
 from ._journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
-from ._values import LOST, VOID, Codec, Mismatch, milliseconds, same, time_ms
+from ._values import LOST, VOID, Codec, Mismatch, is_replaying, milliseconds, same, time_ms
 
 if TYPE_CHECKING:
     from ._runs import WorkflowType
@@ -140,6 +140,7 @@ class Pass:
     def run(self) -> "Pass":
         recorded = self.journal["steps"][:]
         self.journal["waiting"] = []
+        token = is_replaying.set(True)
         try:
             self._drive(self.workflow._call(self))
         except (StepFailed, Reject) as error:
@@ -149,6 +150,8 @@ class Pass:
                 self.cause = error
                 advice = f"{_ONLY_STEPS}; " if "event loop" in str(error) else ""
                 self._decide(Outcome.STUCK, advice + describe(error, self.workflow._function))
+        finally:
+            is_replaying.reset(token)
         self.has_diverged = len(self.steps) < len(recorded) and not self._wanted
         if self.has_diverged and self.outcome is not Outcome.STUCK:
             self.outcome = None

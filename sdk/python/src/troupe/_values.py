@@ -18,6 +18,7 @@ import time
 import types
 import typing
 from collections.abc import Callable, Iterable
+from contextvars import ContextVar
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
@@ -36,6 +37,7 @@ _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MILLISECOND = timedelta(milliseconds=1)
 LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
+is_replaying = ContextVar("troupe.is_replaying", default=False)
 
 
 class Retired:
@@ -490,6 +492,8 @@ class Record:
         done = _convert(self._decoders, values)
         for name, factory in self._generated:
             if done.get(name) is None:
+                if is_replaying.get():
+                    raise Mismatch("was not recorded, and its default is not constant", name)
                 done[name] = factory()
         return done
 
@@ -655,9 +659,11 @@ class Types:
             return encoded
 
         def decode(encoded: dict[str, Any]) -> Any:
-            value = construct(record.decode(encoded))
-            if is_model and _unset.LISTED in encoded:
-                value.__pydantic_fields_set__.difference_update(encoded[_unset.LISTED])
+            whole = record.with_defaults(encoded) if self.is_registered else encoded
+            value = construct(record.decode(whole))
+            if is_model and (len(whole) > len(encoded) or _unset.LISTED in encoded):
+                value.__pydantic_fields_set__.difference_update(
+                    whole.keys() - encoded.keys(), encoded.get(_unset.LISTED, ()))
             return value
 
         before = dict(self._codecs), dict(self.structs)

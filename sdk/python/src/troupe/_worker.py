@@ -21,7 +21,7 @@ from urllib.parse import quote, urlencode
 
 from pydantic_core import to_json
 
-from ._connection import Connection, is_transient
+from ._connection import EXACT_JSON, Connection, is_transient
 from ._errors import Error, log
 from ._loop_watch import LoopWatch
 from ._outbox import Batch, Outbox
@@ -338,7 +338,7 @@ class Worker:
             request.is_large = len(body) > _LARGE_BYTES
             seconds += self._allowances[request.is_large] * (1 + len(body) / _LARGE_BYTES)
             reply = await self._connection.request(
-                request.endpoint, method, self._path + path, body, seconds,
+                request.endpoint, method, self._path + path, body, seconds, EXACT_JSON,
                 progress=request.expect if is_watched else None)
             if not isinstance(reply.body, dict) or member not in reply.body:
                 raise Error("internal", f"{request.endpoint}: the response is not from a node")

@@ -80,7 +80,7 @@ export class ActorRef<D extends ActorDeclaration> {
   ): Promise<void>;
   async send(name: string, params?: unknown, options: CallOptions = {}): Promise<void> {
     this.type.message(name, "api");
-    await this.#post(name, params, options, { Prefer: "respond-async, exact-json" });
+    await this.#post(name, params, options, { Prefer: "respond-async" });
   }
 
   /** Runs a query, and also returns the cursor from which `watch` misses no event. */

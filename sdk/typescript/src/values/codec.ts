@@ -2,8 +2,8 @@
 
 import * as z from "zod";
 import { InvalidValue, messageOf } from "../errors.js";
-import { FormatBuilder, hasPipes, type WireFields } from "./formats.js";
-import { inside, isPlainObject, parseJson, writeJson } from "./json.js";
+import { FormatBuilder, hasCodecs, type Purpose, type WireFields } from "./formats.js";
+import { inside, isPlainObject, parseJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
 import type { Format, WireType } from "./scalars.js";
 
@@ -24,11 +24,20 @@ function droppedField(given: unknown, parsed: unknown): string[] | undefined {
   return undefined;
 }
 
-function withoutNulls(json: unknown): unknown {
-  if (Array.isArray(json)) return json.map(withoutNulls);
-  if (!isPlainObject(json)) return json;
-  const members = Object.entries(json).filter(([, one]) => one !== null);
-  return Object.fromEntries(members.map(([key, one]) => [key, withoutNulls(one)]));
+/** The path to a part of `given` that a codec has changed. Instances of classes are trusted. */
+function changedField(given: unknown, back: unknown): string[] | undefined {
+  if (given instanceof Date) return +given === Number(back) ? undefined : [];
+  if (given instanceof Map || given instanceof Set) {
+    return changedField([...given], [...back as Iterable<unknown>]);
+  }
+  if (!Array.isArray(given) && !isPlainObject(given)) {
+    return given instanceof Object || given === back || Object.is(given, back) ? undefined : [];
+  }
+  for (const [key, member] of Object.entries(given)) {
+    const below = changedField(member, (back as Record<string, unknown> | undefined)?.[key]);
+    if (below) return [key, ...below];
+  }
+  return undefined;
 }
 
 function valueOf(result: z.ZodSafeParseResult<unknown>): unknown {
@@ -45,8 +54,9 @@ export class Codec {
   readonly jsonSchema: object | undefined;
   readonly #schema: z.ZodType;
   /** The format then works on Zod's input, and the user's code on its output. */
-  readonly #isPiped: boolean;
+  readonly #hasCodecs: boolean;
   readonly #format: Format;
+  readonly #others: Partial<Record<Purpose, Format>> = {};
   readonly #overwrites: boolean;
   readonly #mayDrop: boolean;
 
@@ -57,6 +67,7 @@ export class Codec {
     const builder = new FormatBuilder();
     try {
       this.#format = builder.build(schema, path);
+      this.#hasCodecs = hasCodecs(schema, path);
     } catch (error) {
       // The stack of a nested field's error is too deep to include the user's line.
       throw new TypeError(messageOf(error));
@@ -67,7 +78,7 @@ export class Codec {
     this.#mayDrop = builder.structs.length > 0 || builder.hasTags;
     this.jsonSchema = this.#format.jsonSchema;
     this.#schema = schema;
-    this.#isPiped = hasPipes(schema);
+    if (!builder.generates) this.#others.recorded = this.#format;
   }
 
   get isStruct(): boolean {
@@ -85,6 +96,8 @@ export class Codec {
     const valid = this.#check(this.#toInput(value), this.#parse);
     const dropped = this.#mayDrop && droppedField(value, valid);
     if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
+    const changed = this.#hasCodecs && !this.#overwrites && changedField(value, valid);
+    if (changed) throw new InvalidValue("its codec would change it", [this.path, ...changed]);
     const text = this.write(valid);
     // A state is validated after every handler, and a message by its sender and its receiver.
     if (this.#overwrites && this.write(this.#check(this.#toInput(valid), this.#parse)) !== text) {
@@ -99,8 +112,10 @@ export class Codec {
     return this.type === "void" ? null : this.#check(this.#readInput(json), this.#parse);
   }
 
+  /** For a value in a journal, which must be the same in every replay. */
   decodeText(text: string): unknown {
-    return this.decode(parseJson(text));
+    if (this.type === "void") return null;
+    return this.#check(this.#readInput(parseJson(text), this.#formatFor("recorded")), this.#parse);
   }
 
   /**
@@ -108,7 +123,7 @@ export class Codec {
    * cannot run a codec that way.
    */
   read(json: unknown): unknown {
-    return this.#isPiped ? this.decode(json) : this.#readInput(json);
+    return this.#hasCodecs ? this.decode(json) : this.#readInput(json);
   }
 
   /** `encode` without validation, for a value from `read`. */
@@ -121,26 +136,29 @@ export class Codec {
     }
   }
 
-  /**
-   * Whether `text` is the same value as `stored`, whose version may have had other fields. Earlier
-   * releases wrote null for an absent field.
-   */
+  /** Whether `text` is the same value as `stored`, whose version may have had other fields. */
   matches(stored: string, text: string): boolean {
-    const plain = (one: string): string =>
-      writeJson(withoutNulls(parseJson(this.write(this.read(parseJson(one))))));
-    return stored === text || plain(stored) === plain(text);
+    if (stored === text) return true;
+    const format = this.#formatFor("compared");
+    const [one, other] = [stored, text]
+      .map((each) => format.write(this.#readInput(parseJson(each), format), 0));
+    return one === other;
   }
 
-  #readInput(json: unknown): unknown {
+  #formatFor(purpose: Purpose): Format {
+    return (this.#others[purpose] ??= new FormatBuilder(purpose).build(this.#schema, this.path));
+  }
+
+  #readInput(json: unknown, format = this.#format): unknown {
     try {
-      return this.#format.read(json);
+      return format.read(json);
     } catch (error) {
       throw inside(this.path, error);
     }
   }
 
   #toInput(value: unknown): unknown {
-    if (!this.#isPiped) return value;
+    if (!this.#hasCodecs) return value;
     return this.#check(value, (output) => valueOf(z.safeEncode(this.#schema, output)));
   }
 

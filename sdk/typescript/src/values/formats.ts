@@ -1,6 +1,7 @@
 // Derives wire types and JSON formats from Zod schemas.
 
 import * as z from "zod";
+import { InvalidValue } from "../errors.js";
 import { deeper, inside, isPlainObject, parseJson, writeArray, writeMembers } from "./json.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
@@ -76,43 +77,47 @@ function unstorable(schema: Schema, path: string): TypeError {
   return new TypeError(`${path}: a Zod "${type}" cannot be stored; ${advice}`);
 }
 
-/** Visits the schemas in `part`, but not the output of a pipe. */
-function walk(part: unknown, visit: (schema: Schema) => void, seen = new Set<unknown>()): void {
-  if (seen.has(part)) return;
+function isCodec(schema: Schema): boolean {
+  return "reverseTransform" in definitionOf(schema) &&
+    (schema as z.core.$ZodCodec)._zod.def.reverseTransform !== undefined;
+}
+
+/** A codec is stored as its input. Any other pipe is a rule, and its output is stored. */
+function storedSide(pipe: Schema): Schema {
+  return (pipe as z.core.$ZodPipe)._zod.def[isCodec(pipe) ? "in" : "out"];
+}
+
+/** The schemas in `part`, which is a schema or anything in the definition of one. */
+function schemasIn(part: unknown, onlyStored: boolean, seen = new Set<unknown>()): Schema[] {
+  if (seen.has(part)) return [];
   seen.add(part);
-  let inner: unknown[] = Array.isArray(part) || isPlainObject(part) ? Object.values(part) : [];
-  if (part instanceof z.core.$ZodType) {
-    const def = definitionOf(part);
-    visit(part);
-    if (def.type === "pipe") return walk(def.in, visit, seen);
-    inner = def.type === "lazy" ? [(part as z.core.$ZodLazy)._zod.innerType] : Object.values(def);
-    if (def.type === "object") inner.push(def.shape);
+  const below = (inner: unknown[]): Schema[] =>
+    inner.flatMap((one) => schemasIn(one, onlyStored, seen));
+  if (!(part instanceof z.core.$ZodType)) {
+    return Array.isArray(part) || isPlainObject(part) ? below(Object.values(part)) : [];
   }
-  for (const one of inner) walk(one, visit, seen);
+  const def = definitionOf(part);
+  if (def.type === "pipe" && onlyStored) return [part, ...below([storedSide(part)])];
+  if (def.type === "lazy") return [part, ...below([(part as z.core.$ZodLazy)._zod.innerType])];
+  return [part, ...below([Object.values(def), def.type === "object" && def.shape])];
 }
 
 function checkStorable(schema: Schema, path: string): void {
-  walk(schema, (part) => {
+  for (const part of schemasIn(schema, true)) {
     const { type } = definitionOf(part);
     const isClass = type === "custom" && ![undefined, Uint8Array].includes(
       part._zod.bag.Class as undefined);
     if (isClass || UNSTORABLE.has(type)) throw unstorable(part, path);
-  });
+  }
 }
 
-/** Whether it has a codec or another pipe. Those are stored as their input. */
-export function hasPipes(schema: Schema): boolean {
-  let found = false;
-  walk(schema, (part) => (found ||= definitionOf(part).type === "pipe"));
-  return found;
-}
-
-function checkReversible(schema: Schema, path: string): void {
-  walk(schema, (part) => {
-    const def = definitionOf(part);
-    if (def.type === "transform") throw unstorable(part, path);
-    if (def.type === "pipe") checkReversible(def.out, path);
-  });
+/** Throws if it has one, but Zod cannot encode it. */
+export function hasCodecs(schema: Schema, path: string): boolean {
+  const all = schemasIn(schema, false);
+  if (!all.some(isCodec)) return false;
+  const oneWay = all.find((part) => definitionOf(part).type === "transform");
+  if (oneWay) throw unstorable(oneWay, path);
+  return true;
 }
 
 function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
@@ -180,8 +185,10 @@ function structOf(name: string, members: readonly Member[]): Format {
     read: (json) => {
       if (!isPlainObject(json)) return json;
       const value: Record<string, unknown> = {};
+      const unset: unknown[] = Array.isArray(json.$unset) ? json.$unset : [];
       for (const { name, format, default: text, isNullish } of members) {
-        if (isNullish && json[name] === undefined) continue;
+        const isAbsent = json[name] === undefined || (json[name] === null && unset.includes(name));
+        if (isNullish && isAbsent) continue;
         // Zod's own default would share its nested objects with every other value.
         const given = json[name] === undefined && text ? parseJson(text) : json[name];
         const member = readMember(name, format, given);
@@ -206,19 +213,28 @@ function structOf(name: string, members: readonly Member[]): Format {
   };
 }
 
+/**
+ * What a format is for. Reading a `recorded` value makes no default that is not constant. A
+ * `compared` one has null for such a field, and for an absent one.
+ */
+export type Purpose = "usual" | "recorded" | "compared";
+
 /** Converts one schema, and collects the structs in it. */
 export class FormatBuilder {
   readonly structs: [name: string, fields: WireFields][] = [];
   /** A rule in the schema, such as `.trim()`, may change a value. */
   overwrites = false;
   hasTags = false;
+  /** A default in the schema is not constant. */
+  generates = false;
   /** The objects around the current schema, which it may refer to. */
   readonly #open = new Map<Schema, Format>();
+
+  constructor(readonly purpose: Purpose = "usual") {}
 
   /** `path` says where the schema is, such as "Seat.hold.guest". */
   build(schema: Schema, path: string): Format {
     const def = definitionOf(schema);
-    if (def.type === "pipe") checkReversible(schema, path);
     this.overwrites ||= def.checks?.some((one) => one._zod.def.check === "overwrite") ?? false;
     switch (def.type) {
       case "void":
@@ -252,7 +268,8 @@ export class FormatBuilder {
       case "catch":
         return this.build(def.innerType, path);
       case "pipe":
-        return this.build(def.in, path);
+        this.overwrites ||= !isCodec(schema);
+        return this.build(storedSide(schema), path);
       case "lazy":
         return this.build((schema as z.core.$ZodLazy)._zod.innerType, path);
       case "array":
@@ -285,9 +302,9 @@ export class FormatBuilder {
 
   /** For a schema that the cluster has no type for: plain JSON if that can hold all its values. */
   #untyped(schema: Schema, path: string, empty?: () => unknown): Format {
-    checkReversible(schema, path);
+    const io = hasCodecs(schema, path) ? "input" : "output";
     try {
-      const jsonSchema = z.toJSONSchema(schema, { io: hasPipes(schema) ? "input" : "output" });
+      const jsonSchema = z.toJSONSchema(schema, { io });
       const isAnything = Object.keys(jsonSchema).every((name) => name === "$schema");
       return { ...scalars.JSON_VALUE, jsonSchema: isAnything ? undefined : jsonSchema };
     } catch {
@@ -314,7 +331,9 @@ export class FormatBuilder {
       const member: Member = { name: key, format: this.build(former ?? declared, place) };
       if (!former) members.push(member);
       defaults.push(() => {
-        settleDefault(member, former ?? declared, place);
+        const { format } = member;
+        settleDefault(member, former ?? declared, place, this.purpose);
+        this.generates ||= member.format !== format;
         const { default: text, format: { type, jsonSchema } } = member;
         const required = text === undefined;
         fields[key] = { type, default: text, required, retired: !!former, jsonSchema };
@@ -336,23 +355,29 @@ function isConstant(first: string, second: string): boolean {
 }
 
 /** The cluster has null in place of a default that is not constant, and reading replaces it. */
-function settleDefault(member: Member, schema: Schema, path: string): void {
+function settleDefault(member: Member, schema: Schema, path: string, purpose: Purpose): void {
   const parsed = z.safeParse(schema, undefined);
   if (!parsed.success) return;
   const { format } = member;
-  const isPiped = hasPipes(schema);
+  const isEncoded = hasCodecs(schema, path);
   const generate = (): unknown => {
     const value = z.parse(schema, undefined);
-    return isPiped ? z.encode(schema, value) : value;
+    return isEncoded ? z.encode(schema, value) : value;
   };
   const allowsNull = z.safeParse(schema, null).data === null;
-  member.isNullish = allowsNull && parsed.data === undefined && schema._zod.optin === "optional";
+  member.isNullish = purpose !== "compared" && allowsNull && parsed.data === undefined &&
+    schema._zod.optin === "optional";
   member.default = format.write(generate(), 0);
   if (isConstant(member.default, format.write(generate(), 0))) return;
   if (allowsNull) {
     throw new TypeError(`${path}: a default that is not constant needs a type without null`);
   }
-  const read = (json: unknown): unknown => (json === null ? generate() : format.read(json));
+  const read = (json: unknown): unknown => {
+    if (purpose === "compared") return null;
+    if (json !== null) return format.read(json);
+    if (purpose === "usual") return generate();
+    throw new InvalidValue("was not recorded, and its default is not constant");
+  };
   member.format = { ...optionalOf(format, null), read };
   member.default = "null";
 }

@@ -73,7 +73,7 @@ export class App {
       return [name, handler.bind(handlers)];
     }));
     try {
-      type.state.decodeText(type.state.zero());
+      type.state.decode(parseJson(type.state.zero()));
     } catch (error) {
       throw new TypeError(`a new actor's state is invalid; add a default to ${messageOf(error)}`);
     }

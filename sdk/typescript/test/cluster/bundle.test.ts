@@ -30,7 +30,7 @@ test("a bundled worker", async (t) => {
       assert.equal(await account.call("block", { ms: 2500 }), 1);
       assert.match(worker.output, /event loop has been blocked/);
       for (const reason of ["Reject: lost", "Error: lost too"]) {
-        assert.match(worker.output, new RegExp(`Account.forget of "${format}" did not .*${reason}`));
+        assert.match(worker.output, RegExp(`Account.forget of "${format}" did not .*${reason}`));
       }
       await worker.stop();
     });

@@ -127,7 +127,8 @@ test("values on a node", async (t) => {
         return (await fetch(url, { method: "POST", body: '{"value":{}}', headers })).json();
       };
       assert.deepEqual(await put({}), { title: null, due: null });
-      assert.deepEqual(await put({ Prefer: "exact-json" }), { title: null });
+      assert.deepEqual(await put({ Prefer: "exact-json" }),
+        { title: null, due: null, $unset: ["due"] });
     });
   });
 

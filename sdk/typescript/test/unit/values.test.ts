@@ -112,6 +112,9 @@ test("a default that is not constant is made when a value without it is read", (
   const made = stamped.read(parseJson(stamped.zero())) as { id: number; at: Date };
   assert.ok(made.id > 0 && made.at.getTime() > 0);
   assert.deepEqual(stamped.decodeText(stamped.encode(made)), made);
+  // A replay encodes a step's arguments again, and must not invent a part of a recorded value.
+  assert.ok(stamped.matches(stamped.encode({}), stamped.encode({})));
+  assert.throws(() => stamped.decodeText('{"at":0}'), /v\.id: was not recorded/);
 });
 
 test("a codec is stored as its input, and code has its output", () => {
@@ -135,6 +138,24 @@ test("a recorded null matches an absent field, which earlier releases wrote that
   assert.equal(patch.encode({}), "{}");
   assert.ok(patch.matches('{"a":null}', "{}"));
   assert.ok(!patch.matches('{"a":1}', "{}"));
+  assert.ok(!codec(z.record(z.string(), z.null())).matches('{"a":null}', "{}"));
+});
+
+test("a pipe that is no codec is a rule, and its output is stored", () => {
+  const piped = codec(z.object({
+    mail: z.string().trim().pipe(z.email()),
+    more: z.looseObject({ n: z.preprocess(Number, z.number()) }),
+    count: z.preprocess(Number, z.int()).default(3),
+  }));
+  assert.equal(piped.encode({ mail: " a@b.co", more: { n: "1" } }),
+    '{"mail":"a@b.co","more":{"n":1},"count":3}');
+});
+
+test("a value that its codec would change is rejected", () => {
+  const at = z.codec(z.int(), z.date(),
+    { decode: (seconds) => new Date(1000 * seconds), encode: (date) => Math.floor(+date / 1000) });
+  assert.equal(codec(z.array(at)).encode([new Date(1000)]), "[1]");
+  assert.throws(() => codec(z.array(at)).encode([new Date(1500)]), /v\.0: its codec would change/);
 });
 
 test("a rule that would change a value each time it is stored is an error", () => {
