@@ -1,10 +1,9 @@
 """A development cluster accepts a changed schema under the same version, and no other does."""
 
-import subprocess
 import unittest
 
 from cluster import Cluster
-from waiting import PATIENCE_S, wait_until
+from waiting import wait_until
 from worker_operations_test import call, final, send
 
 
@@ -54,17 +53,13 @@ class DevelopmentTest(unittest.TestCase):
         self.assertRegex(other["warning"], r"discarded .*runs: 4\).*Counter.count is int64")
         self.assertEqual(handle_call(one, other["registration"], "a", {}), {"count": ""})
 
-    def test_another_cluster_rejects_both_and_a_development_node_stays_on_loopback(self):
+    def test_another_cluster_rejects_both(self):
         cluster = self.enterContext(Cluster(1))
         cluster.start()
         node, = cluster.nodes
         self.assertEqual(register(node, count="int64").status, 200)
         for fields in ({"count": "string"}, {"count": "int64", "note": "string"}):
             self.assertEqual(send(node, "PUT", "/workers/v1/shop", described(**fields)).status, 400)
-        refused = subprocess.run(
-            node.command("--development", "--insecure-listen", "--http", "192.0.2.1:8101"),
-            capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-        self.assertIn("with --development", refused.stderr)
 
 
 if __name__ == "__main__":

@@ -420,6 +420,12 @@ TEST_CASE("with TLS and authentication for everybody a node listens beyond loopb
   CHECK_THAT(complaint_about(flags), Contains("without --tls-mode all"));
 }
 
+TEST_CASE("a development node listens on loopback only") {
+  CHECK(parse_with({"--development"})->development);
+  CHECK_THAT(complaint_about({"--development", "--http", "0.0.0.0:8101", "--insecure-listen"}),
+             Contains("with --development"));
+}
+
 TEST_CASE("without TLS a node listens beyond loopback only when told so") {
   CHECK_THAT(complaint_about({"--http", "0.0.0.0:8101"}),
              Contains("--http is \"0.0.0.0:8101\"") && Contains("--insecure-listen"));

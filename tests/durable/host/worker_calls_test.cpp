@@ -54,7 +54,7 @@ class test_worker {
     }));
     host_ = durable::find_app(on, "tallies")->workers();
     REQUIRE(eventually([&] {
-      return awaited<enrolment_outcome>([&](const auto& done) {
+      return awaited<durable::enrolment_outcome>([&](const auto& done) {
                host_->enroll(app_, {}, done);
              }).failure.code == error_code::ok;
     }));
