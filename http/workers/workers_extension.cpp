@@ -94,6 +94,8 @@ struct registration_call {
     }
     if (why.code != troupe::error_code::ok) return call->respond(answer_of(why));
     nlohmann::ordered_json body{{"registration", app->name()}};
+    const auto host = host_of(on->apps, name);
+    body["exact_json"] = host && host->stored_fidelity() == durable::fidelity::exact;
     if (!warning.empty()) body["warning"] = warning;
     if (!outcome.change.empty()) {
       body["warning"] =

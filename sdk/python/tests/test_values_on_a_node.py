@@ -144,7 +144,7 @@ def test_infinity_comes_back(cluster):
         assert set(send(cluster.client, -math.inf).values()) == {-math.inf}
 
 
-def test_a_partial_update_keeps_which_fields_were_set(cluster):
+def test_a_partial_update_keeps_which_fields_were_set(cluster, caplog):
     app = troupe.App("patches")
     send = declare(app, "Patches", Patch)
     with serving(cluster, app):
@@ -157,6 +157,15 @@ def test_a_partial_update_keeps_which_fields_were_set(cluster):
         assert cluster.client.ref("patches/Patches", "plain").call("get") == [whole]
         (_, state), = cluster.client.states(app._types["Patches"].cls, prefix="plain")
         assert state.kept[0].model_fields_set == {"email"}
+    assert "feature level 4" not in caplog.text
+
+
+def test_a_worker_warns_if_its_cluster_cannot_keep_unset_fields(caplog):
+    app = troupe.App("patches")
+    send = declare(app, "Patches", Patch)
+    with Cluster(nodes=1, flags=["--level-max=3"]) as earlier, serving(earlier, app):
+        assert send(earlier.client, Patch(name="a"))["state"] == Patch(name="a")
+    assert "until the cluster has feature level 4" in caplog.text
 
 
 def test_a_response_of_openai_comes_back_unchanged(cluster):

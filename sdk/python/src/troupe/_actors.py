@@ -53,7 +53,7 @@ class Handler:
         self.function = function
         self.is_async = inspect.iscoroutinefunction(function)
         self.params = Record().define(known, params)
-        self._validating = Record().define(known.validating, params)
+        self._validating = Record().define(known.receiving, params)
         self._known, self._fields = known, params
         self.result = result
         self._order = [each.name for each in params]

@@ -20,7 +20,7 @@ from ._connection import EXACT_JSON, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
 from ._runs import WorkflowType
-from ._values import encode_untyped, from_time_ms, same, seconds
+from ._values import JSON, encode_untyped, from_time_ms, same, seconds
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -281,7 +281,8 @@ class AsyncRef(Generic[A]):
             raise TypeError("pass the handler's name, or make the ref from the actor's class")
         handler = self._target.declared.handler(method)
         reply = await self._post(handler.name, handler.message(args, kwargs),
-                                 is_query=handler.kind == "query", waits=waits)
+                                 is_query=handler.kind == "query", waits=waits,
+                                 is_typed=handler.result is not JSON)
         return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
 
     async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,

@@ -89,6 +89,23 @@ def _as_stored(encoded: Any) -> Any:
     return list(map(_as_stored, encoded)) if isinstance(encoded, list) else encoded
 
 
+def _check_nothing_is_ignored(given: Any, kept: Any) -> None:
+    if isinstance(given, dict) and isinstance(kept, dict):
+        # The key of a dict, such as a date, may just have another spelling.
+        if ignored := [name for name in given if name not in kept and name.isidentifier()]:
+            raise Mismatch("is not a field", ignored[0])
+        pairs = [(name, given[name], kept[name]) for name in given if name in kept]
+    elif isinstance(given, list) and isinstance(kept, list) and len(given) == len(kept):
+        pairs = list(zip(range(len(given)), given, kept))
+    else:
+        return
+    for place, one, other in pairs:
+        try:
+            _check_nothing_is_ignored(one, other)
+        except Mismatch as error:
+            raise error.inside(place) from None
+
+
 def _is_same(one: Any, other: Any) -> bool:
     """`==` takes an enum member for its text, and finds no time in a repeated hour equal."""
     if isinstance(one, enum.Enum) or isinstance(other, enum.Enum):
@@ -150,6 +167,13 @@ class ExactForm:
         except pydantic.ValidationError as error:
             raise mismatch_of(error) from None
         return _with_sorted_sets(value) if self._has_sets else value
+
+    def load_all(self, encoded: Any) -> Any:
+        """Pydantic would ignore a misspelt field."""
+        value = self.load(encoded)
+        if isinstance(encoded, (dict, list)):
+            _check_nothing_is_ignored(encoded, self.dump(value))
+        return value
 
     def verify(self, value: Any, encoded: Any) -> None:
         loaded = self.load(encoded)

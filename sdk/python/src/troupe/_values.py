@@ -140,6 +140,12 @@ def _bytes(value: Any) -> str:
     return base64.b64encode(value).decode()
 
 
+@functools.cache
+def _warn_of_tuples() -> None:
+    log.warning("a tuple in a value without a type comes back as a list; to keep it, give it a "
+                "type hint such as tuple[int, str]")
+
+
 def _json(value: Any) -> Any:
     if value is None or isinstance(value, bool):
         return value
@@ -150,9 +156,11 @@ def _json(value: Any) -> Any:
     if isinstance(value, float) and math.isfinite(value):
         return value
     if isinstance(value, (list, tuple)):
-        return _each(_json, value)
+        if isinstance(value, tuple):
+            _warn_of_tuples()
+        return each_element(_json, value)
     if isinstance(value, dict):
-        return _each_member(_json, value)
+        return each_member(_json, value)
     raise _expected("a JSON value, or a type hint for it", value)
 
 
@@ -162,7 +170,7 @@ def _copy(value: Any) -> Any:
     return [_copy(each) for each in value] if isinstance(value, list) else value
 
 
-def _each(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
+def each_element(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
     done: list[Any] = []
     try:
         for value in values:
@@ -172,7 +180,7 @@ def _each(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
     return done
 
 
-def _each_member(convert: Callable[[Any], Any], values: Any) -> dict[str, Any]:
+def each_member(convert: Callable[[Any], Any], values: Any) -> dict[str, Any]:
     if not isinstance(values, dict):
         raise _expected("a dict", values)
     done = {}
@@ -240,7 +248,7 @@ def _warning_once(usual: Codec, kind: str, place: str) -> Codec:
     return usual._replace(encode=encode)
 
 
-def _exact(hint: Any, verifies: bool) -> Codec:
+def _exact(hint: Any, verifies: bool, is_message: bool = False) -> Codec:
     form = ExactForm(hint)
 
     def encode(value: Any) -> Any:
@@ -249,7 +257,7 @@ def _exact(hint: Any, verifies: bool) -> Codec:
             form.verify(value, encoded)
         return encoded
 
-    return Codec("json", encode, form.load, form.json_schema)
+    return Codec("json", encode, form.load_all if is_message else form.load, form.json_schema)
 
 
 def _choice(by_name: dict[str, Any]) -> Codec:
@@ -271,11 +279,11 @@ def _sequence(kind: type, element: Codec) -> Codec:
     def encode(values: Any) -> list[Any]:
         if not isinstance(values, (list, tuple, set, frozenset)):
             raise _expected(f"a {kind.__name__}", values)
-        encoded = _each(element.encode, values)
+        encoded = each_element(element.encode, values)
         return sorted(encoded, key=repr) if is_set else encoded
 
-    return Codec({"list": element.type}, encode, lambda values: made(_each(element.decode, values)),
-                 element.json_schema)
+    return Codec({"list": element.type}, encode,
+                 lambda values: made(each_element(element.decode, values)), element.json_schema)
 
 
 def _optional(element: Codec) -> Codec:
@@ -522,7 +530,8 @@ class Types:
 
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
                  is_registered: bool = True, has_exact_forms: bool = True,
-                 mark_unset: _unset.Marker = _unset.omit_defaults) -> None:
+                 mark_unset: _unset.Marker = _unset.omit_defaults,
+                 is_message: bool = False) -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
         `is_registered`: the types are part of an app's schema, with their constant defaults."""
         self.is_registered = is_registered
@@ -532,6 +541,7 @@ class Types:
         self._is_one_way = is_one_way
         self._has_exact_forms = has_exact_forms
         self._mark_unset = mark_unset
+        self._exact = functools.partial(_exact, verifies=not is_one_way, is_message=is_message)
 
     @functools.cached_property
     def validating(self) -> "Types":
@@ -539,13 +549,23 @@ class Types:
         return Types(validates=True)
 
     @functools.cached_property
+    def receiving(self) -> "Types":
+        """Like `validating`, and an exact form rejects the fields that it would ignore."""
+        return Types(validates=True, is_message=True)
+
+    @functools.cached_property
     def comparing(self) -> "Types":
         """Its encoders give equal JSON for equal values, whichever fields were set."""
         return Types(is_one_way=True)
 
+    @property
+    def has_unset_fields(self) -> bool:
+        return any(issubclass(cls, pydantic.BaseModel) and record.with_defaults({})
+                   for cls, record in self.structs.items())
+
     def generated(self, hint: Any) -> Codec:
         """For a field whose default is not constant. The cluster has null in its place."""
-        exact = _exact(hint, verifies=not self._is_one_way)
+        exact = self._exact(hint)
         try:
             if not self._has_exact_forms or exact.decode(None) is None:
                 raise DefinitionError("a default that is not constant needs a type without None")
@@ -561,7 +581,7 @@ class Types:
         except DefinitionError:
             if not self._has_exact_forms:
                 raise
-            return _exact(hint, verifies=not self._is_one_way)
+            return self._exact(hint)
 
     def _typed(self, hint: Any, place: str) -> Codec:
         origin, arguments = get_origin(hint), get_args(hint)
@@ -578,8 +598,8 @@ class Types:
             return _sequence(origin, self.codec(arguments[0], place))
         elif origin is dict and arguments[:1] == (str,):
             element = self.codec(arguments[1], place)
-            return Codec({"map": element.type}, lambda value: _each_member(element.encode, value),
-                         lambda value: _each_member(element.decode, value), element.json_schema)
+            return Codec({"map": element.type}, lambda value: each_member(element.encode, value),
+                         lambda value: each_member(element.decode, value), element.json_schema)
         elif origin is None:
             if codec := self._named(hint, place):
                 return codec
@@ -632,7 +652,7 @@ class Types:
         for mark in marks:
             if isinstance(mark, Codec):
                 return mark
-        plain = _exact(hint, not self._is_one_way) if Exact in marks else self.codec(hint, place)
+        plain = self._exact(hint) if Exact in marks else self.codec(hint, place)
         constraints = [mark for mark in marks if mark not in (Retired, Exact)]
         if not (constraints and self._validates):
             return plain

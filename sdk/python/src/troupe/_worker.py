@@ -374,6 +374,9 @@ class Worker:
         self._registration = response["registration"]
         if "warning" in response:
             log.warning("%s", response["warning"])
+        if is_first and not response.get("exact_json") and self._app._known.has_unset_fields:
+            log.warning("until the cluster has feature level 4, all fields of a model count as set,"
+                        " so a partial update with exclude_unset overwrites the others")
         if is_first:
             log.info("serving version %d of %s through %s", self._app.version, self._app.name,
                      request.endpoint)

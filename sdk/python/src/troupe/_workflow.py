@@ -13,6 +13,7 @@ from ._context import Context, checked_key, target_of
 from ._errors import DefinitionError, misdeclared
 from ._journal import Entry
 from ._replay import Effect, Outcome, Pass, S, Step
+from ._unhinted import UNHINTED
 from ._values import Codec, codec_of, encode_untyped, from_time_ms, hints_of, text, upgrade_untyped
 
 if TYPE_CHECKING:
@@ -29,7 +30,8 @@ def _result_of(function: Callable[..., Any]) -> Codec:
         function = function.func
     hint = getattr(function, "__annotations__", {}).get("return", Any)
     try:
-        return codec_of(_resolved(function) if isinstance(hint, str) else hint)
+        hint = _resolved(function) if isinstance(hint, str) else hint
+        return UNHINTED if hint is Any else codec_of(hint)
     except DefinitionError as error:
         raise misdeclared(function, f"result: {error}") from None
 

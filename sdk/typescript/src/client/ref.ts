@@ -100,6 +100,7 @@ export class ActorRef<D extends ActorDeclaration> {
         const reply = await this.#transport.send({
           path: `${this.#path}/events`,
           query: cursor === undefined ? query : { ...query, cursor },
+          headers: this.type.event.headers,
           waitMs: POLL_MS,
           timeoutMs: Infinity,
           signal,
@@ -150,8 +151,9 @@ export class ActorRef<D extends ActorDeclaration> {
   protected async request(
     name: string, params: unknown, options: CallOptions = {},
   ): Promise<Observed<unknown>> {
-    const { json, cursor } = await this.#post(name, params, options, {});
-    return { value: this.type.message(name, "api", "queries").result.decode(json), cursor };
+    const { result } = this.type.message(name, "api", "queries");
+    const { json, cursor } = await this.#post(name, params, options, { ...result.headers });
+    return { value: result.decode(json), cursor };
   }
 
   #post(

@@ -140,7 +140,7 @@ async function attempt(
   timeoutMs: number,
 ): Promise<Reply> {
   const query = new URLSearchParams({ ...request.query, timeout_ms: String(timeoutMs) });
-  const headers: Record<string, string> = { Prefer: "exact-json", ...request.headers };
+  const headers = { ...request.headers };
   if (token) headers.Authorization = `Bearer ${token}`;
   if (request.body !== undefined) headers["Content-Type"] = "application/json";
   const controller = new AbortController();

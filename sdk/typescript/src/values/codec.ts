@@ -2,27 +2,11 @@
 
 import * as z from "zod";
 import { InvalidValue, messageOf } from "../errors.js";
-import { FormatBuilder, hasCodecs, type Purpose, type WireFields } from "./formats.js";
+import { FormatBuilder, type Purpose, type WireFields } from "./formats.js";
 import { inside, isPlainObject, parseJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
 import type { Format, WireType } from "./scalars.js";
-
-/** The path to a field of `given` that Zod has silently left out of `parsed`. */
-function droppedField(given: unknown, parsed: unknown): string[] | undefined {
-  if (given === parsed) return undefined;
-  if (parsed instanceof Map || parsed instanceof Set) {
-    return droppedField([...given as Iterable<unknown> ?? []], [...parsed]);
-  }
-  const hasFields = Array.isArray(parsed) || isPlainObject(parsed);
-  if (!given || !hasFields) return undefined;
-  const kept = parsed as Record<string, unknown>;
-  for (const [key, member] of Object.entries(given as Record<string, unknown>)) {
-    if (member !== undefined && !Object.hasOwn(kept, key)) return [key];
-    const below = droppedField(member, kept[key]);
-    if (below) return [key, ...below];
-  }
-  return undefined;
-}
+import { droppedField, hasCodecs, withDefaults } from "./schemas.js";
 
 /** The path to a part of `given` that a codec has changed. Instances of classes are trusted. */
 function changedField(given: unknown, back: unknown): string[] | undefined {
@@ -52,6 +36,10 @@ export class Codec {
   /** The structs in the type. If it is a struct itself, that is the last one. */
   readonly structs: readonly [name: string, fields: WireFields][];
   readonly jsonSchema: object | undefined;
+  /** A field in it keeps null and absent apart. */
+  readonly hasNullish: boolean;
+  /** For a client's request whose response has this type. */
+  readonly headers: Readonly<Record<string, string>>;
   readonly #schema: z.ZodType;
   /** The format then works on Zod's input, and the user's code on its output. */
   readonly #hasCodecs: boolean;
@@ -59,6 +47,7 @@ export class Codec {
   readonly #others: Partial<Record<Purpose, Format>> = {};
   readonly #overwrites: boolean;
   readonly #mayDrop: boolean;
+  readonly #hasUntyped: boolean;
 
   constructor(schema: z.ZodType, readonly path: string) {
     if (!(schema instanceof z.core.$ZodType)) {
@@ -75,8 +64,11 @@ export class Codec {
     this.type = this.#format.type;
     this.structs = builder.structs;
     this.#overwrites = builder.overwrites;
-    this.#mayDrop = builder.structs.length > 0 || builder.hasTags;
+    this.#mayDrop = builder.structs.length > 0 || builder.hasUntyped;
+    this.#hasUntyped = builder.hasUntyped;
     this.jsonSchema = this.#format.jsonSchema;
+    this.hasNullish = builder.hasNullish;
+    this.headers = builder.hasNullish || builder.hasDoubles ? { Prefer: "exact-json" } : {};
     this.#schema = schema;
     if (!builder.generates) this.#others.recorded = this.#format;
   }
@@ -110,6 +102,16 @@ export class Codec {
   /** Converts and validates parsed JSON. */
   decode(json: unknown): unknown {
     return this.type === "void" ? null : this.#check(this.#readInput(json), this.#parse);
+  }
+
+  /** Also rejects an undeclared field where the nodes cannot, because they have no type for it. */
+  decodeMessage(json: unknown): unknown {
+    if (!this.#hasUntyped) return this.decode(json);
+    const given = this.#readInput(json);
+    const valid = this.#check(given, this.#parse);
+    const dropped = droppedField(given, this.#toInput(valid));
+    if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
+    return valid;
   }
 
   /** For a value in a journal, which must be the same in every replay. */
@@ -159,7 +161,8 @@ export class Codec {
 
   #toInput(value: unknown): unknown {
     if (!this.#hasCodecs) return value;
-    return this.#check(value, (output) => valueOf(z.safeEncode(this.#schema, output)));
+    return this.#check(value, (output) => valueOf(
+      z.safeEncode(this.#schema, withDefaults(this.#schema, output))));
   }
 
   #check(value: unknown, convert: (value: unknown) => unknown): unknown {

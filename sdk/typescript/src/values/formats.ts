@@ -5,6 +5,10 @@ import { InvalidValue } from "../errors.js";
 import { deeper, inside, isPlainObject, parseJson, writeArray, writeMembers } from "./json.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
+import {
+  checkStorable, definitionOf, droppedField, hasCodecs, isCodec, type Schema, schemasIn, storedSide,
+  unstorable,
+} from "./schemas.js";
 import { tagged } from "./tagged.js";
 
 export interface WireField {
@@ -18,11 +22,7 @@ export interface WireField {
 
 export type WireFields = Record<string, WireField>;
 
-type Schema = z.core.$ZodType;
-
 export const NAME = /^[A-Za-z_]\w{0,63}$/;
-
-const UNSTORABLE = new Set(["transform", "function", "promise", "symbol", "file"]);
 
 const retiredSchemas = new WeakMap<Schema, Schema>();
 const doubles = new WeakSet<object>();
@@ -39,10 +39,6 @@ export function double(): z.ZodCustom<number, number> {
   const isNumber = (value: unknown): boolean => typeof value === "number";
   doubles.add(isNumber);
   return z.custom<number>(isNumber, "expected a number");
-}
-
-function definitionOf(schema: Schema): z.core.$ZodTypes["_zod"]["def"] {
-  return (schema as z.core.$ZodTypes)._zod.def;
 }
 
 /** A name of at most 64 characters that depends only on the place of a struct. */
@@ -67,57 +63,6 @@ function choiceOf(values: unknown[], isEnum: boolean): Format {
     return hasNames ? scalars.enumeration(values) : scalars.STRING;
   }
   return values.every(Number.isInteger) ? scalars.integer("int64") : scalars.JSON_VALUE;
-}
-
-function unstorable(schema: Schema, path: string): TypeError {
-  const { type } = definitionOf(schema);
-  const advice = type === "transform"
-    ? "use z.codec, or transform the value in the handler"
-    : 'see "Values" in docs/reference/typescript.md';
-  return new TypeError(`${path}: a Zod "${type}" cannot be stored; ${advice}`);
-}
-
-function isCodec(schema: Schema): boolean {
-  return "reverseTransform" in definitionOf(schema) &&
-    (schema as z.core.$ZodCodec)._zod.def.reverseTransform !== undefined;
-}
-
-/** A codec is stored as its input. Any other pipe is a rule, and its output is stored. */
-function storedSide(pipe: Schema): Schema {
-  return (pipe as z.core.$ZodPipe)._zod.def[isCodec(pipe) ? "in" : "out"];
-}
-
-/** The schemas in `part`, which is a schema or anything in the definition of one. */
-function schemasIn(part: unknown, onlyStored: boolean, seen = new Set<unknown>()): Schema[] {
-  if (seen.has(part)) return [];
-  seen.add(part);
-  const below = (inner: unknown[]): Schema[] =>
-    inner.flatMap((one) => schemasIn(one, onlyStored, seen));
-  if (!(part instanceof z.core.$ZodType)) {
-    return Array.isArray(part) || isPlainObject(part) ? below(Object.values(part)) : [];
-  }
-  const def = definitionOf(part);
-  if (def.type === "pipe" && onlyStored) return [part, ...below([storedSide(part)])];
-  if (def.type === "lazy") return [part, ...below([(part as z.core.$ZodLazy)._zod.innerType])];
-  return [part, ...below([Object.values(def), def.type === "object" && def.shape])];
-}
-
-function checkStorable(schema: Schema, path: string): void {
-  for (const part of schemasIn(schema, true)) {
-    const { type } = definitionOf(part);
-    const isClass = type === "custom" && ![undefined, Uint8Array].includes(
-      part._zod.bag.Class as undefined);
-    if (isClass || UNSTORABLE.has(type)) throw unstorable(part, path);
-  }
-}
-
-/** Throws if it has one, but Zod cannot encode it. */
-export function hasCodecs(schema: Schema, path: string): boolean {
-  const all = schemasIn(schema, false);
-  if (!all.some(isCodec)) return false;
-  const oneWay = all.find((part) => definitionOf(part).type === "transform");
-  if (oneWay) throw unstorable(oneWay, path);
-  return true;
 }
 
 function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
@@ -224,9 +169,12 @@ export class FormatBuilder {
   readonly structs: [name: string, fields: WireFields][] = [];
   /** A rule in the schema, such as `.trim()`, may change a value. */
   overwrites = false;
-  hasTags = false;
+  hasUntyped = false;
   /** A default in the schema is not constant. */
   generates = false;
+  /** A field in it keeps null and absent apart. */
+  hasNullish = false;
+  hasDoubles = false;
   /** The objects around the current schema, which it may refer to. */
   readonly #open = new Map<Schema, Format>();
 
@@ -295,7 +243,9 @@ export class FormatBuilder {
         return this.#untyped(schema, path, () => new Map());
       case "custom":
         if (schema._zod.bag.Class === Uint8Array) return scalars.BYTES;
-        return doubles.has(def.fn) ? scalars.DOUBLE : this.#untyped(schema, path);
+        if (!doubles.has(def.fn)) return this.#untyped(schema, path);
+        this.hasDoubles = true;
+        return scalars.DOUBLE;
     }
     throw unstorable(schema, path);
   }
@@ -303,15 +253,25 @@ export class FormatBuilder {
   /** For a schema that the cluster has no type for: plain JSON if that can hold all its values. */
   #untyped(schema: Schema, path: string, empty?: () => unknown): Format {
     const io = hasCodecs(schema, path) ? "input" : "output";
+    this.hasUntyped = true;
+    let format: Format;
     try {
       const jsonSchema = z.toJSONSchema(schema, { io });
       const isAnything = Object.keys(jsonSchema).every((name) => name === "$schema");
-      return { ...scalars.JSON_VALUE, jsonSchema: isAnything ? undefined : jsonSchema };
+      format = { ...scalars.JSON_VALUE, jsonSchema: isAnything ? undefined : jsonSchema };
     } catch {
       checkStorable(schema, path);
-      this.hasTags = true;
-      return tagged(empty);
+      format = tagged(empty);
     }
+    const hasDefaults = schemasIn(schema, true).some((part) => part._zod.def.type === "default");
+    if (!hasDefaults || io === "input" || this.purpose === "compared") return format;
+    // A later version may have added them. A value that no longer fits stays, for `migrate`.
+    const read = (json: unknown): unknown => {
+      const stored = format.read(json);
+      const { success, data } = z.safeParse(schema, stored);
+      return success && !droppedField(stored, data) ? data : stored;
+    };
+    return { ...format, read };
   }
 
   #struct(schema: Schema, shape: z.core.$ZodShape, path: string): Format {
@@ -333,6 +293,7 @@ export class FormatBuilder {
       defaults.push(() => {
         const { format } = member;
         settleDefault(member, former ?? declared, place, this.purpose);
+        this.hasNullish ||= member.isNullish ?? false;
         this.generates ||= member.format !== format;
         const { default: text, format: { type, jsonSchema } } = member;
         const required = text === undefined;

@@ -108,8 +108,13 @@ export class Link {
         throw error;
       })
       .then((json) => {
-        const { registration, warning } = json as { registration: string; warning?: string };
+        const { registration, warning, exact_json: isExact } =
+          json as { registration: string; warning?: string; exact_json?: boolean };
         if (warning) this.#warn(warning);
+        if (!previous && !isExact && this.#app.hasNullish) {
+          this.#warn("until the cluster has feature level 4, an absent field that may be null " +
+            "arrives as null, so a partial update overwrites it");
+        }
         this.#registration = registration;
         this.#head = JSON.stringify({ worker: this.#worker, registration }).slice(0, -1);
       })

@@ -22,9 +22,11 @@ function fieldsOf(fields: WireFields, mayRequire: boolean): object {
 class Structs {
   readonly all = new Map<string, object>();
   readonly jsonSchemas = new Map<string, object>();
+  hasNullish = false;
 
   /** Adds the structs that a type refers to, and returns it. */
   type(codec: Codec, place: string): unknown {
+    this.hasNullish ||= codec.hasNullish;
     if (codec.jsonSchema) this.jsonSchemas.set(place, codec.jsonSchema);
     for (const [name, fields] of codec.structs) this.#add(name, fields, codec);
     return codec.type;
@@ -32,6 +34,7 @@ class Structs {
 
   /** The same for a state or message, whose own fields are listed in place. */
   fields(codec: Codec, place: string, mayRequire: boolean): object {
+    this.hasNullish ||= codec.hasNullish;
     const [own, fields] = codec.structs.at(-1) ?? ["", {}];
     const isRecursive = JSON.stringify(codec.structs).includes(`{"struct":"${own}"}`);
     for (const [name, inner] of codec.structs) {
@@ -71,6 +74,8 @@ export interface Registration {
   schema: string;
   /** Its member `json_schemas`, if there are any. */
   jsonSchemas?: string;
+  /** A field keeps null and absent apart. */
+  hasNullish?: boolean;
 }
 
 /** `members` are the registration's members other than `actors` and `structs`. */
@@ -85,8 +90,9 @@ export function registrationOf(types: Iterable<Implementation>, members: object)
     is_workflow: type instanceof Workflow,
     timeout_ms: timeoutMs,
   }]));
-  const { all, jsonSchemas } = structs;
+  const { all, jsonSchemas, hasNullish } = structs;
   return {
+    hasNullish,
     schema: writeJson({ ...members, actors, structs: Object.fromEntries(all) }),
     jsonSchemas: jsonSchemas.size > 0 ? JSON.stringify(Object.fromEntries(jsonSchemas)) : undefined,
   };

@@ -152,7 +152,7 @@ export class TurnRun implements TurnScope {
     if (!handler || !message) throw new Error(`${this.type.name} has no handler "${item.name}"`);
     let params: unknown;
     try {
-      params = message.params.decode(item.params);
+      params = message.params.decodeMessage(item.params);
     } catch (error) {
       if (!(error instanceof InvalidValue)) throw error;
       throw new CodedReject("invalid_argument", error.message);

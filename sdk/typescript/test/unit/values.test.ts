@@ -151,6 +151,21 @@ test("a pipe that is no codec is a rule, and its output is stored", () => {
     '{"mail":"a@b.co","more":{"n":1},"count":3}');
 });
 
+test("defaults apply beside a codec, and to a stored value in a Map", () => {
+  const items = codec(z.array(z.object({ on: z.stringbool(), n: z.int().default(1) })));
+  assert.equal(items.encode([{ on: true }]), '[{"on":"true","n":1}]');
+  const stored = codec(z.map(z.int(), z.object({}))).encode(new Map([[1, {}]]));
+  const later = codec(z.map(z.int(), z.object({ n: z.int().default(2) })));
+  assert.deepEqual(later.read(parseJson(stored)), new Map([[1, { n: 2 }]]));
+});
+
+test("a message with an unknown field in a union is rejected", () => {
+  const story = z.object({ points: z.int().default(1) });
+  const params = codec(z.object({ kind: z.union([z.string(), story]) }));
+  assert.deepEqual(params.decodeMessage({ kind: {} }), { kind: { points: 1 } });
+  assert.throws(() => params.decodeMessage({ kind: { pionts: 5 } }), /v\.kind\.pionts: is not/);
+});
+
 test("a value that its codec would change is rejected", () => {
   const at = z.codec(z.int(), z.date(),
     { decode: (seconds) => new Date(1000 * seconds), encode: (date) => Math.floor(+date / 1000) });

@@ -1,0 +1,51 @@
+"""The result of a step whose function has no return hint, such as a lambda. It is plain JSON where
+that holds it. Any other part is stored in the exact form, with the name of its class."""
+
+import functools
+import importlib
+from typing import Annotated, Any
+
+from ._errors import DefinitionError
+from ._values import JSON, Codec, Exact, Mismatch, codec_of, each_element, each_member
+
+_CLASS = "$troupe.class"
+
+
+def _codec_of(name: str) -> tuple[Any, Codec]:
+    module, _, path = name.partition(":")
+    cls = functools.reduce(getattr, path.split("."), importlib.import_module(module))
+    hint: Any = Annotated[cls, Exact]
+    return cls, codec_of(hint)
+
+
+def _encode(value: Any) -> Any:
+    if isinstance(value, list):
+        return each_element(_encode, value)
+    if isinstance(value, dict):
+        if _CLASS in value:
+            raise Mismatch("is a reserved key", _CLASS)
+        return each_member(_encode, value)
+    try:
+        return JSON.encode(value)
+    except Mismatch as not_json:
+        name = f"{type(value).__module__}:{type(value).__qualname__}"
+        try:
+            cls, codec = _codec_of(name)
+        except (AttributeError, ImportError, DefinitionError):
+            raise not_json from None
+        if cls is not type(value):
+            raise
+        return {_CLASS: name, "value": codec.encode(value)}
+
+
+def _decode(encoded: Any) -> Any:
+    if isinstance(encoded, list):
+        return each_element(_decode, encoded)
+    if not isinstance(encoded, dict):
+        return encoded
+    if _CLASS in encoded:
+        return _codec_of(encoded[_CLASS])[1].decode(encoded["value"])
+    return each_member(_decode, encoded)
+
+
+UNHINTED = Codec("json", _encode, _decode)
