@@ -46,6 +46,7 @@ http::shared_settings shared_settings_of(const trouped_options& options,
       {"election-timeout-ms", std::to_string(options.election_timeout_ms)},
       {"heartbeat-ms", std::to_string(options.heartbeat_ms)},
       {"lease-reads", toggle(options.lease_reads)},
+      {"development", toggle(options.development)},
       {"tls-mode", tls_mode_of(options.tls)},
       {"auth", toggle(options.auth)},
   };

@@ -15,6 +15,7 @@ using nodes_by_value = std::map<std::string, node_set>;
 /// The safer value if there is one, otherwise the most common one.
 std::string value_to_adopt(const std::string& name, const nodes_by_value& values) {
   if (name == "auth" || name == "auth-clients") return "true";
+  if (name == "development") return "false";
   return std::ranges::max_element(values, {}, [](const auto& v) { return v.second.size(); })->first;
 }
 

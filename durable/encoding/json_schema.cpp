@@ -69,12 +69,14 @@ class schema_rewriter {
     if (type == "array") out["items"] = items_of(source);
     if (type != "object") return;
     if (const auto& properties = keyword_in(source, "properties"); properties.is_object()) {
-      for (const auto& one : properties.items())
+      for (const auto& one : properties.items()) {
         out["properties"][one.key()] = rewrite(one.value());
+      }
     }
     const auto& others = keyword_in(source, "additionalProperties");
-    if (!others.is_null())
+    if (!others.is_null()) {
       out["additionalProperties"] = others.is_boolean() ? others : rewrite(others);
+    }
   }
 
   /// OpenAPI 3.0 has no tuples.

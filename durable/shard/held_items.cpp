@@ -23,7 +23,7 @@ std::string lacked_for_item(const state_view& view, const schema& earlier, const
   }
   const bool is_response = item.kind == work_kind::response;
   const auto& type = is_response ? item.sender.type : item.actor.type;
-  const auto name = "handler " + type + '.' + item.name;
+  auto name = "handler " + type + '.' + item.name;
   const auto handler = find_handler(earlier, type, item.name);
   if (!handler) return name;
   if (item.failure.code != error_code::ok) return {};

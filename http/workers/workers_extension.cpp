@@ -20,6 +20,10 @@ host_ptr host_of(const app_source& apps, const std::string& name) {
   return app ? app->workers() : nullptr;
 }
 
+durable::fidelity fidelity_of(const request& r, const durable::worker_host& host) {
+  return prefers(r, "exact-json") ? host.stored_fidelity() : durable::fidelity::plain;
+}
+
 constexpr std::string_view workers_prefix = "/workers/v1/";
 
 /// The router would decode the name, so a path with an escape needs an administrator.
@@ -95,7 +99,9 @@ struct registration_call {
     if (why.code != troupe::error_code::ok) return call->respond(answer_of(why));
     nlohmann::ordered_json body{{"registration", app->name()}};
     const auto host = host_of(on->apps, name);
-    body["exact_json"] = host && host->stored_fidelity() == durable::fidelity::exact;
+    if (host && fidelity_of(call->request(), *host) == durable::fidelity::exact) {
+      body["exact_json"] = true;
+    }
     if (!warning.empty()) body["warning"] = warning;
     if (!outcome.change.empty()) {
       body["warning"] =
@@ -191,11 +197,6 @@ or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   into.blocked = {*blocked_ms, durable::lease_in(std::string(text("blocked_turn"))),
                   durable::printable(text("blocked_at"))};
   return true;
-}
-
-durable::fidelity fidelity_of(const request& r, const durable::worker_host& host) {
-  const bool is_wanted = prefers(r, "exact-json");
-  return is_wanted ? host.stored_fidelity() : durable::fidelity::plain;
 }
 
 /// A connection that closes shows that its worker has died, unless it is that of a proxy.

@@ -57,8 +57,13 @@ struct purse_v2 {
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-struct shy_purse : purse_v1 {
+struct shy_purse {
+  int euros = 0;
   TROUPE_NAMED_FIELDS(shy_purse, "purse", "euros", euros)
+  using api = list<add_v1, balance>;
+
+  void on(context& /*c*/, add_v1 m) { euros += m.euros; }
+  [[nodiscard]] int on(const context& /*c*/, balance /*m*/) const { return 100 * euros; }
 
  private:
   void migrate(context& /*c*/, int /*from*/) { euros *= 2; }
