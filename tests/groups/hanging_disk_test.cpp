@@ -37,9 +37,13 @@ class hanging_disk {
 TEST_CASE("a node whose disk hangs hands all its groups over, and follows again when it goes on") {
   std::vector<std::string> names;
   for (int i = 0; i < 12; ++i) names.push_back("g" + std::to_string(i));
-  cluster c(3, names, [](node_options& o) { o.disk_stall_max = std::chrono::milliseconds(200); });
+  cluster c(3, names, [](node_options& o) {
+    o.disk_stall_max = std::chrono::milliseconds(200);
+    // The leaders are counted below, so a slow machine must not replace them.
+    o.election_timeout = std::chrono::milliseconds(1500);
+  });
   for (const auto& name : names) c.await_leader(name);
-  const auto stalled = c.leader(names[0]);
+  const auto stalled = c.await_leader(names[0]);
   auto& held = *c.nodes().at(stalled);
   const auto through = c.a_follower(names[0]);
   std::size_t led = 0;
