@@ -355,7 +355,13 @@ void member::raise_level(clock::time_point now) {
   if (!wanted) return;
   const codec::agreement on{*wanted, draw_lineage(facts, spec_.id, term)};
   const std::vector<raft::bytes> entry{raft::bytes(codec::encode_agreement(on))};
-  if (core_->propose(entry, term, raft::entry_type::level)) level_.proposed(term);
+  if (core_->propose(entry, term, raft::entry_type::level)) return level_.proposed(term);
+  // As during a slow write. Nothing else would wake a group that is idle by then.
+  level_.look_soon();
+  if (const auto retry = ticks_->after(1); retry < armed_) {
+    armed_ = retry;
+    send(*timer_, actors::arm{retry});
+  }
 }
 
 void member::agreed(const codec::agreement& on) {
