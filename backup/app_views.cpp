@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "codec/group_name.hpp"
-#include "durable/shard/channel_check.hpp"
+#include "durable/shard/queues/channel_check.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/replicas/problems.hpp"
 #include "node/node_internals.hpp"

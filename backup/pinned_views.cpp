@@ -4,8 +4,8 @@
 #include <stdexcept>
 #include <utility>
 
-#include "durable/shard/channel_check.hpp"
-#include "durable/shard/restore_mark.hpp"
+#include "durable/shard/queues/channel_check.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
 #include "persistence/big_endian.hpp"
 #include "persistence/database/cluster_records.hpp"
 

@@ -171,7 +171,7 @@ struct work_item {
   bool can_retry = false;  ///< false if the sender has already received the error
 
   std::string trace{};     ///< see trace_link.hpp
-  std::string schedule{};  ///< of a repeating timer; see shard/schedule.hpp
+  std::string schedule{};  ///< of a repeating timer; see shard/queues/schedule.hpp
   // Only in a worker app.
   std::string tag{};        ///< of a request, which its response repeats
   std::string caller{};     ///< of a call
@@ -341,7 +341,7 @@ struct restore_command {
   restore_mark mark{};
 };
 
-/// Records the fields of a table's row type; see shard/table_types.hpp. Reply: shard_status.
+/// Records the fields of a table's row type; see table_types.hpp. Reply: shard_status.
 struct row_type_command {
   std::uint32_t version = 0;  ///< of the program that describes the type
   std::string actor_type{};

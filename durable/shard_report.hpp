@@ -9,7 +9,7 @@
 
 #include "durable/effects/effect_report.hpp"
 #include "durable/protocol.hpp"
-#include "durable/shard/cluster_clock.hpp"
+#include "durable/shard/driving/cluster_clock.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::durable {

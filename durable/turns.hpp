@@ -137,7 +137,7 @@ struct turn_search {
   std::uint32_t bytes_max = 0;             ///< 0, or where the wanted turns end
 };
 
-/// An actor with work that the active version cannot run; see shard/held_items.hpp.
+/// An actor with work that the active version cannot run; see shard/types/held_items.hpp.
 struct held_work {
   actor_address actor{};
   std::string lacked{};

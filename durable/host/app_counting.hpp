@@ -4,7 +4,7 @@
 
 #include "durable/effects/effect_attempt.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
 
 namespace troupe::durable {
 

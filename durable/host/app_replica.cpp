@@ -10,8 +10,8 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/app_counting.hpp"
 #include "durable/host/worker_host.hpp"
-#include "durable/shard/restore_mark.hpp"
-#include "durable/shard/type_options.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
+#include "durable/shard/types/type_options.hpp"
 #include "durable/trace_link.hpp"
 
 namespace troupe::durable {

@@ -1,4 +1,4 @@
-// leader_work: runs a driver (durable/shard/driver.hpp) for one term of leadership: sends its
+// leader_work: runs a driver (shard/driving/driver.hpp) for one term of leadership: sends its
 // requests, runs its effects and gives it their results. Not thread-safe, but results may arrive on
 // any thread and after its destruction.
 //
@@ -15,8 +15,8 @@
 
 #include "actors/loop_actor.hpp"
 #include "durable/host/effect_pool.hpp"
-#include "durable/shard/commit_summary.hpp"
-#include "durable/shard/driver.hpp"
+#include "durable/shard/driving/driver.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
 
 namespace troupe::durable {
 

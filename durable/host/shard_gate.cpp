@@ -9,7 +9,7 @@
 #include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "groups/requests/level_check.hpp"
 
 namespace troupe::durable {

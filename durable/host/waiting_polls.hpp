@@ -20,7 +20,7 @@
 
 #include "actors/links/memory_budget.hpp"
 #include "durable/protocol.hpp"
-#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {

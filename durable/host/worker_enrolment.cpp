@@ -5,7 +5,7 @@
 #include "actors/gather.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
-#include "durable/shard/worker_versions.hpp"
+#include "durable/shard/types/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {

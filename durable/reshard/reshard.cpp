@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "durable/shard/backlogs.hpp"
-#include "durable/shard/channels.hpp"
-#include "durable/shard/item_keys.hpp"
-#include "durable/shard/table_types.hpp"
-#include "durable/shard/timer_table.hpp"
-#include "durable/shard/type_options.hpp"
-#include "durable/shard/work_queues.hpp"
+#include "durable/shard/handlers/table_types.hpp"
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/timer_table.hpp"
+#include "durable/shard/queues/work_queues.hpp"
+#include "durable/shard/storage/item_keys.hpp"
+#include "durable/shard/types/type_options.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::durable {

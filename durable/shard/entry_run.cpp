@@ -5,15 +5,15 @@
 #include <iterator>
 
 #include "codec/checksum.hpp"
-#include "durable/shard/backlogs.hpp"
-#include "durable/shard/call_record.hpp"
-#include "durable/shard/channels.hpp"
-#include "durable/shard/event_log.hpp"
-#include "durable/shard/garbage.hpp"
-#include "durable/shard/restore_mark.hpp"
-#include "durable/shard/timer_table.hpp"
-#include "durable/shard/type_options.hpp"
-#include "durable/shard/worker_versions.hpp"
+#include "durable/shard/handlers/call_record.hpp"
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/event_log.hpp"
+#include "durable/shard/queues/timer_table.hpp"
+#include "durable/shard/storage/garbage.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
+#include "durable/shard/types/type_options.hpp"
+#include "durable/shard/types/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "durable/shard/work_run.hpp"
+#include "durable/shard/handlers/work_run.hpp"
 
 namespace troupe::durable {
 

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "actors/applying/handler_call.hpp"
-#include "durable/shard/admission.hpp"
-#include "durable/shard/backlogs.hpp"
 #include "durable/shard/entry_run.hpp"
-#include "durable/shard/timer_table.hpp"
+#include "durable/shard/handlers/admission.hpp"
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/timer_table.hpp"
 
 namespace troupe::durable {
 

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "durable/shard/actor_list.hpp"
-#include "durable/shard/backlogs.hpp"
-#include "durable/shard/channel_check.hpp"
-#include "durable/shard/channels.hpp"
-#include "durable/shard/event_log.hpp"
-#include "durable/shard/turn_reads.hpp"
-#include "durable/shard/worker_versions.hpp"
+#include "durable/shard/handlers/turn_reads.hpp"
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/channel_check.hpp"
+#include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/event_log.hpp"
+#include "durable/shard/types/actor_list.hpp"
+#include "durable/shard/types/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {

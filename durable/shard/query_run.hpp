@@ -1,7 +1,7 @@
 // query_run: serves one query from a shard's committed state. Writes nothing.
 #pragma once
 
-#include "durable/shard/handler_run.hpp"
+#include "durable/shard/handlers/handler_run.hpp"
 
 namespace troupe::durable {
 

@@ -7,14 +7,14 @@
 
 #include "actors/applying/handler_call.hpp"
 #include "codec/group_name.hpp"
-#include "durable/shard/cached_batch.hpp"
-#include "durable/shard/decoded_actors.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
-#include "durable/shard/restore_mark.hpp"
-#include "durable/shard/schema_conflict.hpp"
-#include "durable/shard/type_options.hpp"
-#include "durable/shard/worker_versions.hpp"
+#include "durable/shard/storage/cached_batch.hpp"
+#include "durable/shard/storage/decoded_actors.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
+#include "durable/shard/storage/schema_conflict.hpp"
+#include "durable/shard/types/type_options.hpp"
+#include "durable/shard/types/worker_versions.hpp"
 
 namespace troupe::durable {
 namespace {

@@ -12,8 +12,8 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/protocol.hpp"
-#include "durable/shard/commit_summary.hpp"
-#include "durable/shard/limits.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
+#include "durable/shard/storage/limits.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::durable {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "codec/group_name.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "durable/testing/simulated_client.hpp"
 #include "groups/index_margin.hpp"
 #include "raft/rescue.hpp"

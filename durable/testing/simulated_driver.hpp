@@ -5,7 +5,7 @@
 #include <map>
 #include <memory>
 
-#include "durable/shard/driver.hpp"
+#include "durable/shard/driving/driver.hpp"
 
 namespace troupe::durable {
 

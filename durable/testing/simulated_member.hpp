@@ -10,7 +10,7 @@
 #include <memory>
 #include <optional>
 
-#include "durable/shard/cluster_clock.hpp"
+#include "durable/shard/driving/cluster_clock.hpp"
 #include "durable/testing/simulated_disk.hpp"
 #include "durable/testing/simulated_driver.hpp"
 #include "durable/testing/simulated_replica.hpp"

@@ -4,7 +4,7 @@
 
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/api/shard_map.hpp"
-#include "durable/shard/channel_check.hpp"
+#include "durable/shard/queues/channel_check.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 
 namespace troupe::testing {

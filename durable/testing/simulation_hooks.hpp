@@ -9,7 +9,7 @@
 #include <string>
 
 #include "durable/effects/effect_attempt.hpp"
-#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
 #include "durable/testing/replica_comparison.hpp"
 
 namespace troupe::durable {

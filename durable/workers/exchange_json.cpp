@@ -7,9 +7,9 @@
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/encoding/worker_json.hpp"
-#include "durable/shard/limits.hpp"
-#include "durable/shard/result_check.hpp"
-#include "durable/shard/schedule.hpp"
+#include "durable/shard/queues/schedule.hpp"
+#include "durable/shard/storage/limits.hpp"
+#include "durable/shard/types/result_check.hpp"
 #include "durable/turn_fields.hpp"
 #include "durable/workers/json_object.hpp"
 

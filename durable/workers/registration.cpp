@@ -8,8 +8,8 @@
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/encoding/value_writer.hpp"
-#include "durable/shard/result_check.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
+#include "durable/shard/types/result_check.hpp"
 #include "durable/workers/json_object.hpp"
 
 namespace troupe::durable {

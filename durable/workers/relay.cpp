@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "durable/shard/limits.hpp"
+#include "durable/shard/storage/limits.hpp"
 
 namespace troupe::durable {
 namespace {

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
 #include "durable/workers/takes.hpp"
 
 namespace troupe::durable {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/storage/commit_summary.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {

@@ -2,7 +2,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/encoding/value_reader.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "durable/trace_link.hpp"
 #include "troupe/context.hpp"
 

@@ -5,7 +5,7 @@
 #include <cctype>
 #include <set>
 
-#include "durable/shard/indexed_fields.hpp"
+#include "durable/shard/types/indexed_fields.hpp"
 #include "http/actors/across_shards.hpp"
 
 namespace troupe::http {

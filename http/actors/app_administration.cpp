@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "durable/encoding/json.hpp"
-#include "durable/shard/result_check.hpp"
+#include "durable/shard/types/result_check.hpp"
 #include "durable/trace_link.hpp"
 #include "http/actors/across_shards.hpp"
 #include "http/actors/app_operations.hpp"

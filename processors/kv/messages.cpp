@@ -1,7 +1,7 @@
 #include "processors/kv/messages.hpp"
 
 #include "codec/msgpack_head.hpp"
-#include "durable/shard/limits.hpp"
+#include "durable/shard/storage/limits.hpp"
 #include "processors/payload.hpp"
 
 namespace troupe::processors::kv {

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "durable/shard/event_log.hpp"
+#include "durable/shard/queues/event_log.hpp"
 #include "processors/kv/store_write.hpp"
 
 namespace troupe::processors::kv {

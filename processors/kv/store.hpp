@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "durable/host/hosted_store.hpp"
-#include "durable/shard/limits.hpp"
+#include "durable/shard/storage/limits.hpp"
 #include "processors/kv/key_value.hpp"
 
 namespace troupe::processors::kv {

@@ -6,9 +6,9 @@
 #include "codec/checksum.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/host/hosted_store.hpp"
-#include "durable/shard/call_record.hpp"
-#include "durable/shard/event_log.hpp"
-#include "durable/shard/timer_table.hpp"
+#include "durable/shard/handlers/call_record.hpp"
+#include "durable/shard/queues/event_log.hpp"
+#include "durable/shard/queues/timer_table.hpp"
 #include "processors/kv/records.hpp"
 
 namespace troupe::processors::kv {

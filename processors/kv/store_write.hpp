@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "durable/shard/shard_write.hpp"
+#include "durable/shard/storage/shard_write.hpp"
 #include "processors/kv/messages.hpp"
 
 namespace troupe::processors::kv {

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "persistence/group_agreement.hpp"
 #include "tests/actors/actor_fixture.hpp"
 

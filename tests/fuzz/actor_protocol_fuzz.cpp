@@ -1,6 +1,6 @@
 // Commands, queries, replies and cursors of durable actors. Each decoder gets every input.
 #include "durable/protocol.hpp"
-#include "durable/shard/schedule.hpp"
+#include "durable/shard/queues/schedule.hpp"
 #include "durable/shard_report.hpp"
 #include "durable/workers/takes.hpp"
 #include "tests/fuzz/demands.hpp"

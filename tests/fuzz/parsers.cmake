@@ -17,12 +17,12 @@ set(fuzz_target_sources
   ${root}/durable/app_definition.cpp
   ${root}/durable/effects/effect_report.cpp
   ${root}/durable/protocol.cpp
-  ${root}/durable/shard/schedule.cpp
+  ${root}/durable/shard/queues/schedule.cpp
   ${root}/durable/shard_report.cpp
   ${root}/durable/turns.cpp
   ${root}/durable/trace_link.cpp
-  ${root}/durable/shard/result_check.cpp
-  ${root}/durable/shard/rows.cpp
+  ${root}/durable/shard/types/result_check.cpp
+  ${root}/durable/shard/storage/rows.cpp
   ${root}/durable/workers/exchange_json.cpp
   ${root}/durable/workers/json_object.cpp
   ${root}/durable/workers/registration.cpp

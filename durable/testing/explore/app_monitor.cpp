@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "durable/encoding/schema_builder.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "durable/testing/explore/entry_text.hpp"
 
 namespace troupe::durable::explorer {

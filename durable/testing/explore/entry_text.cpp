@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "durable/encoding/json.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 
 namespace troupe::durable::explorer {
 namespace {

@@ -3,8 +3,8 @@
 #include <map>
 #include <random>
 
-#include "durable/shard/row_cache.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/row_cache.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
 namespace troupe::durable::shard_test {

@@ -1,13 +1,13 @@
 // Messages between shards, with each batch carried by hand.
-#include "durable/shard/channels.hpp"
+#include "durable/shard/queues/channels.hpp"
 
 #include <catch2/catch.hpp>
 #include <deque>
 #include <set>
 
-#include "durable/shard/channel_check.hpp"
-#include "durable/shard/driver.hpp"
-#include "durable/shard/schema_conflict.hpp"
+#include "durable/shard/driving/driver.hpp"
+#include "durable/shard/queues/channel_check.hpp"
+#include "durable/shard/storage/schema_conflict.hpp"
 #include "durable/trace_link.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 

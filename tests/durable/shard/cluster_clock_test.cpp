@@ -1,5 +1,5 @@
 // Cluster time from the voters' clocks.
-#include "durable/shard/cluster_clock.hpp"
+#include "durable/shard/driving/cluster_clock.hpp"
 
 #include <catch2/catch.hpp>
 

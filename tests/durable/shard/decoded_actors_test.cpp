@@ -5,7 +5,7 @@
 #include <stdexcept>
 #include <vector>
 
-#include "durable/shard/decoded_actors.hpp"
+#include "durable/shard/storage/decoded_actors.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/app.hpp"

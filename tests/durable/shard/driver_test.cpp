@@ -1,5 +1,5 @@
 // Effects, and the driver that proposes a shard's pending work.
-#include "durable/shard/driver.hpp"
+#include "durable/shard/driving/driver.hpp"
 
 #include <catch2/catch.hpp>
 #include <set>

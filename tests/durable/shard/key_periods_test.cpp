@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
 namespace troupe::durable::shard_test::periods {

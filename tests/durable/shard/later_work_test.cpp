@@ -1,7 +1,7 @@
 // Repeating timers, delayed sends, deadlines, senders and log lines.
 #include <catch2/catch.hpp>
 
-#include "durable/shard/schedule.hpp"
+#include "durable/shard/queues/schedule.hpp"
 #include "tests/durable/shard/ticket_app.hpp"
 
 namespace troupe::durable::shard_test {

@@ -7,7 +7,7 @@
 #include <set>
 #include <sstream>
 
-#include "durable/shard/shard_write.hpp"
+#include "durable/shard/storage/shard_write.hpp"
 #include "tests/durable/shard/ticket_app.hpp"
 
 namespace troupe::durable::shard_test::resharded {

@@ -1,7 +1,7 @@
 // The row types of tables: what is recorded, and how later programs are checked.
 #include <catch2/catch.hpp>
 
-#include "durable/shard/schema_conflict.hpp"
+#include "durable/shard/storage/schema_conflict.hpp"
 #include "tests/durable/shard/club_app.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 

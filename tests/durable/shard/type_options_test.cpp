@@ -1,7 +1,7 @@
 // Indexes and lists, expiry, start messages and the counts of workflow runs.
 #include <catch2/catch.hpp>
 
-#include "durable/shard/driver.hpp"
+#include "durable/shard/driving/driver.hpp"
 #include "tests/durable/shard/ticket_app.hpp"
 
 namespace troupe::durable::shard_test {

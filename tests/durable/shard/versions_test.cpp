@@ -1,7 +1,7 @@
 // Versions of an app: the active schema, migrate(), and programs with a conflicting schema.
 #include <catch2/catch.hpp>
 
-#include "durable/shard/schema_conflict.hpp"
+#include "durable/shard/storage/schema_conflict.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 #include "troupe/actor.hpp"
 

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <numeric>
 
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "durable/testing/simulated_disk.hpp"
 #include "examples/bank/bank.hpp"
 #include "examples/shop/shop.hpp"

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 #include <map>
 
-#include "durable/shard/rows.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "tests/durable/testing/ring_check.hpp"
 #include "tests/durable/testing/small_shard.hpp"
 

@@ -3,7 +3,7 @@
 #include <array>
 #include <catch2/catch.hpp>
 
-#include "durable/shard/backlogs.hpp"
+#include "durable/shard/queues/backlogs.hpp"
 #include "tests/durable/testing/planted_bugs.hpp"
 #include "tests/durable/testing/small_shard.hpp"
 #include "troupe/actor.hpp"

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 #include <set>
 
-#include "durable/shard/restore_mark.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
 #include "examples/bank/bank.hpp"
 #include "tests/durable/testing/planted_bugs.hpp"
 #include "tests/durable/testing/ring_app.hpp"

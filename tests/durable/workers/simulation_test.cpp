@@ -8,7 +8,7 @@
 #include <set>
 
 #include "durable/encoding/value_codec.hpp"
-#include "durable/shard/driver.hpp"
+#include "durable/shard/driving/driver.hpp"
 #include "durable/workers/waiting_calls.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
 

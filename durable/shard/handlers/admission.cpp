@@ -1,0 +1,160 @@
+#include "durable/shard/handlers/admission.hpp"
+
+#include <string>
+
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/channels.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// The texts are replies of level 2, which all releases must share.
+class queues_of_level_2 {
+ public:
+  queues_of_level_2(const shard_write& w, bool is_call) : w_(w), is_call_(is_call) {}
+
+  [[nodiscard]] error check_messages(const actor_address& receiver) const {
+    const auto& status = w_.record.status;
+    const auto to = shard_of(receiver.type, receiver.key, status.place.count);
+    const auto limit = is_call_ ? w_.limits.message_bytes_soft : w_.limits.message_bytes_hard;
+    const auto queued =
+        to == status.place.index ? status.messages : load_channel(w_.batch, to).queued;
+    if (queued.bytes <= limit) return {};
+    return full(status.place.count == 1 ? "queued messages"
+                                        : "queued messages for shard " + std::to_string(to),
+                limit);
+  }
+
+  [[nodiscard]] error check_effects() const {
+    const auto limit = is_call_ ? w_.limits.effect_bytes_soft : w_.limits.effect_bytes_hard;
+    return w_.record.status.effects.bytes <= limit ? error{} : full("pending effects", limit);
+  }
+
+  [[nodiscard]] error check(const handler_run& run) const {
+    for (const auto& message : run.messages()) {
+      if (auto why = check_messages(message.actor); why.code != error_code::ok) return why;
+    }
+    return run.effect_bytes() == 0 ? error{} : check_effects();
+  }
+
+ private:
+  [[nodiscard]] error full(const std::string& what, std::uint64_t limit) const {
+    return {is_call_ ? error_code::overloaded : error_code::too_large,
+            "the app has more than " + std::to_string(limit) + " bytes of " + what,
+            {}};
+  }
+
+  const shard_write& w_;
+  bool is_call_;
+};
+
+error over_limit(const std::string& who, std::uint64_t limit, const char* what) {
+  return {error_code::overloaded,
+          who + " has more than " + std::to_string(limit) + " bytes of " + what,
+          {}};
+}
+
+std::string actor_text(const actor_address& actor) {
+  return "actor " + actor.type + '/' + actor.key;
+}
+
+error check_receiver(shard_write& w, const actor_address& receiver) {
+  const auto& status = w.record.status;
+  const auto to = shard_of(receiver.type, receiver.key, status.place.count);
+  if (to != status.place.index) {
+    const auto limit = w.limits.channel_bytes_soft;
+    if (status.outgoing.bytes <= limit || load_channel(w.batch, to).queued.bytes <= limit) {
+      return {};
+    }
+    return over_limit("shard " + std::to_string(to), limit, "messages waiting for it");
+  }
+  const auto limit = w.limits.message_bytes_soft;
+  if (status.backlogs.inboxes.bytes <= limit || backlog_of(w, receiver).inbox.bytes <= limit) {
+    return {};
+  }
+  return over_limit(actor_text(receiver), limit, "work in its inbox");
+}
+
+error check_shard(const shard_write& w) {
+  if (work_bytes(w.record.status) <= w.limits.work_bytes_soft) return {};
+  return over_limit("the shard", w.limits.work_bytes_soft, "waiting messages and effects");
+}
+
+}  // namespace
+
+error check_not_paused(shard_write& w, const actor_address& actor) {
+  if (w.record.status.backlogs.paused(pause_reason::by_operator).count == 0 ||
+      backlog_of(w, actor).pause != pause_reason::by_operator) {
+    return {};
+  }
+  return {error_code::overloaded, "an operator has paused " + actor_text(actor), {}};
+}
+
+error admit_call(shard_write& w, const handler_run& run) {
+  if (!w.has_level_3()) return queues_of_level_2(w, true).check(run);
+  if (run.sets_timers()) {
+    if (auto why = check_receiver(w, run.actor()); why.code != error_code::ok) return why;
+  }
+  if (run.messages().empty() && run.effect_bytes() == 0) return {};
+  const auto& own = backlog_of(w, run.actor());
+  if (!run.messages().empty() && own.message_bytes > w.limits.message_bytes_soft) {
+    return over_limit(actor_text(run.actor()), w.limits.message_bytes_soft, "unhandled messages");
+  }
+  if (run.effect_bytes() > 0 && own.effect_bytes > w.limits.effect_bytes_soft) {
+    return over_limit(actor_text(run.actor()), w.limits.effect_bytes_soft, "pending effects");
+  }
+  for (const auto& message : run.messages()) {
+    if (auto why = check_receiver(w, message.actor); why.code != error_code::ok) return why;
+  }
+  return check_shard(w);
+}
+
+error admit_to_inbox(shard_write& w, const actor_address& actor) {
+  auto why = check_not_paused(w, actor);
+  if (why.code == error_code::ok) why = check_receiver(w, actor);
+  return why.code == error_code::ok ? check_shard(w) : why;
+}
+
+error admit_retry(shard_write& w, const work_item& letter) {
+  if (w.has_level_3()) return check_shard(w);
+  const queues_of_level_2 queues(w, true);
+  return letter.kind == work_kind::effect ? queues.check_effects()
+                                          : queues.check_messages(letter.actor);
+}
+
+pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_item& item,
+                            std::uint64_t response_bytes, bool is_in_inbox) {
+  std::uint64_t sent = 0;
+  for (const auto& message : run.messages()) sent += size_of(message);
+  const auto taken = is_in_inbox && item.kind != work_kind::timer ? size_of(item) : 0;
+  if (sent > 0 || run.effect_bytes() > 0) {
+    const auto& own = backlog_of(w, item.actor);
+    const auto limit = w.limits.message_bytes_hard;
+    const bool is_own = item.kind != work_kind::response && item.sender == item.actor;
+    // Only the actor itself can drain its responses, so they stop only a handler that multiplies
+    // them.
+    const bool is_multiplying = item.kind == work_kind::response && run.results() > 1;
+    if ((own.message_bytes > limit && sent > (is_own ? taken : 0)) ||
+        (own.response_bytes > limit && is_multiplying) ||
+        (own.effect_bytes > w.limits.effect_bytes_hard && run.effect_bytes() > 0)) {
+      return pause_reason::own_sends;
+    }
+  }
+  // A response takes the place of its request.
+  const auto response =
+      item.kind != work_kind::request ? 0 : size_of(item) - item.payload.size() + response_bytes;
+  const bool is_full = work_bytes(w.record.status) > w.limits.work_bytes_hard;
+  return is_full && sent + run.effect_bytes() + response > taken ? pause_reason::shard_full
+                                                                 : pause_reason::none;
+}
+
+error admit_at_level_2(const shard_write& w, const handler_run& run, const work_item& item,
+                       std::uint64_t response_bytes) {
+  const queues_of_level_2 queues(w, false);
+  auto full = queues.check(run);
+  // A response counts only if it would grow the queue, so that requests can always drain it.
+  const bool is_growing = item.kind == work_kind::request && response_bytes > size_of(item);
+  return full.code == error_code::ok && is_growing ? queues.check_messages(item.sender) : full;
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,33 @@
+// admission: decides whether a handler that has returned may commit the work that it adds. Work is
+// rejected only where it enters: a call gets an error, and any other handler waits. The decisions
+// depend on stored byte counts alone, so all replicas reach the same. Independent of how work
+// waits.
+#pragma once
+
+#include <cstdint>
+
+#include "durable/shard/handlers/handler_run.hpp"
+
+namespace troupe::durable {
+
+/// Before a call's handler runs. Error: overloaded, if an operator has paused the actor.
+[[nodiscard]] error check_not_paused(shard_write& w, const actor_address& actor);
+/// After a call's handler has returned. Error: overloaded.
+[[nodiscard]] error admit_call(shard_write& w, const handler_run& run);
+/// For a dead letter that an operator retries. Error: overloaded.
+[[nodiscard]] error admit_retry(shard_write& w, const work_item& letter);
+
+/// Why the handler of `item` must run again later instead of committing. It never waits for
+/// a count that it does not raise, so a backlog that leads to no more work always drains.
+[[nodiscard]] pause_reason reason_to_wait(shard_write& w, const handler_run& run,
+                                          const work_item& item, std::uint64_t response_bytes,
+                                          bool is_in_inbox);
+
+/// Level 2 has no inboxes, and its limits apply to the shard's queues: one for effects, and one for
+/// the messages to each shard. A handler that adds to a full one fails. Error: too_large.
+[[nodiscard]] error admit_at_level_2(const shard_write& w, const handler_run& run,
+                                     const work_item& item, std::uint64_t response_bytes);
+/// For a call to a worker's actor. Error: overloaded.
+[[nodiscard]] error admit_to_inbox(shard_write& w, const actor_address& actor);
+
+}  // namespace troupe::durable

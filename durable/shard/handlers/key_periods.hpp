@@ -1,0 +1,37 @@
+// key_periods: the replies of calls with an idempotency key, from level 3 on. Keys that expire in
+// the same period share a prefix, so they need no index and are deleted together. Independent of
+// lanes, handlers and the rows of level 2.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/shard/storage/shard_write.hpp"
+
+namespace troupe::durable {
+
+struct idempotency_record {
+  std::uint64_t command_hash = 0;
+  std::string response{};
+};
+
+void fields(auto& f, codec::is<idempotency_record> auto& m) {
+  f("command_hash", m.command_hash);
+  f("response", m.response, codec::as::binary{});
+}
+
+/// What identifies a key within a period. `name` must contain the actor, the caller and the key.
+std::string period_key_id(const actor_address& actor, std::string_view name);
+
+/// Nullopt if the key is unknown or has expired.
+std::optional<idempotency_record> find_in_periods(const shard_write& w, std::string_view id);
+void store_in_period(shard_write& w, std::string_view id, idempotency_record record,
+                     std::uint64_t ttl_ms);
+/// Deletes the oldest period if it has ended.
+void expire_period(shard_write& w);
+
+[[nodiscard]] std::uint64_t keys_in_periods(const shard_record& shard);
+
+}  // namespace troupe::durable

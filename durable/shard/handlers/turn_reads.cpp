@@ -1,0 +1,142 @@
+#include "durable/shard/handlers/turn_reads.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "codec/checksum.hpp"
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/timer_table.hpp"
+#include "durable/shard/storage/item_keys.hpp"
+#include "durable/shard/types/held_items.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// Each item counts with the state, which its result may repeat.
+constexpr std::size_t turn_bytes_max = std::size_t{1} << 20U;
+constexpr std::size_t found_bytes_max = std::size_t{4} << 20U;
+
+turn turn_without_items(const run_scope& scope, const actor_address& actor) {
+  auto record = load_actor(scope.view, scope.shard, actor);
+  const auto& status = scope.shard.status;
+  const auto version = scope.running().version;
+  return {.basis = {.actor = actor,
+                    .revision = record.revision,
+                    .version = version,
+                    .cursor = scope.shard.cursor},
+          .state = std::move(record.state),
+          .state_version = std::min(record.version, version),  // nothing migrates backwards
+          .now_ms = status.now_ms,
+          .position = status.position};
+}
+
+turn_item item_for_worker(const state_view& view, work_item item) {
+  auto key = std::move(item.effect_key);
+  if (is_place_of_timer(item)) item = find_timer(view, item.actor, item.timer_name).value();
+  static_assert(static_cast<int>(work_kind::timer) == static_cast<int>(item_kind::timer));
+  return {item.kind == work_kind::call ? item_kind::call : static_cast<item_kind>(item.kind),
+          std::move(item.name),
+          std::move(item.payload),
+          std::move(item.failure),
+          std::move(item.sender),
+          std::move(item.caller),
+          std::move(item.kind == work_kind::timer ? item.timer_name : item.tag),
+          std::move(key),
+          item.time_ms,
+          std::move(item.trace)};
+}
+
+std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
+                              std::size_t payload_bytes_max, std::vector<held_work>& held) {
+  const auto own = find_backlog(scope.view, wanted.actor);
+  if (!own || !may_have_turn(*own)) return std::nullopt;
+  auto out = turn_without_items(scope, wanted.actor);
+  auto next = scope.earlier != nullptr ? find_next_item(scope.view, *scope.earlier, *own, out.state)
+                                       : next_item{};
+  if (!next.held.empty()) held.push_back({wanted.actor, std::move(next.held)});
+  if (!next.offset) return std::nullopt;
+  const bool is_single = own->first < wanted.single_until || *next.offset > 0;
+  const auto count = std::min<std::uint64_t>(own->inbox.count, is_single ? 1 : worker_items_max);
+  for (std::size_t bytes = 0; out.items.size() < count && bytes < payload_bytes_max &&
+                              bytes + out.items.size() * out.state.size() < turn_bytes_max;) {
+    auto item = item_in_inbox(scope.view, *own, *next.offset + out.items.size());
+    // The handler of an earlier item could make it obsolete, and it must then not run at all.
+    if (!out.items.empty() && may_become_obsolete(item)) break;
+    if (is_obsolete(scope.view, item)) return std::nullopt;
+    if (scope.earlier != nullptr && !lacked_for_item(scope.view, *scope.earlier, item).empty()) {
+      break;
+    }
+    bytes += out.items.emplace_back(item_for_worker(scope.view, std::move(item))).payload.size();
+  }
+  out.basis.first = own->first;
+  out.basis.items = static_cast<std::uint32_t>(out.items.size());
+  std::string keys;
+  for (const auto& item : out.items) keys += item.key;
+  out.basis.digest =
+      digest_of(out.state, has_lasting_keys(scope.shard.status) ? keys : out.items.back().key);
+  return out;
+}
+
+raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const actor_query& query) {
+  auto problem = check_own_address(scope, scope.active, query.actor);
+  if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
+  auto target =
+      check_request(scope.app, scope.running(), query.actor, query.name, query.message, true);
+  if (!target) return raft::unexpected(std::move(target).error());
+  found_turns out;
+  auto& read = out.turns.emplace_back(turn_without_items(scope, query.actor));
+  if (scope.earlier != nullptr) {
+    const auto lacked = lacked_for_state(*scope.earlier, query.actor.type, read.state);
+    if (!lacked.empty()) {
+      return raft::unexpected(
+          error{error_code::refused,
+                "version " + std::to_string(read.basis.version) + " does not know " + lacked,
+                {}});
+    }
+  }
+  read.basis.items = 1;
+  read.items.push_back({.kind = item_kind::query,
+                        .name = query.name,
+                        .payload = query.message,
+                        .caller = query.caller,
+                        .time_ms = read.now_ms});
+  return out;
+}
+
+found_turns actors_with_work(const run_scope& scope, const std::string& from) {
+  found_turns page;
+  if (scope.shard.status.backlogs.inboxes.count == 0) return page;
+  std::uint32_t rows = 0;
+  scope.view.scan(row_key(row_kind::backlog), from, [&](auto key, auto value) {
+    if (rows++ == page_items_max) {
+      page.next = key;
+      return false;
+    }
+    auto own = decode_row<backlog>(value);
+    if (may_have_turn(own)) page.listed.push_back(std::move(own.actor));
+    return true;
+  });
+  return page;
+}
+
+}  // namespace
+
+std::uint64_t digest_of(std::string_view state, std::string_view keys) {
+  return codec::checksum64(state, keys);
+}
+
+raft::expected<found_turns, error> read_turns(const run_scope& scope, const turn_search& search) {
+  if (search.query) return turn_of_query(scope, *search.query);
+  if (search.list_from) return actors_with_work(scope, *search.list_from);
+  found_turns out;
+  const auto bytes_max = search.bytes_max == 0
+                             ? found_bytes_max
+                             : std::min<std::size_t>(search.bytes_max, found_bytes_max);
+  for (std::size_t bytes = 0; out.searched < search.wanted.size() && bytes < bytes_max;) {
+    auto read = next_turn(scope, search.wanted[out.searched++], bytes_max, out.held);
+    if (read) bytes += out.turns.emplace_back(*std::move(read)).bytes();
+  }
+  return out;
+}
+
+}  // namespace troupe::durable

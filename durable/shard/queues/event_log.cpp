@@ -1,0 +1,124 @@
+#include "durable/shard/queues/event_log.hpp"
+
+#include <algorithm>
+
+#include "groups/index_margin.hpp"
+#include "persistence/big_endian.hpp"
+
+namespace troupe::durable {
+
+struct event_record {
+  std::uint64_t previous = 0;  ///< the actor has no event between that one and this one
+  std::string value{};
+};
+
+void fields(auto& f, codec::is<event_record> auto& m) {
+  f("previous", m.previous);
+  f("value", m.value, codec::as::binary{});
+}
+
+struct event_index_record {
+  actor_address actor{};
+  std::uint64_t bytes = 0;
+};
+
+void fields(auto& f, codec::is<event_index_record> auto& m) {
+  f("actor", m.actor);
+  f("bytes", m.bytes);
+}
+
+namespace {
+
+/// A poll's reply ends with the event that exceeds this.
+constexpr std::size_t poll_bytes_max = std::size_t{1} << 20U;
+
+std::string event_key(const actor_address& actor, std::uint64_t number) {
+  auto key = row_key(row_kind::event, actor);
+  append_number(key, number);
+  return key;
+}
+
+std::uint64_t oldest_event(const shard_record& shard) {
+  return shard.cursor.event - shard.status.events.count;
+}
+
+void drop_oldest_event(shard_write& w) {
+  const auto number = oldest_event(w.record);
+  const auto index_key = row_key(row_kind::event_index, number);
+  const auto index = get_row<event_index_record>(w.batch, index_key);
+  w.batch.erase(event_key(index.actor, number));
+  w.batch.erase(index_key);
+  remove_from(w.record.status.events, index.bytes);
+}
+
+}  // namespace
+
+bool is_in_history(const state_view& view, const shard_record& shard, const event_cursor& cursor) {
+  const auto end = cursor.epoch == shard.cursor.epoch
+                       ? shard.cursor
+                       : find_row<event_cursor>(view, row_key(row_kind::epoch, cursor.epoch));
+  return end && end->history == cursor.history && cursor.event <= end->event;
+}
+
+bool starts_epoch(const shard_record& shard, const command& entry) {
+  const auto index = entry.index.value();
+  return entry.term.value() != shard.last_term || index <= shard.last_index ||
+         index - shard.last_index >= groups::index_margin;
+}
+
+void begin_epoch(shard_write& w, std::uint64_t history) {
+  auto& cursor = w.record.cursor;
+  w.batch.put(row_key(row_kind::epoch, cursor.epoch), encode_fields(cursor));
+  if (cursor.epoch >= w.limits.epochs_max) {
+    w.batch.erase(row_key(row_kind::epoch, cursor.epoch - w.limits.epochs_max));
+  }
+  ++cursor.epoch;
+  cursor.history = history;
+}
+
+void append_event(shard_write& w, const actor_address& actor, actor_record& owner,
+                  std::string value) {
+  const auto number = w.record.cursor.event++;
+  const auto bytes = row_overhead_bytes + actor.type.size() + actor.key.size() + value.size();
+  w.batch.put(event_key(actor, number),
+              encode_fields(event_record{owner.last_event, std::move(value)}));
+  w.batch.put(row_key(row_kind::event_index, number),
+              encode_fields(event_index_record{actor, bytes}));
+  owner.last_event = number;
+  add_to(w.record.status.events, bytes);
+  while (w.record.status.events.bytes > w.limits.event_bytes_max) drop_oldest_event(w);
+}
+
+poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
+                       const event_filter& select) {
+  const auto owner = load_actor(view, shard, query.actor);
+  poll_reply out{.cursor = shard.cursor, .revision = owner.revision};
+  if (!query.after) return out;
+  out.is_expired = !is_in_history(view, shard, *query.after);
+  const auto from = std::max<std::uint64_t>(query.after->event, 1);
+  if (out.is_expired || owner.last_event < from) return out;
+
+  auto newest_unread = owner.last_event;  // a bound on the events before the first one read
+  std::size_t bytes = 0;
+  const auto prefix = row_key(row_kind::event, query.actor);
+  const auto start = event_key(query.actor, std::max(from, oldest_event(shard)));
+  view.scan(prefix, start, [&](std::string_view key, std::string_view value) {
+    auto event = decode_row<event_record>(value);
+    newest_unread = std::min(newest_unread, event.previous);
+    if (select && !select(event.value)) return true;
+    auto after = shard.cursor;
+    after.event = persistence::read_big_endian<std::uint64_t>(key, prefix.size()) + 1;
+    bytes += event.value.size();
+    out.events.push_back({std::move(event.value), after});
+    if (out.events.size() < query.limit && bytes < poll_bytes_max) return true;
+    out.cursor = after;
+    return false;
+  });
+  // Dropping the events of other actors does not expire a cursor.
+  if (from < oldest_event(shard) && newest_unread >= from) {
+    return {.is_expired = true, .cursor = shard.cursor, .revision = owner.revision};
+  }
+  return out;
+}
+
+}  // namespace troupe::durable

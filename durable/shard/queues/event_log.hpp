@@ -1,0 +1,33 @@
+// event_log: a shard's most recent events, and the cursors into them. A reader gets every event of
+// an actor in order, or learns that its cursor has expired. Independent of what events mean.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "durable/shard/storage/shard_write.hpp"
+
+namespace troupe::durable {
+
+/// Whether history may have been lost since the shard's last entry: in a new term, or in a restore.
+bool starts_epoch(const shard_record& shard, const command& entry);
+
+/// Ends the current epoch. A cursor from an entry that the history does not contain has either an
+/// unknown `history` or an event beyond the end of its epoch.
+void begin_epoch(shard_write& w, std::uint64_t history);
+
+/// Drops the oldest events above the limit. Updates `owner.last_event`.
+void append_event(shard_write& w, const actor_address& actor, actor_record& owner,
+                  std::string value);
+
+/// May change an event's value. Returns false to leave the event out.
+using event_filter = std::function<bool(std::string& value)>;
+
+poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
+                       const event_filter& select = {});
+
+/// False for a cursor from a history that a restore or rescue has lost.
+bool is_in_history(const state_view& view, const shard_record& shard, const event_cursor& cursor);
+
+}  // namespace troupe::durable

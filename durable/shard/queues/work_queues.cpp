@@ -1,0 +1,116 @@
+#include "durable/shard/queues/work_queues.hpp"
+
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/channels.hpp"
+
+namespace troupe::durable {
+
+outbox::outbox(shard_write& w) : w_(w), stored_(messages_of_level_2(w.record.status)) {}
+
+void outbox::push(work_item message) {
+  const auto& place = w_.record.status.place;
+  const auto to = shard_of(message.actor.type, message.actor.key, place.count);
+  if (to != place.index) return add_outgoing(w_, to, std::move(message));
+  add_to(w_.record.status.messages, size_of(message));
+  unstored_.push_back(std::move(message));
+}
+
+work_item outbox::pop() {
+  work_item message;
+  if (stored_ > 0) {
+    const auto key = row_key(row_kind::message, w_.record.first_message++);
+    message = get_row<work_item>(w_.batch, key);
+    w_.batch.erase(key);
+    --stored_;
+  } else {
+    message = std::move(unstored_.front());
+    unstored_.pop_front();
+  }
+  has_popped_ = true;
+  remove_from(w_.record.status.messages, size_of(message));
+  return message;
+}
+
+void outbox::store() {
+  if (stored_ == 0 && w_.has_level_3()) {
+    while (!empty()) add_to_inbox(w_, pop());
+    return;
+  }
+  auto& oldest_ms = w_.record.status.oldest_message_ms;
+  if (stored_ == 0) {
+    oldest_ms = unstored_.empty() ? 0 : unstored_.front().time_ms;
+  } else if (has_popped_) {
+    const auto head = row_key(row_kind::message, w_.record.first_message);
+    oldest_ms = get_row<work_item>(w_.batch, head).time_ms;
+  }
+  for (const auto& message : unstored_) {
+    w_.batch.put(row_key(row_kind::message, w_.record.first_message + stored_++),
+                 encode_fields(message));
+  }
+  unstored_.clear();
+}
+
+void add_undeclared_result(shard_write& w, const effect_result& result) {
+  w.batch.put(row_key(row_kind::undeclared_result, result.effect.id), encode_fields(result));
+  add_to(w.record.status.messages, size_of(result.effect) + result.value.size());
+  ++w.record.status.backlogs.undeclared_results;
+}
+
+effect_result take_undeclared_result(shard_write& w) {
+  const auto row = first_row(w.batch, row_kind::undeclared_result, 0);
+  if (!row) throw std::runtime_error("a shard row is missing");
+  auto result = decode_row<effect_result>(row->second);
+  w.batch.erase(row->first);
+  remove_from(w.record.status.messages, size_of(result.effect) + result.value.size());
+  --w.record.status.backlogs.undeclared_results;
+  return result;
+}
+
+void add_effect(shard_write& w, const work_item& effect) {
+  charge(w, effect);
+  expect_result(w, effect.actor);
+  w.batch.put(row_key(row_kind::effect, effect.id), encode_fields(effect));
+  add_to(w.record.status.effects, size_of(effect));
+  w.record.status.last_effect_id = effect.id;
+}
+
+void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_retry) {
+  failed.dead_letter_id = w.take_id();
+  failed.failed_ms = w.now_ms();
+  failed.reason = std::move(reason);
+  failed.can_retry = can_retry;
+  w.batch.put(row_key(row_kind::dead_letter, failed.dead_letter_id), encode_fields(failed));
+  add_to(w.record.status.dead_letters, size_of(failed));
+  ++w.summary.dead_letters_added;
+
+  const auto is_full = [&] {
+    return w.record.status.dead_letters.bytes > w.limits.dead_letter_bytes_max;
+  };
+  if (!is_full()) return;
+  const auto start = row_key(row_kind::dead_letter, w.record.first_dead_letter);
+  w.batch.scan(row_key(row_kind::dead_letter), start, [&](auto key, auto value) {
+    w.record.first_dead_letter = number_in(key) + 1;
+    remove_dead_letter(w, decode_row<work_item>(value), false);
+    ++w.record.status.dead_letters_dropped;
+    ++w.summary.dead_letters_dropped;
+    return is_full();
+  });
+}
+
+std::optional<work_item> find_work(const state_view& view, row_kind kind, std::uint64_t id) {
+  return find_row<work_item>(view, row_key(kind, id));
+}
+
+void remove_effect(shard_write& w, const work_item& effect) {
+  w.batch.erase(row_key(row_kind::effect, effect.id));
+  remove_from(w.record.status.effects, size_of(effect));
+  refund(w, effect);
+}
+
+void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried) {
+  if (letter.kind == work_kind::response && !is_retried) settle_result(w, letter.actor);
+  w.batch.erase(row_key(row_kind::dead_letter, letter.dead_letter_id));
+  remove_from(w.record.status.dead_letters, size_of(letter));
+}
+
+}  // namespace troupe::durable

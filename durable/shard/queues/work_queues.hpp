@@ -1,0 +1,70 @@
+// work_queues: a shard's outbox, pending effects and dead letters. Independent of handlers; the
+// caller enforces the limits of the outbox and of effects.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+#include "durable/shard/storage/shard_write.hpp"
+
+namespace troupe::durable {
+
+/// The messages that one entry sends to this shard's actors, first in, first out. A message that
+/// the same entry sends and takes is never written. The others go to their receivers' inboxes.
+///
+/// At level 2 they go to one queue for the whole shard instead. So they do at level 3 while that
+/// queue is not empty, because they must not overtake it.
+class outbox {
+ public:
+  explicit outbox(shard_write& w);
+
+  [[nodiscard]] bool empty() const { return stored_ == 0 && unstored_.empty(); }
+  /// How many messages from earlier entries are left in the shard's queue.
+  [[nodiscard]] std::uint64_t stored() const { return stored_; }
+  /// A message for another shard's actor goes to that channel instead.
+  void push(work_item message);
+  /// The outbox must not be empty.
+  work_item pop();
+  /// Writes the remaining messages. Call it once, at the end of the entry.
+  void store();
+
+ private:
+  shard_write& w_;
+  std::uint64_t stored_;
+  bool has_popped_ = false;
+  std::deque<work_item> unstored_;
+};
+
+/// How an effect has ended.
+struct effect_result {
+  work_item effect{};
+  error failure{};
+  std::string value{};
+  bool is_rejection = false;
+  bool is_cancelled = false;
+};
+
+void fields(auto& f, codec::is<effect_result> auto& m) {
+  f("failure", m.failure, as_error{});
+  f("value", m.value, codec::as::binary{});
+  f("is_rejection", m.is_rejection);
+  f("is_cancelled", m.is_cancelled);
+  f("effect", m.effect);
+}
+
+/// Keeps a result until the schema says whether its actor has a handler for it.
+void add_undeclared_result(shard_write& w, const effect_result& result);
+/// There must be one.
+effect_result take_undeclared_result(shard_write& w);
+
+void add_effect(shard_write& w, const work_item& effect);
+/// Drops the oldest dead letters above the limit.
+void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_retry);
+
+/// `kind` is row_kind::effect or row_kind::dead_letter.
+std::optional<work_item> find_work(const state_view& view, row_kind kind, std::uint64_t id);
+void remove_effect(shard_write& w, const work_item& effect);
+void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried);
+
+}  // namespace troupe::durable

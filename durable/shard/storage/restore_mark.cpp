@@ -1,0 +1,39 @@
+#include "durable/shard/storage/restore_mark.hpp"
+
+namespace troupe::durable {
+namespace {
+
+void store_restore_mark(shard_write& w, const restore_mark& mark) {
+  w.record.status.restore = mark;
+  w.batch.put(row_key(row_kind::restore), encode_fields(mark));
+}
+
+}  // namespace
+
+restore_mark load_restore_mark(const state_view& view) {
+  return find_row<restore_mark>(view, row_key(row_kind::restore)).value_or(restore_mark{});
+}
+
+void mark_restore(shard_write& w, const restore_mark& wanted) {
+  const auto number = w.record.status.restore.number;
+  const bool is_next = wanted.is_unfinished ? wanted.number > number : wanted.number == number;
+  if (is_next) store_restore_mark(w, wanted);
+}
+
+bool is_from_discarded_history(const shard_status& receiver, const receive_command& batch) {
+  return batch.restore < receiver.restore.number;
+}
+
+void adopt_restore(shard_write& w, const receive_command& batch) {
+  if (batch.restore > w.record.status.restore.number) store_restore_mark(w, {batch.restore});
+}
+
+error unfinished_restore(const std::string& app) {
+  return {error_code::refused,
+          "the restore of app " + app +
+              " is unfinished, so its shards may hold data of different times. Wait for it, or if "
+              "its node is lost, run: troupectl restore --replace FILE",
+          {}};
+}
+
+}  // namespace troupe::durable

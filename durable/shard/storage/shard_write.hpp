@@ -1,0 +1,74 @@
+// shard_write: what the parts of a shard share while one entry is applied.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "durable/shard/storage/commit_summary.hpp"
+#include "durable/shard/storage/limits.hpp"
+#include "durable/shard/storage/rows.hpp"
+
+namespace troupe::durable {
+
+class decoded_actors;
+struct schema;
+class unrecorded_row_types;
+
+/// Returns `next_id` and advances it, so that no two shards issue the same ID; see shard_of_id().
+inline std::uint64_t take_id(std::uint64_t& next_id, const shard_place& place) {
+  return std::exchange(next_id, next_id + place.count);
+}
+
+/// A backlog row that the entry has read; see backlogs.hpp.
+struct loaded_backlog {
+  backlog row{};
+  bool is_stored = false;
+  bool is_changed = false;
+};
+
+struct shard_write {
+  state_batch& batch;
+  const shard_limits& limits;
+  shard_record record;       ///< written once, at the end of the entry
+  commit_summary summary{};  ///< discarded if the entry is rejected
+  // Also written at the end.
+  std::map<actor_address, loaded_backlog> backlogs{};
+  /// The bytes that other shards' actors have added to this shard's inboxes, less those that left.
+  std::map<actor_address, std::int64_t> remote_charges{};
+  unrecorded_row_types* unrecorded = nullptr;  ///< this replica's; not part of the state
+  decoded_actors* decoded = nullptr;           ///< likewise
+  std::uint64_t (*handler_clock)() = nullptr;  ///< only for handler_report::elapsed_ms
+  bool has_workers = false;
+  std::string_view entry_id{};      ///< see run_scope
+  const schema* earlier = nullptr;  ///< likewise
+
+  [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
+  [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
+  std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }
+};
+
+/// Rejects an entry or a query.
+inline reply failed_reply(error_code code, std::string message) {
+  auto rejected = reply::refused(std::move(message));
+  rejected.code = code;
+  return rejected;
+}
+
+inline reply failed_reply(error failure) {
+  return failed_reply(failure.code, std::move(failure.message));
+}
+
+inline void add_to(queue_size& queue, std::uint64_t bytes) {
+  ++queue.count;
+  queue.bytes += bytes;
+}
+
+inline void remove_from(queue_size& queue, std::uint64_t bytes) {
+  --queue.count;
+  queue.bytes -= bytes;
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,69 @@
+#include "durable/shard/types/held_items.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "durable/encoding/unknown_fields.hpp"
+#include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/timer_table.hpp"
+#include "durable/shard/types/result_check.hpp"
+#include "durable/turns.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// An item that overtakes others rewrites their rows.
+constexpr std::uint64_t overtaken_bytes_max = std::uint64_t{4} << 20U;
+
+}  // namespace
+
+std::string lacked_for_item(const state_view& view, const schema& earlier, const work_item& item) {
+  if (is_place_of_timer(item)) {
+    return lacked_for_item(view, earlier, find_timer(view, item.actor, item.timer_name).value());
+  }
+  const bool is_response = item.kind == work_kind::response;
+  const auto& type = is_response ? item.sender.type : item.actor.type;
+  auto name = "handler " + type + '.' + item.name;
+  const auto handler = find_handler(earlier, type, item.name);
+  if (!handler) return name;
+  if (item.failure.code != error_code::ok) return {};
+  const auto found =
+      known_part_of(earlier, is_response ? (*handler)->result : (*handler)->message, item.payload);
+  if (found.has_unknown_name) return "an enum value for " + name;
+  return found.has_unknown_field && !is_response ? "a parameter of " + name : "";
+}
+
+std::string lacked_for_state(const schema& earlier, const std::string& type,
+                             std::string_view state) {
+  const auto known = earlier.actors.find(type);
+  if (known == earlier.actors.end()) return "the actor type " + type;
+  if (state.empty() || !known_part_of(earlier, known->second.state, state).has_unknown_name) {
+    return {};
+  }
+  return "an enum value in the state of " + type;
+}
+
+next_item find_next_item(const state_view& view, const schema& earlier, const backlog& of,
+                         std::string_view state) {
+  next_item found{std::nullopt, lacked_for_state(earlier, of.actor.type, state)};
+  if (!found.held.empty()) return found;
+  std::set<actor_address> held_senders;
+  const auto count = std::min<std::uint64_t>(of.inbox.count, worker_items_max);
+  std::uint64_t bytes = 0;
+  for (std::uint32_t offset = 0; offset < count && bytes < overtaken_bytes_max; ++offset) {
+    const auto item = item_in_inbox(view, of, offset);
+    bytes += size_of(item);
+    if (is_obsolete(view, item)) {
+      if (offset == 0) return {};  // the shard discards it
+      continue;
+    }
+    if (held_senders.contains(item.sender)) continue;
+    auto lacked = lacked_for_item(view, earlier, item);
+    if (lacked.empty()) return {offset, std::move(found.held)};
+    if (found.held.empty()) found.held = std::move(lacked);
+    if (!item.sender.type.empty()) held_senders.insert(item.sender);
+  }
+  return found;
+}
+
+}  // namespace troupe::durable

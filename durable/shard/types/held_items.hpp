@@ -1,0 +1,32 @@
+// held_items: after an app has gone back to an earlier version, finds the inbox items that this
+// version cannot run. They stay in the inbox, and later items overtake them. Writes nothing.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/encoding/schema.hpp"
+#include "durable/shard/storage/rows.hpp"
+
+namespace troupe::durable {
+
+struct next_item {
+  /// Of the first item that may run. None if all of the first worker_items_max are held.
+  std::optional<std::uint32_t> offset = 0;
+  std::string held{};  ///< what the version lacks, such as "handler Cart.audit"; empty if nothing
+};
+
+/// An item is held if `earlier` lacks its handler, one of its parameters or a name of an enum in
+/// it or in the actor's state. So is each later item of the same sender, to keep their order.
+next_item find_next_item(const state_view& view, const schema& earlier, const backlog& of,
+                         std::string_view state);
+
+/// What `earlier` lacks for this item; empty if nothing.
+std::string lacked_for_item(const state_view& view, const schema& earlier, const work_item& item);
+/// Likewise for an actor's type and state. `state` is empty if the actor does not exist.
+std::string lacked_for_state(const schema& earlier, const std::string& type,
+                             std::string_view state);
+
+}  // namespace troupe::durable

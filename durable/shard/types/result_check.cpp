@@ -1,0 +1,105 @@
+#include "durable/shard/types/result_check.hpp"
+
+#include "durable/app_definition.hpp"
+#include "durable/encoding/schema_lookup.hpp"
+#include "durable/protocol_fields.hpp"
+#include "durable/shard/queues/schedule.hpp"
+
+namespace troupe::durable {
+namespace {
+
+error check_named(std::string_view name, const schema& active, const schema_type& type,
+                  std::string_view bytes) {
+  auto why = check_value(active, type, bytes);
+  if (why.code != error_code::ok) why.message.insert(0, std::string(name) + ": ");
+  return why;
+}
+
+error check_message(const schema& active, std::string_view type, const worker_action& action) {
+  const auto handler = find_handler(active, type, action.name);
+  if (!handler) return handler.error();
+  if ((*handler)->is_query) {
+    return {error_code::invalid_argument, "name: " + action.name + " is a query", {}};
+  }
+  return check_named("params", active, (*handler)->message, action.payload);
+}
+
+error first_of(const error& first, const error& second) {
+  return first.code == error_code::ok ? second : first;
+}
+
+}  // namespace
+
+raft::expected<const schema_handler*, error> find_handler(const schema& active,
+                                                          std::string_view type,
+                                                          std::string_view name) {
+  const auto actor = find_actor(active, type);
+  if (!actor) return raft::unexpected(actor.error());
+  const auto& handlers = (*actor)->handlers;
+  if (const auto found = handlers.find(name); found != handlers.end()) return &found->second;
+  return raft::unexpected(
+      error{error_code::invalid_argument,
+            "handler '" + printable(name) + "' is unknown; those of " + std::string(type) +
+                " are: " + list_names(handlers, [](const schema_handler&) { return true; }),
+            {}});
+}
+
+std::string schedule_of(const worker_action& timer) {
+  if (timer.every_ms != 0) return "every " + std::to_string(timer.every_ms) + " ms";
+  return timer.cron.empty() ? "" : "cron " + timer.cron;
+}
+
+error check_action(const schema& active, std::string_view type, const worker_action& action) {
+  switch (action.kind) {
+    case action_kind::send:
+    case action_kind::request:
+      return first_of(check_key("the receiver's key", action.to.key),
+                      check_message(active, action.to.type, action));
+    case action_kind::set_timer:
+      if (const auto schedule = schedule_of(action); !schedule.empty()) {
+        if (const auto due = next_due_ms(schedule, 0, 0); !due) return due.error();
+      }
+      return first_of(check_key("the timer's name", action.label),
+                      check_message(active, type, action));
+    case action_kind::cancel_timer:
+      return check_key("the timer's name", action.label);
+    case action_kind::publish: {
+      const auto actor = find_actor(active, type);
+      if (!actor) return actor.error();
+      if ((*actor)->event.kind == type_kind::nothing) {
+        return {error_code::invalid_argument, "event: " + std::string(type) + " declares none", {}};
+      }
+      return check_named("event", active, (*actor)->event, action.payload);
+    }
+    case action_kind::destroy:
+      break;
+  }
+  return {};
+}
+
+error check_result(const schema& active, std::string_view type, std::string_view handler,
+                   const item_result& given) {
+  const auto actor = find_actor(active, type);
+  if (!actor) return actor.error();
+  error why;
+  if (!handler.empty()) {
+    const auto found = find_handler(active, type, handler);
+    why = found ? check_named("value", active, (*found)->result, given.value) : found.error();
+  }
+  if (why.code == error_code::ok && !given.state.empty()) {
+    why = check_named("state", active, (*actor)->state, given.state);
+  }
+  for (auto at = given.actions.begin(); why.code == error_code::ok && at != given.actions.end();
+       ++at) {
+    why = check_action(active, type, *at);
+  }
+  return why;
+}
+
+/// Not invalid_argument, which would blame the caller's message.
+error invalid_result(const error& fault) {
+  const auto code = fault.code == error_code::too_large ? fault.code : error_code::refused;
+  return as_final({code, "the handler's result is invalid: " + fault.message, {}});
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,68 @@
+// type_options: keeps what the stored schema's options derive from each actor: its index rows, its
+// row in the idle index, and the counts of workflow runs (docs/specification/actor-format.md). It
+// also sends start messages. Independent of handlers and of the program's own schema. Needs level
+// 3.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "durable/encoding/schema.hpp"
+#include "durable/shard/storage/shard_write.hpp"
+
+namespace troupe::durable {
+
+struct field_index {
+  std::string field{};
+  std::uint64_t id = 0;  ///< a field that is indexed again gets a new one
+  bool is_filled = false;
+};
+
+/// The options that the shard applies to one actor type.
+struct type_options {
+  std::vector<field_index> indexes{};
+  std::uint64_t expiry_ms = 0;
+  bool is_workflow = false;
+  /// The actors from this key on may have been stored under earlier options.
+  std::optional<std::string> fill_from{};
+};
+
+void fields(auto& f, codec::is<field_index> auto& m) {
+  f("field", m.field);
+  f("id", m.id);
+  f("is_filled", m.is_filled);
+}
+
+void fields(auto& f, codec::is<type_options> auto& m) {
+  f("indexes", m.indexes, codec::as::list{actor_indexes_max, "index", codec::as::tuple{3}});
+  f("expiry_ms", m.expiry_ms);
+  f("is_workflow", m.is_workflow);
+  f("fill_from", m.fill_from, codec::as::optional{codec::as::plain{}});
+}
+
+/// Whether the schema has an option that needs level 3.
+bool has_options(const schema& described);
+/// Names a field type that a replica at level 2 may misread, so that the schema cannot be declared
+/// there. Options can: older replicas ignore them, and newer ones wait for level 3.
+std::optional<std::string> level_3_type_of(schema described);
+/// Without any, unless shard_record::has_options.
+type_options load_options(const state_view& view, const shard_record& shard, std::string_view type);
+
+/// Once for each stored schema. Returns the start messages that are new and for this shard.
+std::vector<work_item> adopt_options(shard_write& w, const schema& active);
+/// Applies changed options to some of the actors that were stored before.
+void fill_options(shard_write& w, const schema& active);
+
+/// Call it before `record` is written or erased; it sets that record's derived fields. An empty
+/// state stands for an actor that does not exist.
+void update_derived(shard_write& w, const schema& active, const type_options& options,
+                    const actor_address& actor, actor_record& record, std::string_view old_state,
+                    std::string_view new_state);
+
+/// Some actors that have been idle for their type's expiry. The caller must delete them.
+std::vector<actor_address> take_idle_actors(shard_write& w);
+
+}  // namespace troupe::durable
