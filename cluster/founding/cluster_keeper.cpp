@@ -11,6 +11,7 @@
 #include "cluster/founding/founding_file.hpp"
 #include "cluster/founding/founding_messages.hpp"
 #include "cluster/founding/legacy_probe.hpp"
+#include "cluster/founding/publish_founding.hpp"
 #include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
@@ -373,14 +374,9 @@ class keeper {
       // Until it is founded, the directory leaves no trace on disk or on older nodes.
       const bool is_wanted = record.is_registered && id != placement::directory_group;
       if (record.founded || (waits && is_wanted)) status.start = founder_.start_of(id);
-      const auto entry = node_.groups->find(id);
-      const bool has_changed = table().set_founding(id, std::move(status));
-      if (!entry) continue;
-      if (!record.founded && is_wanted && unfounded_.size() < legacy_probes_max) {
-        unfounded_.push_back(entry);
-      }
-      const auto member = has_changed ? entry->actor() : std::nullopt;
-      if (member) actors::send(*member, actors::due{});
+      publish_founding(table(), *node_.groups, id, std::move(status));
+      if (record.founded || !is_wanted || unfounded_.size() >= legacy_probes_max) continue;
+      if (auto entry = node_.groups->find(id)) unfounded_.push_back(std::move(entry));
     }
   }
 
