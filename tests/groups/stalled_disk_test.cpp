@@ -77,4 +77,32 @@ TEST_CASE("a leader whose disk is slow but works, or that is to be patient, goes
   CHECK(g.node.figures->made_way == 0);
 }
 
+TEST_CASE("an idle leader proposes the feature level again after a stalled write") {
+  impatient_group g;
+  // A sole voter sets no timer for heartbeats.
+  const groups::replica_start alone{raft::make_configuration({raft::node_id{1}}), false, false,
+                                    true};
+  g.node.facts->nodes->set_founding(codec::group_id_of("orders"), {alone, true});
+  g.start();
+  REQUIRE(g.t.pass_until([&] {
+    g.sync();
+    return !g.status().core.applied.is_none();
+  }));
+  g.t.pass(2s);
+  const auto before = g.status().core.last;
+
+  g.watch->begin(g.t.now());
+  g.t.pass(150ms);
+  g.node.facts->nodes->agreed(codec::group_level::level_2);
+  actors::send(*g.member, actors::peer_lost{raft::node_id{2}});
+  g.t.pass(150ms);
+  REQUIRE(g.status().core.last == before);
+
+  g.watch->end();
+  g.t.pass(2s);
+  REQUIRE(g.status().core.last > before);
+  g.sync();
+  CHECK(g.status().level == codec::group_level::level_2);
+}
+
 }  // namespace stalled_disk_test
