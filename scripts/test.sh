@@ -13,6 +13,14 @@ BUILD_FAILURES_MAX=0
 # The number in an attribute of the first line that has it: junit_number FILE ATTRIBUTE.
 junit_number() { sed -n "s/.*[[:space:]]$2=\"\([0-9]*\)\".*/\1/p" "$1" | head -n 1; }
 
+# failed_assertions CTEST_LOG: the first ones, each with its test, file, line and expression.
+failed_assertions() {
+  awk '/^[0-9]+\/[0-9]+ Test: / { name = $0 }
+       /^[^ ]+:[0-9]+: FAILED:$/ { print name; left = 6 }
+       /^$/ { left = 0 }
+       left-- > 0 { print substr($0, 1, 300) }' "$1" | head -n 40
+}
+
 # run_ctest PRESET [CTEST ARGUMENT…]: leaves out the tests that match EXCLUDED, and the programs
 # that are not built, which try_build has counted.
 run_ctest() {
@@ -32,6 +40,8 @@ run_ctest() {
   failed=$(($(junit_number "$results" failures) + $(junit_number "$results" disabled)))
   failed=$((failed + $(junit_number "$results" skipped)))  # as when its program is missing
   count $((all - failed)) "$failed"
+  [ "$failed" -eq 0 ] ||
+    failed_assertions "${results%/*}/Testing/Temporary/LastTest.log" >>"$RESULTS/tracebacks"
   [ "$all" -gt 0 ] || [ -s "$RESULTS/unbuilt" ] || count 0 1
 }
 
