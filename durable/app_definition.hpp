@@ -76,6 +76,7 @@ struct handler_input {
   /// The version that stored the state, if it is older than the active one; otherwise 0. The
   /// actor's migrate() then runs first, with the same backend, also before a query.
   std::uint32_t migrate_from = 0;
+  bool has_thrown = false;  ///< see work_item::has_thrown()
 };
 
 struct handler_output {
@@ -172,6 +173,7 @@ class context_backend {
   [[nodiscard]] virtual const std::string& caller() const = 0;
   [[nodiscard]] virtual std::uint32_t version() const = 0;
   [[nodiscard]] virtual bool has_level_3() const = 0;
+  [[nodiscard]] virtual bool has_level_4() const = 0;
   /// The stored schema, which is the same on all replicas, unlike the program's.
   [[nodiscard]] virtual const schema& active_schema() const = 0;
   /// Of the message, request or response that is being handled; otherwise null.
@@ -205,6 +207,8 @@ class context_backend {
                                      std::string key) = 0;
   virtual void cancel_effect(std::uint64_t id) = 0;
   virtual void publish(std::string event) = 0;
+  /// Reports a failure that has no other place. It cannot be retried. Needs level 4.
+  virtual void add_dead_letter(std::string_view name, std::string why) = 0;
   virtual void destroy() = 0;
 
   /// Before each access but an erase. Throws if the table has another row type.

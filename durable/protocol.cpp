@@ -115,7 +115,7 @@ void fields(auto& f, codec::is<row_type_command> auto& m) {
 }
 
 void fields(auto& f, codec::is<control_command> auto& m) {
-  f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::cancel_timer)});
+  f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::retry_run)});
   f("actor", m.actor);
   f("timer", m.timer);
 }
@@ -374,6 +374,10 @@ std::optional<operation> operation_of(std::string_view request) {
 codec::group_level level_of(const shard_command& command) {
   const auto* const declare = std::get_if<declare_command>(&command);
   if (declare != nullptr && declare->by) return codec::group_level::level_4;
+  const auto* const control = std::get_if<control_command>(&command);
+  if (control != nullptr && control->action >= actor_action::terminate_run) {
+    return codec::group_level::level_4;
+  }
   const auto is_new_kind = [](const channel_message& message) {
     return message.item && (message.item->kind > work_kind::effect ||
                             message.item->has_deadline() || optional_fields_of(*message.item) > 1);

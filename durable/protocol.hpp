@@ -177,6 +177,11 @@ struct work_item {
   std::string caller{};     ///< of a call
   std::string reply_row{};  ///< the key of a call's lane or idempotency row, if it has one
 
+  /// From level 4, a response to a request whose handler has failed has `can_retry`: unlike a
+  /// rejection, that is a bug, and the request can be repeated after a fix.
+  [[nodiscard]] bool has_thrown() const {
+    return kind == work_kind::response && can_retry && dead_letter_id == 0;
+  }
   /// A request with a deadline, and each response to it, has deadline_mark as its timer_name.
   [[nodiscard]] bool has_deadline() const {
     return kind != work_kind::timer && !timer_name.empty();
@@ -294,9 +299,13 @@ enum class actor_action : std::uint8_t {
   resume = 1,
   /// Removes what is in the inbox now. A requester gets an error for each request or response.
   purge = 2,
-  /// Deletes the state, tables, timers and inbox, and ends a pause. Pending effects continue.
+  /// Deletes the state, tables, timers and inbox, and ends a pause. Pending effects continue. From
+  /// level 4, a workflow's run is terminated first.
   erase = 3,
   cancel_timer = 4,
+  // These are for a workflow's run, and need level 4. Error: refused, with the reason.
+  terminate_run = 5,  ///< ends it as failed, with its steps and children
+  retry_run = 6,      ///< continues a failed one
 };
 
 /// Error: invalid_argument, for an unknown type or timer, or an actor of another shard.

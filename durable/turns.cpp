@@ -24,13 +24,23 @@ void fields(auto& f, codec::is<wanted_turn> auto& m) {
   f("single_until", m.single_until);
 }
 
+void fields(auto& f, codec::is<wanted_run> auto& m) {
+  f("run", m.run);
+  f("absent", m.absent);
+}
+
 void fields(auto& f, codec::is<turn_search> auto& m) {
   f("wanted", m.wanted, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
   f("query", m.query, codec::as::optional{codec::as::tuple{5}});
   f("list_from", m.list_from, codec::as::optional{codec::as::binary{}});
-  if (!final_part(f, m.bytes_max != 0)) return;
+  if (!final_part(f, m.bytes_max != 0 || m.is_for_runs())) return;
   f("bytes_max", m.bytes_max);
-  f.require(m.bytes_max != 0, "bytes_max: must be left out if it is 0");
+  if (!final_part(f, m.is_for_runs())) {
+    return f.require(m.bytes_max != 0, "bytes_max: must be left out if it is 0");
+  }
+  f("runs", m.runs, codec::as::list{read_turns_max, "run", codec::as::tuple{3}});
+  f("queue", m.queue, codec::as::optional{codec::as::at_most{UINT64_MAX - 1}});
+  f.require(m.is_for_runs(), "runs: must be left out if there are none");
 }
 
 void fields(auto& f, codec::is<held_work> auto& m) {
@@ -38,14 +48,49 @@ void fields(auto& f, codec::is<held_work> auto& m) {
   f("lacked", m.lacked);
 }
 
+void fields(auto& f, codec::is<run_facts> auto& m) {
+  f("queue", m.queue);
+  f("owner", m.owner);
+  f("has_records", m.has_records);
+  f("has_attempts", m.has_attempts);
+  f("timeout_ms", m.timeout_ms);
+}
+
+void fields(auto& f, codec::is<run_page> auto& m) {
+  f("owner", m.owner);
+  f("position", m.position, codec::as::binary{});
+  f("has_more", m.has_more);
+  f("seed", m.seed);
+  f("version", m.version);
+  f("earlier_version", m.earlier_version);
+  f("timeout_ms", m.timeout_ms);
+  f("records", m.records, codec::as::binary{});
+}
+
+void fields(auto& f, codec::is<run_append> auto& m) {
+  f("worker", m.worker, codec::as::text{256});
+  f("position", m.position, codec::as::binary{});
+  f("has_more", m.has_more);
+  f("releases", m.releases);
+  f("keeps_version", m.keeps_version);
+  f("records", m.records, codec::as::binary{});
+}
+
 void fields(auto& f, codec::is<found_turns> auto& m) {
   f("turns", m.turns, as_turn_list);
   f("searched", m.searched);
   f("listed", m.listed, codec::as::list{page_items_max, "actor", codec::as::tuple{2}});
   f("next", m.next, codec::as::binary{});
-  if (!final_part(f, !m.held.empty())) return;
+  const auto has_runs = [&m] { return !m.runs.empty() || m.next_queue != 0 || !m.reply.empty(); };
+  if (!final_part(f, !m.held.empty() || has_runs())) return;
   f("held", m.held, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
-  f.require(!m.held.empty(), "held: must be left out if it is empty");
+  if (!final_part(f, has_runs())) {
+    return f.require(!m.held.empty(), "held: must be left out if it is empty");
+  }
+  f("runs", m.runs, codec::as::list{read_turns_max, "run", codec::as::tuple{5}});
+  f("next_queue", m.next_queue);
+  f("reply", m.reply, codec::as::binary{});
+  f.require(has_runs(), "runs: must be left out if it and the rest are empty");
 }
 
 /// More than the fields around the strings of a turn, item, result or action take.
@@ -88,6 +133,10 @@ raft::expected<Message, error> decode_turns(std::string_view bytes) {
 }
 
 template std::string encode_turns(const found_turns&);
+template std::string encode_turns(const run_page&);
+template std::string encode_turns(const run_append&);
+template raft::expected<run_page, error> decode_turns(std::string_view);
+template raft::expected<run_append, error> decode_turns(std::string_view);
 template raft::expected<finished_turns, error> decode_turns(std::string_view);
 template raft::expected<turn_search, error> decode_turns(std::string_view);
 template raft::expected<found_turns, error> decode_turns(std::string_view);

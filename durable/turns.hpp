@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "durable/protocol.hpp"
+#include "durable/run_turns.hpp"
 
 namespace troupe::durable {
 
@@ -22,6 +23,10 @@ inline constexpr std::uint64_t retry_ms_max = 86'400'000;
 /// The end of the year 9999, so that adding two times cannot overflow.
 inline constexpr std::uint64_t action_ms_max = 253'402'300'799'999;
 
+/// No inbox item has this number. The turn of a live run has it, and one item of the kind `run`. Its
+/// `revision` counts its owner's appends, and its `digest` is the run's head.
+inline constexpr std::uint64_t first_item_of_run = UINT64_MAX;
+
 /// What a turn was computed from. Its results commit only if all of it still holds.
 struct turn_basis {
   actor_address actor{};
@@ -33,9 +38,13 @@ struct turn_basis {
   /// Of the state and the items' keys. After a rollback, the numbers above can recur with other
   /// contents, and a cursor shows that only if events were lost.
   std::uint64_t digest = 0;
+
+  [[nodiscard]] bool is_of_run() const { return first == first_item_of_run; }
+  /// Of a run that the worker already has.
+  [[nodiscard]] bool is_for_owner() const { return is_of_run() && revision != 0; }
 };
 
-enum class item_kind : std::uint8_t { message, request, response, timer, call, query };
+enum class item_kind : std::uint8_t { message, request, response, timer, call, query, run };
 
 struct turn_item {
   item_kind kind = item_kind::message;
@@ -129,12 +138,21 @@ struct wanted_turn {
   std::uint64_t single_until = 0;
 };
 
-/// The contents of a turns_query. It asks for one of three things.
+struct wanted_run {
+  actor_address run{};
+  std::string absent{};  ///< the turn is for any worker if this one owns the run
+};
+
+/// The contents of a turns_query. It asks for one of four things.
 struct turn_search {
   std::vector<wanted_turn> wanted{};
   std::optional<actor_query> query{};      ///< a turn for this query
   std::optional<std::string> list_from{};  ///< a page of the actors that have work; "" is the first
   std::uint32_t bytes_max = 0;             ///< 0, or where the wanted turns end
+  std::vector<wanted_run> runs{};
+  std::optional<run_queue> queue{};  ///< `list_from` is for the runs in it
+
+  [[nodiscard]] bool is_for_runs() const { return queue || !runs.empty(); }
 };
 
 /// An actor with work that the active version cannot run; see shard/types/held_items.hpp.
@@ -150,13 +168,17 @@ struct found_turns {
   std::vector<actor_address> listed{};
   std::string next{};             ///< `list_from` for the next page; empty after the last
   std::vector<held_work> held{};  ///< of the wanted actors
+  // Only with live runs.
+  std::vector<run_facts> runs{};    ///< for each turn of a run
+  run_queue next_queue = no_queue;  ///< the first with runs after the listed one
+  std::string reply{};              ///< an encoded call_reply, if the engine has answered the query
 };
 
 turn_done_command command_of(const finished_turns& done);
 turns_query query_of(const turn_search& search);
 
-/// For finished_turns, turn_search and found_turns. Decoding accepts any bytes. Error:
-/// invalid_argument.
+/// For finished_turns, turn_search, found_turns, run_page and run_append. Decoding accepts any
+/// bytes. Error: invalid_argument.
 template <class Message>
 std::string encode_turns(const Message& message);
 template <class Message>

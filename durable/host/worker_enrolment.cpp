@@ -6,6 +6,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/types/worker_versions.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -30,6 +31,17 @@ error compare_with_stored(const registration& own, const versions_reply& all) {
               "; undo this change, or give the app a version above " +
               std::to_string(all.schemas.rbegin()->first),
           {}};
+}
+
+/// The engine belongs to a version, and every later version has it too.
+bool may_have_live_runs(std::uint32_t version, const versions_reply& all, bool has_level_4) {
+  if (all.schemas.empty()) return has_level_4;
+  const auto at_least = all.schemas.lower_bound(version);
+  const bool is_new = at_least == all.schemas.end();
+  const auto stored = decode_schema(is_new ? all.schemas.rbegin()->second : at_least->second);
+  if (!stored || has_live_runs(*stored)) return true;
+  const auto is_workflow = [](const auto& one) { return one.second.is_workflow; };
+  return has_level_4 && (is_new || std::ranges::none_of(stored->actors, is_workflow));
 }
 
 error superseded_by(std::uint32_t active, const schema& own) {
@@ -69,7 +81,7 @@ void worker_host::conclude(enrolment& e, const error& why) {
     registrations_.push_front(e.app);
     if (registrations_.size() > registrations_max) registrations_.pop_back();
   }
-  e.done({why, e.outcome.change, e.outcome.needs_reset});
+  e.done({why, e.outcome.change, e.outcome.needs_reset, e.app});
 }
 
 void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
@@ -90,10 +102,15 @@ void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
 void worker_host::compare(const std::shared_ptr<enrolment>& e) {
   versions([self = shared_from_this(), e](const raft::expected<versions_reply, error>& all) {
     if (!all) return self->retry(e, all.error(), [self, e] { self->compare(e); });
+    if (e->app->has_live_runs &&
+        !may_have_live_runs(e->app->schema.version, *all, self->has_level_4())) {
+      e->app = e->app->without_live_runs;
+    }
     if (all->schemas.empty()) return self->declare_first(e, 0);
     const auto conflict = compare_with_stored(*e->app, *all);
     // A worker that is already running must still be able to return its results.
-    if (e->app->schema.version < all->active && !e->from.is_running) {
+    if (e->app->schema.version < all->active && !e->from.is_running &&
+        !(e->from.keeps_runs && e->app->has_live_runs)) {
       return self->stand_by(e, conflict);
     }
     const auto& [newest, stored] = *all->schemas.rbegin();
@@ -143,7 +160,7 @@ void worker_host::stand_by(const std::shared_ptr<enrolment>& e, const error& con
 /// Shard 0 is first; see relay::declare().
 void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
   declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  if (has_level_4()) declare.by = {e->from.account, e->from.worker, false, {}, e->is_extension};
+  if (has_level_4() || e->app->has_live_runs) declare.by = {e->from.account, e->from.worker, false, {}, e->is_extension};
   send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
     const bool is_stopped = !r && r.error().code == error_code::refused;
     if (is_stopped && e->is_extension && e->outcome.change.empty()) return self->conclude(*e, {});

@@ -209,6 +209,9 @@ void worker_host::query(std::uint32_t shard, actor_query sent, const query_optio
     if (!r) return done(std::move(r));
     auto found = decode_turns<found_turns>(r->data.view());
     if (!found) return done(raft::unexpected(found.error()));
+    if (!found->reply.empty()) {
+      return done(response{raft::bytes(std::move((*found).reply)), r->index, r->term});
+    }
     self->update([&](std::uint64_t /*now_ms*/) {
       if (self->is_stopped_) return;
       const auto id = ++self->last_id_;

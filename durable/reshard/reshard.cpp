@@ -125,7 +125,8 @@ class resharding {
     for (std::uint32_t index = 0; index < count_; ++index) {
       first.status.place = {index, count_};
       first.status.next_id = first_id_ + index;
-      to_.emplace_back(shard_write{*to[index], limits_, first}).has_workers = has_workers;
+      to_.emplace_back(shard_write{*to[index], limits_, first}).mode =
+          shard_mode::of(first.status.level, has_workers, false);
     }
   }
 
@@ -194,6 +195,9 @@ class resharding {
       case row_kind::idle_index:
         return lower(put_row(decode_row<actor_address>(value), key, value).record.next_idle_ms,
                      number_in(key));
+      case row_kind::queued_run:
+        put_row(decode_row<actor_address>(value), key, value);
+        return;
       case row_kind::effect:
         return move_effect(key, value);
       case row_kind::undeclared_result:
@@ -392,7 +396,7 @@ class resharding {
         auto message = decode_row<channel_message>(value);
         auto& item = message.item;
         if (message.sequence <= received || !item || item->kind >= work_kind::charge) return;
-        if (to_.front().has_workers) item->effect_key = travelling_key(message);
+        if (to_.front().mode.has_workers) item->effect_key = travelling_key(message);
         deliver(*item);
       });
     }
@@ -401,7 +405,7 @@ class resharding {
   void move_timer(const old_shard& shard, std::string_view key, work_item item) {
     auto& w = shard_for(owner_in(key));
     // The key of one from level 3 depends on the old shard.
-    if (w.has_workers && has_lasting_keys(w.record.status)) {
+    if (w.mode.has_workers && w.mode.has_level_4) {
       item.effect_key = scheduled_key(shard.rows, shard.record, item);
     }
     w.batch.put(key, encode_fields(item));

@@ -6,6 +6,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/shard/handlers/call_record.hpp"
+#include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
 #include "durable/shard/queues/event_log.hpp"
@@ -14,6 +15,7 @@
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/shard/types/worker_versions.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -37,15 +39,14 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
       w_(w),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
-      scope_{app,       active,       w.batch,   w.record, w.limits,
-             entry_id_, w.unrecorded, w.decoded, w.earlier},
+      scope_{app,    active,    w.batch,      w.record,  w.limits,
+             w.mode, entry_id_, w.unrecorded, w.decoded, w.earlier},
       work_(scope_, active, w, is_skipped),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;
   ++status.position;
   status.now_ms = std::max(status.now_ms, stamp.time_ms);
   status.origin = stamp.origin;
-  w.has_workers = app.has_workers;
   w.entry_id = entry_id_;
   // The processor of a worker app has only one version.
   status.version = app.has_workers ? active.version : entry.version;
@@ -85,7 +86,7 @@ reply entry_run::operator()(const call_command& call) {
   }
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   // Before the message is checked: a newer schema may reject what has already run.
-  call_record record(w_, call, w_.has_workers ? &active_ : nullptr);
+  call_record record(w_, call, w_.mode.has_workers ? &active_ : nullptr);
   if (auto repeated = record.find_reply()) return *std::move(repeated);
   auto target =
       check_request(scope_.app, scope_.running(), call.actor, call.name, call.message, false);
@@ -98,11 +99,12 @@ reply entry_run::operator()(const call_command& call) {
     return reply::ok(encode_reply(
         call_reply{.failure = {error_code::refused, "an operator set the actor aside", {}}}));
   }
+  const bool is_queued = w_.mode.has_workers && work_.must_wait({.actor = call.actor, .name = call.name});
   const auto called =
-      w_.has_workers ? work_.queue_call(call, record.row()) : work_.run_call(call, *target);
+      is_queued ? work_.queue_call(call, record.row()) : work_.run_call(call, *target);
   if (!called) return failed_reply(called.error());
   auto response = encode_reply(*called);
-  w_.has_workers ? record.store_pending(response)
+  is_queued ? record.store_pending(response)
                  : record.store(response, active_.idempotency_key_ttl_ms);
   work_.deliver_own_messages();
   finish_writing();
@@ -155,18 +157,26 @@ reply entry_run::operator()(const declare_command& declare) {
   if (activate_version(w_, declare)) {
     // The new version may have repaired the handler before which an actor is paused.
     if (w_.has_level_3()) w_.record.status.backlogs.retry_position = w_.record.status.position;
-    adopt(decode_schema(w_.batch.get(row_key(row_kind::schema)).value()).value());
+    declared_ = decode_schema(w_.batch.get(row_key(row_kind::schema)).value()).value();
+    w_.active = &declared_;
+    w_.mode = shard_mode::of(w_.record.status.level, w_.mode.has_workers, has_live_runs(declared_));
+    adopt(declared_);
+    if (w_.mode.has_live_runs) offer_inboxes_to_engine(w_, declared_);
   }
-  if (w_.has_workers) w_.record.status.version = w_.record.status.schema_version;
+  if (w_.mode.has_workers) w_.record.status.version = w_.record.status.schema_version;
   return finish_with_status();
 }
 
 reply entry_run::operator()(const turn_done_command& done) {
-  if (!w_.has_workers) return reply::refused("the app has no workers");
+  if (!w_.mode.has_workers) return reply::refused("the app has no workers");
   auto sent = decode_turns<finished_turns>(done.turns);
   if (!sent) return failed_reply(std::move(sent).error());
   begin_writing();
-  for (const auto& one : sent->turns) work_.finish_turn(one);
+  for (const auto& one : sent->turns) {
+    const bool is_of_run = w_.mode.has_live_runs && one.basis.is_of_run();
+    is_of_run ? work_.finish_run_turn(one) : work_.finish_turn(one);
+  }
+  if (w_.mode.has_live_runs) work_.deliver_own_messages();
   finish_writing();
   return reply::ok();
 }

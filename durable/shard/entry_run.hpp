@@ -55,6 +55,7 @@ class entry_run {
   void finish_writing();
   reply finish_with_status();
   reply finish_with(const control_reply& done);
+  void erase_actor(const actor_address& actor);
   [[nodiscard]] error resolve_letter(work_item letter, bool retry);
 
   const schema& active_;
@@ -64,6 +65,7 @@ class entry_run {
   const run_scope scope_;
   work_run work_;
   std::vector<actor_address> set_aside_;
+  schema declared_;  ///< by this entry
   bool is_new_epoch_;
   bool has_written_ = false;
 };

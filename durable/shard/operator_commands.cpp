@@ -8,12 +8,21 @@
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 
 reply entry_run::finish_with(const control_reply& done) {
   finish_writing();
   return reply::ok(encode_reply(done));
+}
+
+/// The engine first ends a run's steps, and may need further entries for that. It has nothing to do
+/// with a run whose journal is damaged, or that an SDK's own engine has started.
+void entry_run::erase_actor(const actor_address& actor) {
+  const bool is_run = w_.mode.has_level_4 && active_.actors.at(actor.type).is_workflow;
+  if (is_run && work_.order_run(actor, run_order::erase).code == error_code::ok) return;
+  work_.delete_actor(actor);
 }
 
 reply entry_run::operator()(const control_command& control) {
@@ -35,17 +44,29 @@ reply entry_run::operator()(const control_command& control) {
       actors::allow_queries(actor.type, actor.key);
       forgive(w_, actor);
       end_pause(w_, actor);
+      // A paused run gets no turns.
+      if (w_.mode.has_live_runs && actor.type != limit_type && is_live_type(active_, actor.type)) {
+        static_cast<void>(work_.order_run(actor, {}));
+      }
       break;
     case actor_action::purge:
       done.count = purge_inbox(w_, actor, false);
       break;
     case actor_action::erase:
       actors::allow_queries(actor.type, actor.key);
-      work_.delete_actor(actor);
+      erase_actor(actor);
       done.count = purge_inbox(w_, actor, true);
       forgive(w_, actor);
       end_pause(w_, actor);
       break;
+    case actor_action::terminate_run:
+    case actor_action::retry_run: {
+      const bool is_retry = control.action == actor_action::retry_run;
+      problem = work_.order_run(actor, is_retry ? run_order::retry : run_order::terminate);
+      if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+      done.count = 1;
+      break;
+    }
     case actor_action::cancel_timer: {
       const auto timer = find_timer(w_.batch, actor, control.timer);
       if (!timer) return failed_reply(error_code::invalid_argument, "timer: does not exist");

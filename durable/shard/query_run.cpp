@@ -28,7 +28,7 @@ class query_run {
   query_run(const run_scope& scope, const schema& active) : scope_(scope), active_(active) {}
 
   reply operator()(const turns_query& query) const {
-    if (!scope_.app.has_workers) return reply::refused("the app has no workers");
+    if (!scope_.mode.has_workers) return reply::refused("the app has no workers");
     const auto search = decode_turns<turn_search>(query.search);
     if (!search) return failed_reply(search.error());
     if (search->query && scope_.shard.status.schema_version == 0) {
@@ -40,7 +40,7 @@ class query_run {
 
   reply operator()(const actor_query& query) const {
     // The gate turns it into a turns_query.
-    if (scope_.app.has_workers) return failed_reply(error_code::unreachable, "it needs a worker");
+    if (scope_.mode.has_workers) return failed_reply(error_code::unreachable, "it needs a worker");
     auto problem = check_own_address(scope_, active_, query.actor);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     auto target = check_request(scope_.app, active_, query.actor, query.name, query.message, true);
@@ -61,7 +61,7 @@ class query_run {
   }
 
   reply operator()(const schema_query& /*query*/) const {
-    const bool has_none = scope_.app.has_workers && scope_.shard.status.schema_version == 0;
+    const bool has_none = scope_.mode.has_workers && scope_.shard.status.schema_version == 0;
     return reply::ok(has_none ? "" : encode_schema(active_));
   }
 
@@ -141,7 +141,7 @@ class query_run {
 
   reply operator()(const batches_query& query) const {
     return reply::ok(encode_reply(read_batches(scope_.view, scope_.shard.status, scope_.limits,
-                                               query, scope_.app.has_workers)));
+                                               query, scope_.mode)));
   }
 
   reply operator()(const paused_query& query) const {

@@ -15,6 +15,7 @@
 #include "durable/shard/storage/schema_conflict.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/shard/types/worker_versions.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -197,6 +198,8 @@ reply shard::apply(const command& entry, state_batch& rows) {
   w.decoded = &memory->decoded;
   w.handler_clock = handler_clock_;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
+  w.mode = shard_mode::of(std::max(w.record.status.level, entry.level), app_->has_workers,
+                          applied_->has_live_runs);
   // Before the conflict, which a restore may be meant to end.
   const auto* const restore = std::get_if<restore_command>(&sent->command);
   if (restore != nullptr && place_.count > 1) {
@@ -228,6 +231,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
 
   w.earlier = applied_->earlier.get();
   const auto active = applied_->active;  // an abandoned handler may outlive applied_
+  w.active = active.get();
   entry_run current(*app_, group_, *active, w, entry, sent->stamp, is_skipped);
   current.set_aside(std::move(marked.set_aside));
   auto response = std::visit(current, sent->command);
@@ -248,6 +252,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     std::ranges::move(w.summary.turns.ended, std::back_inserter(turns.ended));
     std::ranges::move(w.summary.turns.woken, std::back_inserter(turns.woken));
     std::ranges::move(w.summary.turns.calls, std::back_inserter(turns.calls));
+    std::ranges::move(w.summary.turns.runs, std::back_inserter(turns.runs));
   }
   batch.keep(w.record);  // last, because an exception undoes the entry
   return response;
@@ -275,7 +280,8 @@ reply shard::query(std::string_view request, const state_view& view) const {
   if (current->conflict.code != error_code::ok && !std::holds_alternative<status_query>(*sent)) {
     return reply::refused(current->conflict.message);
   }
-  run_scope scope{*app_, *current->active, view, record, limits_};
+  const auto mode = shard_mode::of(record.status.level, app_->has_workers, current->has_live_runs);
+  run_scope scope{*app_, *current->active, view, record, limits_, mode};
   scope.earlier = current->earlier.get();
   return run_query(scope, *current->active, *sent);
 }
@@ -311,6 +317,7 @@ void shard::committed() {
   summary.version = applied_->earlier
                         ? served_version{applied_->earlier->version, applied_->earlier_hash, newest}
                         : served_version{newest, applied_->hash, newest};
+  summary.version.has_live_runs = applied_->has_live_runs;
   summary.status.unrecorded = memory_->unrecorded.first();
   // The next batch is likely to be as large.
   uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
@@ -350,7 +357,8 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
   const auto earlier = view.get(row_key(row_kind::earlier_schema));
   return std::make_shared<checked_schema>(checked_schema{
       record.schema_hash, stored, conflict_with(*stored, record.status.place), record.status.place,
-      earlier ? decode(*earlier) : nullptr, earlier ? hash_of_schema(*earlier) : 0});
+      earlier ? decode(*earlier) : nullptr, earlier ? hash_of_schema(*earlier) : 0,
+      has_live_runs(*stored)});
 }
 
 shard_record shard::load_record(const state_view& view) const {

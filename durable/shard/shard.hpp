@@ -63,6 +63,7 @@ class shard : public processor {
     shard_place place{};                      ///< that is stored with it
     std::shared_ptr<const schema> earlier{};  ///< see worker_versions.hpp
     std::uint64_t earlier_hash = 0;
+    bool has_live_runs = false;
 
     [[nodiscard]] bool is_of(const shard_record& record) const;
   };

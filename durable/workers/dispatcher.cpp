@@ -41,7 +41,7 @@ std::uint32_t dispatcher::pin_of(std::uint32_t shard) const {
 
 void dispatcher::lead(std::uint32_t shard, const served_version& version, std::uint64_t now_ms) {
   follow(shard);
-  shards_.emplace(shard, led_shard{version, pin_of(shard), now_ms});
+  shards_.emplace(shard, led_shard{version, pin_of(shard), now_ms}).first->second.led_ms = now_ms;
 }
 
 void dispatcher::follow(std::uint32_t shard) {
@@ -61,7 +61,8 @@ void dispatcher::change_version(std::uint32_t index, led_shard& shard, const ser
   // The shard ignores the results of a version from which it has gone back.
   for (auto at = leased_.begin(); at != leased_.end();) {
     const auto& held = at->second;
-    const bool is_void = !held.query && held.shard == index && held.basis.version > next.active;
+    const bool is_void = !held.query && held.shard == index && held.basis.version > next.active &&
+                         !(held.basis.is_of_run() && held.worker->keeps_runs);
     if (is_void) cancel(at->first, now_ms);
     at = is_void ? take_back(at, now_ms) : std::next(at);
   }
@@ -76,12 +77,13 @@ bool dispatcher::committed(std::uint32_t shard, const commit_summary& summary,
     if (finish(ended, now_ms) && ended != end.lease) cancel(ended, now_ms);
   }
   for (const auto& actor : summary.turns.woken) led->second.schedule.wake(actor, now_ms);
+  note_runs(led->second, summary.turns.runs, now_ms);
   const bool is_new = led->second.version != summary.version;
   if (is_new) change_version(shard, led->second, summary.version, now_ms);
   const auto frees_work = [this](const ended_turn& end) {
     return end.has_more || end.retry_ms || has_full_worker_;
   };
-  return is_new || !summary.turns.woken.empty() ||
+  return is_new || !summary.turns.woken.empty() || !summary.turns.runs.empty() ||
          std::ranges::any_of(summary.turns.ended, frees_work);
 }
 
@@ -92,6 +94,10 @@ void dispatcher::completed(std::uint64_t request_id, const result& outcome, std:
   const auto search = std::move(shard.searches.extract(request_id).mapped());
   auto found = decode_turns<found_turns>(outcome ? outcome->data.view() : std::string_view());
   shard.pause.completed(found.has_value());
+  if (search.is_for_runs()) {
+    return shard.runs.end_search(search, found ? *std::move(found) : found_turns{},
+                                 outcome.has_value(), presence_in(shard, now_ms), now_ms);
+  }
   if (search.list_from) return shard.schedule.end_scan(found ? &*found : nullptr, now_ms);
   shard.reading -= search.wanted.size();
   for (auto& read :
@@ -163,7 +169,7 @@ void dispatcher::describe_versions(waiting_take& take) const {
   reply.shards = static_cast<std::uint32_t>(shards_.size());
   reply.newest_version = reply.active_version = 0;
   for (const auto& [index, shard] : shards_) {
-    const auto& [active, schema_hash, newest] = shard.version;
+    const auto& [active, schema_hash, newest, has_live_runs] = shard.version;
     // While an app is pinned, the workers of other versions stand by.
     const bool is_pinned = shard.pinned != 0;
     reply.active_version = std::max(reply.active_version, active);
@@ -218,6 +224,8 @@ dispatcher::lease_table::iterator dispatcher::take_back(lease_table::iterator at
                                                         std::uint64_t now_ms) {
   if (auto& query = at->second.query) {
     queries_.push_front(*std::move(query));
+  } else if (at->second.basis.is_of_run()) {
+    shards_.at(at->second.shard).runs.give_back(at->second.basis.actor, at->first, now_ms);
   } else {
     shards_.at(at->second.shard).schedule.give_back(at->second.basis.actor, now_ms);
   }
@@ -281,6 +289,12 @@ dispatcher::lease_table::iterator dispatcher::check_lease(lease_table::iterator 
   if (worker.blocked.ms != 0 && worker.blocked.lease != id && !held.query && !held.is_alone) {
     if (!is_over && worker.blocked.ms < blocked_ms_max) return std::next(at);
     cancel(id, now_ms);
+    if (held.basis.is_of_run()) {
+      const auto how = worker.blocked.lease != 0 ? run_schedule::loss::blameless
+                                                 : run_schedule::loss::among_others;
+      static_cast<void>(shards_.at(held.shard).runs.lose(held.basis.actor, id, how, true, now_ms));
+      return end_lease(at);
+    }
     // Any of its turns may be the cause, which running alone will show.
     const bool is_cleared = worker.blocked.lease != 0 ||
                             shards_.at(held.shard).schedule.lose(held.basis, loss::blocked, now_ms);
@@ -302,6 +316,7 @@ bool dispatcher::lose(std::uint64_t id, lease& lost, std::uint64_t now_ms) {
                       : no_result(error_code::unreachable, "the query's worker was lost"));
     return true;
   }
+  if (lost.basis.is_of_run()) return lose_run(id, lost, now_ms);
   if (is_late) lost.worker->timed_out(lost.name, lost.began_ms, now_ms);
   const auto name = lost.basis.actor.type + '/' + printable(lost.basis.actor.key);
   out_.warnings.push_back("a turn of " + name + " on worker " + printable(lost.worker_name) +
@@ -331,7 +346,11 @@ void dispatcher::advance(std::uint32_t index, led_shard& shard, std::uint64_t no
     if (shard.schedule.is_current(read)) shard.schedule.give_back(read.basis.actor, now_ms);
   }
   out_.wake_ms = std::min(out_.wake_ms, shard.schedule.advance(now_ms));
+  shard.runs.advance(now_ms);
   if (!shard.pause.is_over(now_ms, out_.wake_ms)) return;
+  if (auto page = shard.version.has_live_runs ? shard.runs.begin_scan() : std::nullopt) {
+    search(index, shard, *std::move(page));
+  }
   if (auto page = shard.schedule.begin_scan()) search(index, shard, *std::move(page));
 }
 
@@ -359,7 +378,7 @@ void dispatcher::read_for_takes(std::uint64_t now_ms) {
   std::size_t bytes = 0;
   for (const auto& take : takes_) {
     const auto space = space_of(take);
-    if (space != 0) demand[take.request.schema_hash] += take.request.capacity;
+    if (space != 0 && take.places() != 0) demand[take.request.schema_hash] += take.places();
     bytes = std::min(bytes + space, take_bytes_max);
   }
   if (demand.empty()) return;
@@ -411,7 +430,7 @@ dispatcher::lease& dispatcher::hand_out(waiting_take& take, turn read, std::uint
 
 void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
   const auto has_space = [&] {
-    return take.reply.turns.size() < take.request.capacity && space_of(take) != 0;
+    return take.places() != 0 && space_of(take) != 0;
   };
   const auto add_queries = [&](std::size_t count_max) {
     for (auto at = queries_.begin(); at != queries_.end() && has_space() && count_max > 0;) {
@@ -429,6 +448,7 @@ void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
   };
   // Neither queries nor other turns may starve the others, even at a capacity of 1.
   add_queries((take.request.capacity + leases_ % 2) / 2);
+  fill_with_runs(take, (take.places() + leases_ % 2) / 2, now_ms);
   auto at = shards_.lower_bound(next_shard_);
   for (auto left = shards_.size(); left > 0 && has_space(); --left, ++at) {
     if (at == shards_.end()) at = shards_.begin();
@@ -448,7 +468,14 @@ void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
       next_shard_ = index + 1;
     }
   }
+  fill_with_runs(take, take.places(), now_ms);
   add_queries(take.request.capacity);
+}
+
+bool dispatcher::is_barred(const waiting_take& take) {
+  const auto& request = take.request;
+  return take.reply.has_conflict || (take.reply.newest_version > request.version &&
+                                     !request.keeps_runs && !request.only_own_runs);
 }
 
 dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
@@ -458,13 +485,23 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
   }
   for (auto& [index, shard] : shards_) advance(index, shard, now_ms);
   has_full_worker_ = false;
+  const auto is_answered = [now_ms](const waiting_take& take) {
+    const auto& reply = take.reply;
+    return is_barred(take) || reply.is_behind || !reply.turns.empty() || !reply.cancelled.empty() ||
+           take.until_ms <= now_ms;
+  };
   for (auto at = takes_.begin(); at != takes_.end();) {
     describe_versions(*at);
-    const auto& reply = at->reply;
-    const bool is_barred = reply.has_conflict || reply.newest_version > at->request.version;
-    if (!is_barred) fill(*at, now_ms);
-    if (is_barred || reply.is_behind || !reply.turns.empty() || !reply.cancelled.empty() ||
-        at->until_ms <= now_ms) {
+    if (!is_barred(*at)) fill(*at, now_ms);
+    if (!is_barred(*at) && is_answered(*at)) fill_with_own_runs(*at, now_ms);
+    at = is_answered(*at) ? reply_to(at) : std::next(at);
+  }
+  // Before a worker's own runs end its take, or they could keep all other work from being read.
+  read_for_takes(now_ms);
+  read_runs(now_ms);
+  for (auto at = takes_.begin(); at != takes_.end();) {
+    fill_with_own_runs(*at, now_ms);
+    if (is_answered(*at)) {
       at = reply_to(at);
     } else {
       has_full_worker_ = has_full_worker_ || space_of(*at) == 0;
@@ -472,8 +509,8 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
       ++at;
     }
   }
-  read_for_takes(now_ms);
   for (const auto& [index, shard] : shards_) {
+    out_.wake_ms = std::min(out_.wake_ms, shard.runs.next_expiry_ms());
     if (!shard.read.empty()) out_.wake_ms = std::min(out_.wake_ms, shard.read.front().expires_ms);
   }
   if (!leased_.empty() || !queries_.empty()) {
@@ -512,6 +549,7 @@ turns_report dispatcher::report(std::uint64_t now_ms) const {
   }
   for (const auto& [index, shard] : shards_) {
     auto& one = out.shards.emplace_back(shard.schedule.report(now_ms));
+    shard.runs.add_to(one, now_ms);
     one.shard = index;
     one.workers = by_schema[shard.version.schema_hash];
     one.version = shard.version.active;

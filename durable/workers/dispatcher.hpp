@@ -6,8 +6,17 @@
 // has the turn. A worker that merely pauses sends nothing and keeps its connections, so each kind
 // of evidence has its own delay; see docs/specification/workers.md#leases.
 //
+// A lease is *in transit* until its worker lists or finishes it, then *confirmed*, and *doomed* once
+// it has a `lost_ms` that only another listing lifts. Invariants:
+//
+//   1. Each lease is that of a query, or is known to its shard's turn_schedule or run_schedule.
+//      Whatever ends one here also tells them, so no work is forgotten.
+//   2. Each lease counts against its worker's load, so the worker_table keeps that worker.
+//   3. Each take and query comes back exactly once in the output.
+//   4. No lease outlives this node's leadership of its shard, and none is needed for safety.
+//
 //   bound   workers_max workers, each with one take that waits; queries_max queries; see also
-//           turn_schedule. Further workers and queries get `overloaded`.
+//           the two schedules. Further workers and queries get `overloaded`.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +29,7 @@
 #include <vector>
 
 #include "durable/driver_requests.hpp"
+#include "durable/workers/run_schedule.hpp"
 #include "durable/workers/turn_schedule.hpp"
 #include "durable/workers/worker_table.hpp"
 #include "troupe/group.hpp"
@@ -91,6 +101,8 @@ class dispatcher {
     std::size_t reading = 0;                          ///< turns
     std::uint64_t reading_until_ms = 0;               ///< they count against the takes until then
     request_pause pause{};
+    std::uint64_t led_ms = 0;  ///< since when
+    run_schedule runs{};
   };
   struct waiting_take {
     std::uint64_t id = 0;
@@ -99,6 +111,11 @@ class dispatcher {
     std::uint64_t until_ms = 0;
     take_reply reply{};
     std::size_t bytes = 0;
+
+    /// How many more turns it takes, apart from those of its own runs.
+    [[nodiscard]] std::size_t places() const {
+      return request.only_own_runs ? 0 : request.capacity - reply.turns.size();
+    }
   };
   struct held_query {
     std::uint64_t id = 0;
@@ -154,6 +171,24 @@ class dispatcher {
   void read_for_takes(std::uint64_t now_ms);
   void fill(waiting_take& take, std::uint64_t now_ms);
   lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
+  [[nodiscard]] static bool is_barred(const waiting_take& take);
+
+  // For live runs, in dispatcher_runs.cpp.
+  void note_runs(led_shard& shard, const std::vector<run_change>& changes, std::uint64_t now_ms);
+  /// Whether the worker that owns a run can be expected to take its turn.
+  [[nodiscard]] bool is_present(const led_shard& shard, const std::string& worker,
+                                bool has_attempts, std::uint64_t now_ms) const;
+  [[nodiscard]] run_schedule::presence presence_in(const led_shard& shard,
+                                                   std::uint64_t now_ms) const;
+  [[nodiscard]] bool serves(const waiting_take& take, const led_shard& shard,
+                            run_queue queue) const;
+  void read_runs(std::uint64_t now_ms);
+  /// Those that any worker may take, up to `count_max`.
+  void fill_with_runs(waiting_take& take, std::size_t count_max, std::uint64_t now_ms);
+  void fill_with_own_runs(waiting_take& take, std::uint64_t now_ms);
+  void hand_out_run(waiting_take& take, std::uint32_t index, led_shard& shard,
+                    run_schedule::offer next, std::uint64_t now_ms);
+  [[nodiscard]] bool lose_run(std::uint64_t id, lease& lost, std::uint64_t now_ms);
 
   const std::uint64_t node_;
   const std::uint32_t shard_count_;
@@ -164,6 +199,7 @@ class dispatcher {
   std::map<std::uint64_t, std::uint32_t> shard_of_request_;
   std::uint32_t next_shard_ = 0;  ///< where the next take starts, so that shards take turns
   std::uint32_t next_read_ = 0;   ///< likewise for reads
+  std::uint32_t next_run_read_ = 0;
   take_queue takes_;
   worker_table workers_;
   bool has_full_worker_ = false;  ///< a take waits for its worker's leases to end

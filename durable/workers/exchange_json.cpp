@@ -12,6 +12,8 @@
 #include "durable/shard/types/result_check.hpp"
 #include "durable/turn_fields.hpp"
 #include "durable/workers/json_object.hpp"
+#include "durable/workers/member_writer.hpp"
+#include "durable/workers/run_json.hpp"
 
 namespace troupe::durable {
 
@@ -190,11 +192,26 @@ void add_problem(parsed_exchange& out, std::string problem) {
   if (out.problems.size() < problems_max) out.problems.push_back(std::move(problem));
 }
 
+/// Without an append, the turn is given back.
+void read_finished_run(const json_object& in, turn_id id, fidelity detail, parsed_exchange& out) {
+  std::vector<item_result> results;
+  if (in.find("append") != nullptr) {
+    const auto& run = id.basis.actor;
+    auto [sent, problem] = read_append(in, out.request.app->schema, run.type, detail);
+    if (!problem.empty()) add_problem(out, run.type + '/' + printable(run.key) + ": " + problem);
+    sent.worker = out.request.worker;
+    results.push_back({.value = encode_turns(sent)});
+  }
+  out.request.finished.push_back(
+      {id.node, false, {std::move(id.basis), id.lease, std::move(results)}});
+}
+
 void read_finished(const json_object& in, fidelity detail, parsed_exchange& out) {
-  in.allow({"id", "results"});
   auto id = turn_id_in(in.find("id"), "finished.id");
+  id.basis.is_of_run() ? in.allow({"id", "append", "results"}) : in.allow({"id", "results"});
   const auto& active = out.request.app->schema;
   if (id.basis.version != active.version) in.fail("id", "is that of a turn of another version");
+  if (id.basis.is_of_run()) return read_finished_run(in, std::move(id), detail, out);
   const result_reader reader(active, id, detail);
   std::vector<item_result> results;
   try {
@@ -221,51 +238,6 @@ named_turn named_in(const nlohmann::json& text, const char* where) {
 }
 
 // ---- responses ---------------------------------------------------------------------------------
-
-void append_text(std::string& out, std::string_view text) {
-  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
-  if (std::ranges::all_of(text, is_plain)) {
-    out.append(1, '"').append(text).append(1, '"');
-  } else {
-    out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  }
-}
-
-/// Appends the members of one object, after its first.
-class member_writer {
- public:
-  member_writer(std::string& out, const schema& active, fidelity detail)
-      : out_(out), active_(active), detail_(detail) {}
-
-  void json(std::string_view name, std::string_view text) {
-    out_.append(",\"").append(name).append("\":").append(text);
-  }
-  void number(std::string_view name, std::uint64_t value) { json(name, std::to_string(value)); }
-  void text(std::string_view name, std::string_view value) {
-    json(name, {});
-    append_text(out_, value);
-  }
-  void pair(std::string_view name, std::string_view first, std::string_view first_value,
-            std::string_view second, std::string_view second_value) {
-    json(name, "{\"");
-    append_text(out_.append(first).append("\":"), first_value);
-    text(second, second_value);
-    out_ += '}';
-  }
-  void value(std::string_view name, const schema_type& type, std::string_view bytes) {
-    const auto converted = value_for_worker(active_, type, bytes, detail_);
-    if (!converted) {
-      throw bad_member{
-          {converted.error().code, std::string(name) + ": " + converted.error().message, {}}};
-    }
-    json(name, *converted);
-  }
-
- private:
-  std::string& out_;
-  const schema& active_;
-  fidelity detail_;
-};
 
 void append_item(std::string& out, const schema& active, const turn& of, const turn_item& item,
                  fidelity detail) {
@@ -309,14 +281,22 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
   append_text(out.append(R"({"type":)"), actor.type);
   member_writer add(out, app.schema, detail);
   add.text("key", actor.key);
-  add.value("state", (*type)->state, read.state.empty() ? encoded_defaults : read.state);
-  add.number("state_version", read.state_version);
-  add.number("now_ms", read.now_ms);
-  add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
-  if (read.is_alone) add.json("alone", "true");
-  add.json("items", "[");
   turn_id id{read.node, read.lease, read.is_query(), read.basis,
              static_cast<std::uint32_t>(read.state.size())};
+  const auto finish = [&] {
+    add.number("now_ms", read.now_ms);
+    if (read.is_alone) add.json("alone", "true");
+    add.text("id", codec::to_base64(encode_fields(id)));
+    out += '}';
+  };
+  if (read.basis.is_of_run()) {
+    append_run(out, app.schema, read, detail);
+    return finish();
+  }
+  add.value("state", (*type)->state, read.state.empty() ? encoded_defaults : read.state);
+  add.number("state_version", read.state_version);
+  add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
+  add.json("items", "[");
   for (const auto& item : read.items) {
     const auto before = out.size();
     if (!id.handlers.empty() && before - start > json_output_bytes_max / 2) break;
@@ -331,8 +311,7 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
     id.handlers.push_back(has_value ? item.name : "");
   }
   out += ']';
-  add.text("id", codec::to_base64(encode_fields(id)));
-  out += '}';
+  finish();
 }
 
 void append_texts(std::string& out, std::string_view name, const std::vector<std::string>& texts) {
@@ -351,7 +330,7 @@ raft::expected<parsed_exchange, error> parse_exchange(
     const auto body = parse_worker_body(json, exchange_body_bytes_max);
     const json_object in(body, {});
     in.allow({"worker", "registration", "finished", "running", "capacity", "wait_ms", "alone",
-              "leaving"});
+              "leaving", "own_runs", "keep_runs"});
     parsed_exchange out;
     auto& request = out.request;
     request.worker = in.text("worker");
@@ -364,6 +343,8 @@ raft::expected<parsed_exchange, error> parse_exchange(
     out.registration = in.text("registration");
     request.app = find(out.registration);
     if (!request.app) return out;
+    request.wants_own_runs = in.flag("own_runs") && request.app->has_live_runs;
+    request.keeps_runs = in.flag("keep_runs") && request.app->has_live_runs;
     const auto each = [&](std::span<const nlohmann::json> all, const auto& read) {
       for (const auto& one : all) {
         try {

@@ -11,6 +11,7 @@
 #include "durable/shard/storage/rows.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/workers/json_object.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -218,6 +219,17 @@ std::uint64_t instance_in(const json_object& in) {
   return instance;
 }
 
+void add_hashes(registration& out) {
+  out.encoded_schema = encode_schema(out.schema);
+  out.schema_hash = hash_of_schema(out.encoded_schema);
+  std::string rest;
+  for (const auto& one : out.timeouts) {
+    rest += one.type + '=' + std::to_string(one.timeout_ms) + ' ';
+  }
+  for (const auto& [place, text] : out.json_schemas) rest.append(place).append(text);
+  out.hash = codec::checksum64(out.encoded_schema, rest);
+}
+
 }  // namespace
 
 std::uint64_t instance_named(std::string_view name) {
@@ -236,11 +248,13 @@ raft::expected<registration, error> parse_registration(const std::string& app,
                                                        std::string_view json) {
   registration out;
   auto& described = out.schema;
+  bool wants_live_runs = false;
   try {
     const auto body = parse_worker_body(json, registration_bytes_max);
     const json_object in(body, {});
     in.allow({"version", "shards", "actors", "structs", "starts", "idempotency_key_ttl_ms",
-              "workflow_retention_ms", "json_schemas", "previous"});
+              "workflow_retention_ms", "json_schemas", "live_runs", "previous"});
+    wants_live_runs = in.flag("live_runs");
     out.instance = instance_in(in);
     out.shard_count = static_cast<std::uint32_t>(in.number("shards", 1, shard_count_max, 1));
     if (!is_valid_shard_count(out.shard_count)) in.fail("shards", "must be a power of two");
@@ -257,18 +271,18 @@ raft::expected<registration, error> parse_registration(const std::string& app,
   } catch (const bad_member& bad) {
     return raft::unexpected(bad.why);
   }
-  if (auto why = check_schema(described); why.code != error_code::ok) {
-    return raft::unexpected(std::move(why));
-  }
+  auto why = check_schema(described);
+  if (why.code == error_code::ok) why = check_reserved_names(described);
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
   out.json = json;
-  out.encoded_schema = encode_schema(described);
-  out.schema_hash = hash_of_schema(out.encoded_schema);
-  std::string rest;
-  for (const auto& one : out.timeouts) {
-    rest += one.type + '=' + std::to_string(one.timeout_ms) + ' ';
-  }
-  for (const auto& [place, text] : out.json_schemas) rest.append(place).append(text);
-  out.hash = codec::checksum64(out.encoded_schema, rest);
+  add_hashes(out);
+  if (!wants_live_runs) return out;
+  out.without_live_runs = std::make_shared<registration>(out);
+  why = add_live_runs(described);
+  if (why.code == error_code::ok) why = check_schema(described);
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  out.has_live_runs = has_live_runs(described);
+  add_hashes(out);
   return out;
 }
 

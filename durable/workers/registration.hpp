@@ -28,6 +28,9 @@ struct registration {
   /// Identifies the app until it is removed. After parsing: that of `previous`, or 0.
   std::uint64_t instance = 0;
   std::string json{};  ///< that it was parsed from, for other nodes
+  bool has_live_runs = false;
+  /// If it has: the same for a version that cannot have them.
+  std::shared_ptr<registration> without_live_runs{};
 
   /// What the worker sends in its exchanges.
   [[nodiscard]] std::string name() const;

@@ -55,11 +55,13 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   own.gone_ms = never_ms;
   own.account = std::move(request.account);
   own.held_bytes_max = request.held_bytes_max;
+  own.keeps_runs = request.keeps_runs;
   if ((own.blocked.ms == 0) != (request.blocked.ms == 0)) {
     for (auto& [node, to] : own.links) to.has_news = true;
   }
   own.blocked = std::move(request.blocked);
-  if (redirects(own, request.capacity != 0, now_ms)) {
+  const bool waits = request.capacity != 0 || request.wants_own_runs;
+  if (redirects(own, waits, now_ms)) {
     const auto* const how_many = reachable_shards_ == 0 ? "no leader" : "not all leaders";
     return reject(error_code::no_leader, std::string("this node reaches ") + how_many +
                                              " of the app's shards, or the app is stopped");
@@ -74,12 +76,12 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
 
   if (request.is_leaving) {
     leave(own);
-    if (own.leaving) respond(own, own.leaving->id, 0);
+    if (own.leaving) respond(own, own.leaving->id);
     own.leaving = {id, 0, now_ms + leaving_ms};
-  } else if (request.capacity == 0) {
-    respond(own, id, 0);
+  } else if (!waits) {
+    respond(own, id);
   } else {
-    if (own.waiting) respond(own, own.waiting->id, 0);
+    if (own.waiting) respond(own, own.waiting->id);
     // Even without a wait, the nodes must have time to respond.
     own.waiting = {id, request.capacity, now_ms + std::max(request.wait_ms, spare_turn_ms)};
   }
@@ -120,7 +122,7 @@ void relay::abandon_all() {
 }
 
 void relay::leave(session& own) {
-  if (own.waiting) respond(own, std::exchange(own.waiting, std::nullopt)->id, 0);
+  if (own.waiting) respond(own, std::exchange(own.waiting, std::nullopt)->id);
   own.is_gone = true;
   for (const auto& one : std::exchange(own.spare, {})) {
     news_for(own, one.read.node).returned.push_back(one.read.lease);
@@ -128,18 +130,25 @@ void relay::leave(session& own) {
   for (auto& [node, to] : own.links) to.has_news = true;
 }
 
-void relay::respond(session& own, std::uint64_t id, std::uint32_t capacity) {
+void relay::respond(session& own, std::uint64_t id, std::optional<std::uint32_t> capacity) {
   exchange_reply reply{{}, std::exchange(own.cancelled, {}), own.superseded_by};
   if (own.superseded_by == 0 && own.active_version != own.app->schema.version) {
     reply.active_version = own.active_version;
   }
   own.has_news = false;
   std::size_t bytes = 0;
-  while (!own.spare.empty() && reply.turns.size() < capacity && bytes < exchange_bytes_max) {
-    bytes += own.spare.front().read.bytes();
-    reply.turns.push_back(std::move(own.spare.front().read));
-    own.spare.pop_front();
+  std::deque<spare_turn> left;
+  for (auto& one : own.spare) {
+    const bool is_counted = !one.read.basis.is_for_owner();
+    if (!capacity || (is_counted && *capacity == 0) || bytes >= exchange_bytes_max) {
+      left.push_back(std::move(one));
+      continue;
+    }
+    if (is_counted) --*capacity;
+    bytes += one.read.bytes();
+    reply.turns.push_back(std::move(one.read));
   }
+  own.spare = std::move(left);
   out_.replies.emplace_back(id, std::move(reply));
 }
 
@@ -264,8 +273,9 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
   const bool has_waited = from.waiting_take == id;
   if (has_waited) from.waiting_take = 0;
   const auto version = own.app->schema.version;
-  const bool is_out_of_step =
-      !outcome || outcome->is_behind || outcome->has_conflict || outcome->newest_version > version;
+  const bool outlives_version = own.keeps_runs || from.asked_for_own_runs;
+  const bool is_out_of_step = !outcome || outcome->is_behind || outcome->has_conflict ||
+                              (outcome->newest_version > version && !outlives_version);
   if (has_waited && is_out_of_step && (!outcome || outcome->turns.empty())) {
     from.paused_until_ms = now_ms + link_pause_ms;
   }
@@ -310,18 +320,24 @@ void relay::serve(session& own, std::uint64_t now_ms) {
   }
   wake_at(own.gone_ms);
   std::erase_if(own.spare, [&](const spare_turn& one) {
-    if (one.until_ms > now_ms && own.superseded_by == 0) return false;
+    const auto& basis = one.read.basis;
+    const bool is_wanted =
+        own.superseded_by == 0 || basis.is_for_owner() || (own.keeps_runs && basis.is_of_run());
+    if (one.until_ms > now_ms && is_wanted) return false;
     news_for(own, one.read.node).returned.push_back(one.read.lease);
     return true;
   });
   const bool is_blocked = own.blocked.ms != 0;
-  if (own.waiting &&
-      (!own.spare.empty() || own.has_news || is_blocked || own.waiting->until_ms <= now_ms)) {
-    respond(own, own.waiting->id, is_blocked ? 0 : own.waiting->capacity);
+  const auto fits = [&own](const spare_turn& one) {
+    return own.waiting->capacity != 0 || one.read.basis.is_for_owner();
+  };
+  if (own.waiting && (std::ranges::any_of(own.spare, fits) || own.has_news || is_blocked ||
+                      own.waiting->until_ms <= now_ms)) {
+    respond(own, own.waiting->id, is_blocked ? std::nullopt : std::optional(own.waiting->capacity));
     own.waiting.reset();
   }
   if (own.leaving && (own.committing == 0 || own.leaving->until_ms <= now_ms)) {
-    respond(own, std::exchange(own.leaving, std::nullopt)->id, 0);
+    respond(own, std::exchange(own.leaving, std::nullopt)->id);
   }
   if (own.waiting) wake_at(own.waiting->until_ms);
   if (own.leaving) wake_at(own.leaving->until_ms);
@@ -331,7 +347,10 @@ void relay::serve(session& own, std::uint64_t now_ms) {
 void relay::send(const std::string& worker, session& own, std::uint64_t node,
                  std::uint64_t now_ms) {
   auto& to = own.links[node];
-  const bool wants_turns = own.waiting && own.superseded_by == 0 && to.waiting_take == 0;
+  const bool is_barred = own.superseded_by != 0 && !own.keeps_runs;
+  const bool only_own_runs = own.waiting && (own.waiting->capacity == 0 || is_barred);
+  const bool has_asked = to.waiting_take != 0 && (only_own_runs || !to.asked_for_own_runs);
+  const bool wants_turns = own.waiting && (!is_barred || own.app->has_live_runs) && !has_asked;
   const bool asks = wants_turns && to.paused_until_ms <= now_ms;
   if (wants_turns && !asks) wake_at(to.paused_until_ms);
   // A busy worker asks for no turns, and every node must still know of it.
@@ -353,14 +372,17 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
   request.version = own.app->schema.version;
   request.schema_hash = own.app->schema_hash;
   request.is_gone = own.is_gone;
-  if (has_level_4_) {
+  if (has_level_4_ || own.app->has_live_runs) {
     request.held_bytes_max = own.held_bytes_max;
     request.blocked = own.blocked;
     request.is_superseded = own.superseded_by != 0;
+    request.has_live_runs = own.app->has_live_runs;
+    request.keeps_runs = own.keeps_runs;
   }
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {
-    request.capacity = own.waiting->capacity;
+    request.capacity = std::max(own.waiting->capacity, 1U);
+    request.only_own_runs = to.asked_for_own_runs = only_own_runs;
     request.timeouts = own.app->timeouts;
     to.waiting_take = requests_;
     to.asked_ms = now_ms;

@@ -46,6 +46,8 @@ struct worker_exchange {
   std::string account{};
   std::uint64_t held_bytes_max = 0;  ///< see take_request
   blocked_loop blocked{};
+  bool wants_own_runs = false;  ///< it waits for them even without `capacity`
+  bool keeps_runs = false;
 };
 
 struct exchange_reply {
@@ -102,7 +104,7 @@ class relay {
  private:
   struct waiting_exchange {
     std::uint64_t id = 0;
-    std::uint32_t capacity = 0;
+    std::uint32_t capacity = 0;  ///< apart from the turns of its own runs
     std::uint64_t until_ms = 0;
   };
   /// One worker's requests to one node.
@@ -112,6 +114,7 @@ class relay {
     std::uint64_t waiting_take = 0;
     std::uint64_t asked_ms = 0;   ///< when that was sent
     std::uint64_t asked_for = 0;  ///< and for which exchange
+    bool asked_for_own_runs = false;  ///< and for nothing else
     std::uint64_t sent_ms = 0;
     std::uint64_t paused_until_ms = 0;
   };
@@ -132,6 +135,7 @@ class relay {
     std::string account{};
     std::uint64_t held_bytes_max = 0;
     blocked_loop blocked{};
+    bool keeps_runs = false;
     std::uint32_t superseded_by = 0;
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;
@@ -167,7 +171,8 @@ class relay {
   /// Stores the schema in the shard, unless that is in progress. Shard 0 decides first, so that two
   /// schemas with one version cannot each win some shards. The others follow when it has accepted.
   void declare(pending_declare wanted);
-  void respond(session& own, std::uint64_t id, std::uint32_t capacity);
+  /// Without a capacity, the reply has no turns.
+  void respond(session& own, std::uint64_t id, std::optional<std::uint32_t> capacity = {});
   void leave(session& own);
   void renew_proposals(std::uint64_t now_ms);
   void serve(session& own, std::uint64_t now_ms);

@@ -35,7 +35,7 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("is_gone", m.is_gone);
   f("node", m.node);
   const auto has_more = [&m] {
-    return m.held_bytes_max != 0 || m.blocked.ms != 0 || m.is_superseded;
+    return m.held_bytes_max != 0 || m.blocked.ms != 0 || m.is_superseded || m.has_live_runs;
   };
   if (!final_part(f, has_more())) return;
   f("held_bytes_max", m.held_bytes_max);
@@ -43,6 +43,9 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("blocked_lease", m.blocked.lease);
   f("blocked_place", m.blocked.place, codec::as::text{blocked_place_bytes_max});
   f("is_superseded", m.is_superseded);
+  f("has_live_runs", m.has_live_runs);
+  f("keeps_runs", m.keeps_runs);
+  f("only_own_runs", m.only_own_runs);
   f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
 }
 
@@ -106,6 +109,7 @@ void fields(auto& f, codec::is<turns_report> auto& m) {
     f("held_actors", shard.held_actors);
     f("held actor", shard.held.actor);
     f("lacked", shard.held.lacked);
+    f("retry_error", shard.retry_error);
   }
 }
 

@@ -59,7 +59,10 @@ struct take_request {
   // A node below level 4 rejects these, unless they have their defaults.
   std::uint64_t held_bytes_max = 0;  ///< 0: held_bytes_default
   blocked_loop blocked{};
-  bool is_superseded = false;  ///< it has been told so, and never asks for turns again
+  bool is_superseded = false;  ///< it has been told so, and asks only for runs from now on
+  bool has_live_runs = false;
+  bool keeps_runs = false;     ///< it takes the runs of its version, even if that is not active
+  bool only_own_runs = false;  ///< `capacity` only makes it wait
 };
 
 struct take_reply {
@@ -119,6 +122,7 @@ struct shard_turns {
   std::uint64_t unserved_ms = 0;  ///< for how long `workers` has been 0
   std::uint64_t held_actors = 0;  ///< with work that the active version cannot run
   held_work held{};               ///< one of them
+  std::string retry_error{};      ///< if `retried` is a live run: its step, attempt and error
 };
 
 struct turns_report {

@@ -2,6 +2,17 @@
 // turn is lost. It exists only in the leader's memory, and only avoids duplicate work: the shard
 // checks every result. Independent of workers, clocks and threads.
 //
+// An actor that is in the table is in one phase:
+//
+//     ready --> reading --> read --> leased --> pausing --> ready
+//
+// From any of them it returns to `ready`, or leaves the table when it has no work. Invariants:
+//
+//   1. An actor with work is in the table, or `has_overflowed_` or the scan will find it.
+//   2. It is in `ready_` exactly in that phase, in `pauses_` exactly in `pausing`, and has a lease
+//      exactly in `leased`. So it has at most one turn.
+//   3. Attempts, losses and strikes belong to the item `first`, and end when that has left.
+//
 //   bound   ready_max actors that wait for a turn; a scan of the shard finds the others later.
 //           As many are reported as held.
 #pragma once

@@ -40,7 +40,8 @@ known_worker* worker_table::hear(const take_request& from, std::uint64_t now_ms)
   worker.node = from.node;
   worker.seen_ms = now_ms;
   worker.is_gone = from.is_gone;
-  worker.is_superseded = from.is_superseded;
+  worker.is_superseded = from.is_superseded && !from.keeps_runs;
+  worker.keeps_runs = from.keeps_runs;
   worker.held_bytes_max = from.held_bytes_max == 0 ? held_bytes_default : from.held_bytes_max;
   worker.blocked = from.is_gone ? blocked_loop{} : from.blocked;
   return &worker;
@@ -62,6 +63,11 @@ void worker_table::review(std::uint64_t now_ms) {
     worker.is_suspect =
         worker.timeouts >= timeouts_until_suspect && with_sound_worker.contains(worker.schema_hash);
   }
+}
+
+const known_worker* worker_table::find(const std::string& name) const {
+  const auto found = workers_.find(name);
+  return found == workers_.end() ? nullptr : &found->second;
 }
 
 bool worker_table::has_version(std::uint32_t version) const {

@@ -21,6 +21,7 @@ struct known_worker {
   std::uint64_t seen_ms = 0;
   bool is_gone = false;  ///< it has left, closed its connections, or been unresponsive
   bool is_superseded = false;
+  bool keeps_runs = false;
   std::size_t held_bytes_max = 0;
   blocked_loop blocked{};
   worker_load load{};
@@ -53,6 +54,8 @@ class worker_table {
   /// Forgets the workers that are unresponsive, and decides which are suspect.
   void review(std::uint64_t now_ms);
 
+  /// Null if it is unknown.
+  [[nodiscard]] const known_worker* find(const std::string& name) const;
   [[nodiscard]] bool has_version(std::uint32_t version) const;
   [[nodiscard]] const std::map<std::string, known_worker>& all() const { return workers_; }
 

@@ -36,7 +36,7 @@ encoded_outcome handle_signal_of(const run_call& call) {
 template <class W>
 encoded_outcome handle_status_of(const run_call& call) {
   run_status<W> status;
-  const auto result = summarize_run(call.state, status);
+  const auto result = summarize_run(call, status);
   if (!result.empty()) {
     decode_or_fail("the result", type_of<decltype(status.result)>(), result, &status.result);
   }

@@ -1,18 +1,16 @@
-// The queries `status` and `steps` of a run. They read the journal, and never run its code.
+#include "durable/workflow/inspection.hpp"
+
 #include <algorithm>
 
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/json.hpp"
-#include "durable/encoding/schema_builder.hpp"
-#include "durable/workflow/replay.hpp"
 
 namespace troupe::durable {
 
 namespace {
 
-// A page must fit into a response.
+/// A page must fit into a response.
 constexpr std::uint32_t shown_steps_max = 100;
-constexpr std::size_t shown_json_bytes_max = 4096;
 
 awaited_step identify_step(step_number number, const journal_step& recorded) {
   const auto& request = recorded.request;
@@ -21,88 +19,153 @@ awaited_step identify_step(step_number number, const journal_step& recorded) {
   shown.kind = name_of(request.kind);
   shown.name = request.name;
   if (!request.type.empty()) shown.target.append(request.type).append("/").append(request.key);
-  if (request.kind == step_kind::sleep) shown.due_ms = recorded.due_ms;
+  const bool is_pausing =
+      recorded.state == step_state::pending && recorded.stage == effect_stage::pausing;
+  if (request.kind == step_kind::sleep || is_pausing) shown.due_ms = recorded.due_ms;
   return shown;
 }
 
-/// Null where the step has no such value.
-struct step_types {
-  type_getter arguments = nullptr;
-  type_getter result = nullptr;
-};
+class step_lister {
+ public:
+  step_lister(const schema& described, std::string_view type, const run_state& state,
+              journal& recorded)
+      : schema_(described), type_(type), state_(state), journal_(recorded) {}
 
-step_types types_of_step(const run_store& store, const step_request& request) {
-  if (request.kind == step_kind::effect) {
-    const auto* effect = store.app.find_effect(request.name);
-    return effect == nullptr ? step_types{} : step_types{effect->request, effect->result};
+  std::optional<std::string> input() {
+    const auto* const start = handler_in(schema_, type_, "start");
+    bool is_truncated = false;
+    if (start == nullptr || state_.phase.empty()) return std::nullopt;
+    return json_text_of(&start->message, journal_.input(), is_truncated);
   }
-  const bool is_signal = request.kind == step_kind::signal;
-  const auto* actor = store.app.find_actor(is_signal ? store.definition.name : request.type);
-  if (actor == nullptr) return {};
-  if (request.kind == step_kind::child && actor->is_workflow) {
-    const auto& status = actor->find_handler("status")->result().fields;
-    const auto result = std::ranges::find(status, "result", &field_info::name);
-    return {actor->find_handler("start")->message, result->type};
-  }
-  const auto* handler = actor->find_handler(request.name);
-  if (handler == nullptr) return {};
-  return is_signal ? step_types{nullptr, handler->message}
-                   : step_types{handler->message, handler->result};
-}
 
-std::optional<std::string> json_text_of(const run_store& store, type_getter type,
-                                        std::string_view bytes, bool& is_truncated) {
-  if (type == nullptr || bytes.empty() || bytes == encoded_nothing) return std::nullopt;
-  auto text = value_to_json(store.app.schema, schema_type_of(type()), bytes, shown_json_bytes_max);
-  if (text) return *std::move(text);
-  is_truncated = true;
-  return std::nullopt;
-}
-
-/// The end of the deadline that get_for() has started right after this step, if there is one.
-arrival end_of_deadline(const journal& recorded, step_number number) {
-  if (number == recorded.steps().size()) return {};
-  const auto& next = recorded.step(number + 1);
-  const bool is_deadline =
-      next.request.kind == step_kind::sleep && next.request.name == deadline_name;
-  return is_deadline ? next.ended : arrival{};
-}
-
-described_step show_step(run_store& store, step_number number) {
-  const auto& recorded = store.journal.step(number);
-  described_step shown;
-  static_cast<awaited_step&>(shown) = identify_step(number, recorded);
-  shown.started_ms = recorded.started_ms;
-  auto state = recorded.state;
-  auto ended = recorded.ended;
-  const auto kind = recorded.request.kind;
-  const auto& awaited = store.journal.header().awaited;
-  if (state == step_state::pending && (kind == step_kind::sleep || kind == step_kind::signal)) {
-    if (kind == step_kind::signal && std::ranges::count(awaited, number) == 0) {
-      ended = end_of_deadline(store.journal, number);
+  described_step show(step_number number) {
+    const auto& recorded = journal_.step(number);
+    described_step shown;
+    static_cast<awaited_step&>(shown) = identify_step(number, recorded);
+    shown.started_ms = recorded.started_ms;
+    auto state = recorded.state;
+    auto ended = recorded.ended;
+    const auto kind = recorded.request.kind;
+    if (state == step_state::pending && (kind == step_kind::sleep || kind == step_kind::signal)) {
+      if (kind == step_kind::signal && !is_awaited(number)) ended = end_of_deadline(number);
+      if (ended.number != 0 || run_phase::is_final(state_.phase)) state = step_state::abandoned;
     }
-    if (ended.number != 0 || run_phase::is_final(store.state.phase)) state = step_state::abandoned;
+    shown.state = name_of(state);
+    // A signal may have arrived before its step started.
+    if (ended.number != 0) shown.ended_ms = std::max(ended.time_ms, recorded.started_ms);
+    const auto types = types_of(recorded.request);
+    shown.truncated = recorded.has(record_flag::truncated);
+    if (!shown.truncated) {
+      shown.arguments = json_text_of(types.arguments, journal_.arguments_of(number), shown.truncated);
+    }
+    if (state == step_state::pending) {
+      shown.error = progress_of(number, recorded);
+    } else if (state != step_state::completed) {
+      shown.error = journal_.payload_of(number);
+    } else if (recorded.spilled_bytes > shown_bytes_max) {
+      shown.truncated = true;
+    } else {
+      shown.result = json_text_of(types.result, journal_.payload_of(number), shown.truncated);
+    }
+    return shown;
   }
-  shown.state = name_of(state);
-  // A signal may have arrived before its step started.
-  if (ended.number != 0) shown.ended_ms = std::max(ended.time_ms, recorded.started_ms);
-  const auto types = types_of_step(store, recorded.request);
-  shown.arguments =
-      json_text_of(store, types.arguments, recorded.request.arguments, shown.truncated);
-  if (state != step_state::completed) {
-    shown.error = store.payload_of(number);
-  } else if (recorded.spilled_bytes > shown_json_bytes_max) {
-    shown.truncated = true;
-  } else {
-    shown.result = json_text_of(store, types.result, store.payload_of(number), shown.truncated);
+
+ private:
+  /// Null where the step has no such value.
+  struct step_types {
+    const schema_type* arguments = nullptr;
+    const schema_type* result = nullptr;
+  };
+
+  [[nodiscard]] step_types types_of(const step_request& request) const {
+    if (request.kind == step_kind::effect) {
+      if (journal_.form() == journal_form::indexed) return {&json_text_, &json_text_};
+      const auto effect = schema_.effects.find(request.name);
+      if (effect == schema_.effects.end()) return {};
+      return {&effect->second.request, &effect->second.result};
+    }
+    const bool is_signal = request.kind == step_kind::signal;
+    const bool is_child = request.kind == step_kind::child;
+    const auto* const handler =
+        handler_in(schema_, is_signal ? type_ : request.type, is_child ? "start" : request.name);
+    if (handler == nullptr) return {};
+    if (is_signal) return {nullptr, &handler->message};
+    return {&handler->message, is_child ? result_type_of(schema_, request.type) : &handler->result};
   }
-  return shown;
-}
+
+  std::optional<std::string> json_text_of(const schema_type* type, std::string_view bytes,
+                                          bool& is_truncated) const {
+    if (type == nullptr || bytes.empty() || bytes == encoded_nothing) return std::nullopt;
+    if (type == &json_text_ && bytes.size() <= shown_bytes_max) {
+      return bytes == "null" ? std::nullopt : std::optional(std::string(bytes));
+    }
+    if (type != &json_text_) {
+      if (auto text = value_to_json(schema_, *type, bytes, shown_bytes_max)) {
+        return *text == "null" ? std::nullopt : std::optional(*std::move(text));
+      }
+    }
+    is_truncated = true;
+    return std::nullopt;
+  }
+
+  /// Why a pending effect has not ended.
+  std::string progress_of(step_number number, const journal_step& recorded) {
+    std::string text;
+    if (recorded.failed_attempt != 0) {
+      text = "attempt " + std::to_string(recorded.failed_attempt) + " failed: ";
+      text += journal_.payload_of(number);
+    }
+    if (recorded.stage == effect_stage::waiting) {
+      text.append(text.empty() ? "" : "; ").append("it waits for the limit ");
+      text += recorded.request.key;
+    }
+    return text;
+  }
+
+  /// A worker ends the waits that it has given up.
+  [[nodiscard]] bool is_awaited(step_number number) const {
+    return journal_.form() == journal_form::indexed ||
+           std::ranges::count(journal_.header().awaited, number) != 0;
+  }
+
+  /// The end of the deadline that get_for() has started right after this step, if there is one.
+  arrival end_of_deadline(step_number number) {
+    if (number == journal_.totals().steps) return {};
+    const auto& next = journal_.step(number + 1);
+    const bool is_deadline =
+        next.request.kind == step_kind::sleep && next.request.name == deadline_name;
+    return is_deadline ? next.ended : arrival{};
+  }
+
+  const schema& schema_;
+  const std::string_view type_;
+  const run_state& state_;
+  journal& journal_;
+  const schema_type json_text_{};  ///< stands for a worker's own JSON
+};
 
 }  // namespace
 
-encoded_outcome handle_steps(const run_call& call) {
-  const auto wanted = decode_or_fail<get_run_steps>("the message", call.input.message);
+const schema_handler* handler_in(const schema& described, std::string_view type,
+                                 std::string_view name) {
+  const auto actor = described.actors.find(type);
+  if (actor == described.actors.end()) return nullptr;
+  const auto handler = actor->second.handlers.find(name);
+  return handler == actor->second.handlers.end() ? nullptr : &handler->second;
+}
+
+const schema_type* result_type_of(const schema& described, std::string_view workflow) {
+  const auto* const status = handler_in(described, workflow, "status");
+  if (status == nullptr) return nullptr;
+  const auto fields = described.structs.find(status->result.name);
+  if (fields == described.structs.end()) return nullptr;
+  const auto result = fields->second.find("result");
+  return result == fields->second.end() ? nullptr : &result->second.type;
+}
+
+encoded_outcome list_steps(const schema& described, std::string_view type, const run_state& state,
+                           journal& recorded, std::string_view message) {
+  const auto wanted = decode_or_fail<get_run_steps>("the message", message);
   if (wanted.from < 1 || wanted.limit < 1 || wanted.limit > shown_steps_max) {
     return raft::unexpected(
         error{error_code::invalid_argument,
@@ -111,39 +174,44 @@ encoded_outcome handle_steps(const run_call& call) {
                   std::to_string(shown_steps_max),
               {}});
   }
-  run_store store(call);
+  step_lister lister(described, type, state, recorded);
   step_page page;
-  bool is_truncated = false;
-  page.input =
-      json_text_of(store, call.definition.input, store.journal.header().input, is_truncated);
-  for (auto number = wanted.from; number <= store.journal.steps().size(); ++number) {
+  page.input = lister.input();
+  for (auto number = wanted.from; number <= recorded.totals().steps; ++number) {
     if (page.steps.size() == wanted.limit) {
       page.next = number;
       break;
     }
-    page.steps.push_back(show_step(store, number));
+    page.steps.push_back(lister.show(number));
   }
   return encode_or_fail("the response", type_of<step_page>(), &page);
 }
 
-std::string_view summarize_run(const run_state& state, run_summary& summary) {
-  if (state.phase.empty()) return {};
-  const journal stored(state.journal.view());
-  const auto& header = stored.header();
+run_summary summary_of(const run_state& state, journal& recorded) {
+  run_summary summary;
+  if (state.phase.empty()) return summary;
+  const auto& header = recorded.header();
   summary.phase = state.phase;
   summary.version = state.version;
   summary.error = state.error;
-  summary.cancel_requested = stored.cancellation().number != 0;
+  summary.cancel_requested = recorded.cancellation().number != 0;
   summary.started_ms = header.started_ms;
   if (run_phase::is_final(state.phase)) summary.ended_ms = header.ended_ms;
-  summary.steps = static_cast<std::uint32_t>(stored.steps().size());
+  summary.steps = recorded.totals().steps;
   summary.queued_signals = static_cast<std::uint32_t>(
-      std::ranges::count(stored.signals(), false, &journal_signal::is_taken));
-  for (const auto number : header.awaited) {
-    if (summary.waiting_for.size() == shown_steps_max) break;
-    summary.waiting_for.push_back(identify_step(number, stored.step(number)));
+      std::ranges::count(recorded.signals(), false, &journal_signal::is_taken));
+  for (const auto& queue : header.waiting) {
+    summary.queued_signals += static_cast<std::uint32_t>(queue.next - queue.first);
   }
-  return header.result;
+  // The engine does not know which of them a worker's function awaits.
+  const bool awaits_all =
+      recorded.form() == journal_form::indexed && state.phase == run_phase::running;
+  const auto awaited = awaits_all ? recorded.totals().pending.first(shown_steps_max) : header.awaited;
+  for (const auto number : awaited) {
+    if (summary.waiting_for.size() == shown_steps_max) break;
+    summary.waiting_for.push_back(identify_step(number, recorded.step(number)));
+  }
+  return summary;
 }
 
 }  // namespace troupe::durable

@@ -1,9 +1,10 @@
+// What records do to a journal. journal_storage.cpp loads and saves it.
 #include "durable/workflow/journal.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "codec/checksum.hpp"
 #include "codec/fields.hpp"
 #include "durable/app_definition.hpp"
 
@@ -11,113 +12,111 @@ namespace troupe::durable {
 
 namespace {
 
-constexpr std::uint64_t journal_format = 1;
 /// More than the fields of a record need, apart from its texts.
 constexpr std::size_t record_overhead_bytes = 64;
-/// A little less than the smallest pair of a step and its result.
-constexpr std::size_t step_bytes_typical = 32;
+constexpr char arguments_row = 'a';
 
-enum class record_kind : std::uint8_t { step = 1, result, signal, take, cancellation, retry };
-
-codec::field_writer begin_record(record_kind kind) {
-  codec::field_writer out;
-  out.integer(static_cast<std::uint64_t>(kind));
-  return out;
-}
-
-template <class Enum>
-Enum read_enum(codec::field_reader& in, std::string_view field, Enum last) {
-  return static_cast<Enum>(in.integer(field, static_cast<std::uint64_t>(last)));
-}
-
-std::int64_t read_time(codec::field_reader& in) {
-  return static_cast<std::int64_t>(in.integer("time", INT64_MAX));
-}
-
-void require_intact(const codec::field_reader& in) {
-  if (in.ok()) return;
-  throw handler_failure(error_code::refused, "the run's journal is damaged: " + in.error().what);
-}
-
-/// Reads a number that counts from 1.
-template <class T>
-T& read_reference(codec::field_reader& in, std::string_view field, std::vector<T>& all) {
-  const auto number = in.integer(field, all.size());
-  if (number == 0) in.fail(field, "is 0");
-  require_intact(in);
-  return all[number - 1];
+std::string check_of(std::string_view arguments) {
+  return std::to_string(codec::checksum64(arguments));
 }
 
 }  // namespace
 
-std::string_view name_of(step_kind kind) {
-  constexpr std::array names{"call", "send", "effect", "sleep", "signal", "child"};
-  return names.at(static_cast<std::size_t>(kind));
+void fail_as_damaged(std::string_view what) {
+  throw handler_failure(error_code::refused, "the run's journal is damaged: " + std::string(what));
 }
 
-std::string_view name_of(step_state state) {
-  constexpr std::array names{"pending", "completed", "failed", "uncertain", "abandoned"};
-  return names.at(static_cast<std::size_t>(state));
+bool journal_step::is_repeated_by(const step_request& other) const {
+  if (!has(record_flag::truncated)) return request == other;
+  auto without_arguments = other;
+  without_arguments.arguments = {};
+  return request == without_arguments && check == check_of(other.arguments);
 }
 
-journal::journal(std::string_view stored) {
-  if (stored.empty()) return;
-  codec::field_reader in(stored);
-  if (in.integer("format") != journal_format) in.fail("format", "is unknown");
-  header_.seed_high = in.integer("seed");
-  header_.seed_low = in.integer("seed");
-  header_.first_input_hash = in.integer("input hash");
-  header_.started_ms = read_time(in);
-  header_.restarted_ms = read_time(in);
-  header_.ended_ms = read_time(in);
-  header_.parent_id = in.integer("parent id");
-  header_.parent_type = in.text("parent type");
-  header_.parent_key = in.text("parent key");
-  header_.progress = in.integer("progress");
-  header_.awaited.resize(in.array("awaited", run_steps_max));
-  for (auto& number : header_.awaited) {
-    number = static_cast<step_number>(in.integer("awaited", run_steps_max));
-  }
-  header_.input = in.binary("input");
-  header_.result = in.binary("result");
-  require_intact(in);
-  steps_.reserve(std::min(in.bytes_left() / step_bytes_typical, run_steps_max) + 2);
-  read_records(stored.substr(stored.size() - in.bytes_left()));
-  for (const auto number : header_.awaited) {
-    if (number == 0 || number > steps_.size()) in.fail("awaited", "is not a step");
-  }
-  require_intact(in);
+journal::journal(std::string_view stored, context_backend* rows) : rows_(rows) {
+  if (!stored.empty()) load(stored);
 }
 
-std::string journal::encode() const {
-  codec::field_writer out;
-  for (const auto number :
-       {journal_format, header_.seed_high, header_.seed_low, header_.first_input_hash}) {
-    out.integer(number);
+void journal::begin(journal_form form, std::string_view input, std::int64_t now_ms) {
+  erase_rows();
+  journal next({}, rows_);
+  next.form_ = form;
+  next.header_ = std::move(header_);
+  next.kept_ = std::move(kept_);
+  *this = std::move(next);
+  if (form == journal_form::single_field) {
+    input_ = input;
+  } else {
+    append({.kind = record_kind::start, .time_ms = now_ms, .value = input});
   }
-  for (const auto time : {header_.started_ms, header_.restarted_ms, header_.ended_ms}) {
-    out.integer(time);
-  }
-  out.integer(header_.parent_id);
-  out.text(header_.parent_type);
-  out.text(header_.parent_key);
-  out.integer(header_.progress);
-  out.array(header_.awaited.size());
-  for (const auto number : header_.awaited) out.integer(number);
-  out.binary(header_.input);
-  out.binary(header_.result);
-  auto bytes = std::move(out).take();
-  bytes.reserve(bytes.size() + record_bytes_);
-  for (const auto chunk : chunks_) bytes += chunk;
-  return bytes;
 }
 
-step_number journal::find_pending(std::uint64_t id) const {
-  for (auto number = static_cast<step_number>(steps_.size()); number > 0; --number) {
-    const auto& one = steps_[number - 1];
-    if (one.id == id && one.state == step_state::pending) return number;
-  }
-  return 0;
+record_layout journal::layout() const {
+  return form_ == journal_form::single_field ? record_layout::format_1 : record_layout::format_2;
+}
+
+bool journal::has_room(std::size_t bytes) const {
+  const auto outside = form_ == journal_form::single_field ? input_.size() + result_.size()
+                       : form_ == journal_form::indexed    ? argument_bytes_
+                                                           : 0;
+  return totals_.bytes + outside + record_overhead_bytes + bytes <= limits().bytes_max;
+}
+
+std::string_view journal::keep(std::string text) {
+  return kept_.emplace_front(std::move(text));
+}
+
+// ---- reading -----------------------------------------------------------------------------------
+
+run_record journal::record_at(record_place place) {
+  const auto records = segment(place.segment);
+  codec::field_reader in(records.substr(std::min<std::size_t>(place.offset, records.size())));
+  const auto record = read_record(in);
+  if (!in.ok()) fail_as_damaged(in.error().what);
+  return record;
+}
+
+std::string_view journal::input() {
+  return form_ == journal_form::indexed ? record_at({}).value : input_;
+}
+
+std::string_view journal::result() {
+  const auto& at = totals_.result_at;
+  const bool is_indexed = form_ == journal_form::indexed && (at.segment != 0 || at.offset != 0);
+  return is_indexed ? record_at(at).value : result_;
+}
+
+const journal_step& journal::step(step_number number) {
+  if (number == 0 || number > totals_.steps) fail_as_damaged("step: does not exist");
+  return form_ == journal_form::indexed ? load_step(number) : steps_[number - 1];
+}
+
+journal_step& journal::change_step(step_number number) {
+  if (number == 0 || number > totals_.steps) fail_as_damaged("step: does not exist");
+  if (form_ != journal_form::indexed) return steps_[number - 1];
+  auto& found = load_step(number);
+  unwritten_steps_.insert(number);
+  return found;
+}
+
+std::string_view journal::arguments_of(step_number number) {
+  const auto& found = step(number);
+  if (found.has(record_flag::truncated)) return row(arguments_row, number);
+  return form_ == journal_form::indexed ? record_at(found.started_at).value
+                                        : found.request.arguments;
+}
+
+std::string_view journal::payload_of(step_number number) {
+  const auto& found = step(number);
+  if (found.spilled_bytes != 0) return spilled_payload(number);
+  if (form_ != journal_form::indexed) return found.payload;
+  const bool has_none = found.state == step_state::pending ? found.failed_attempt == 0
+                                                           : found.request.kind == step_kind::send;
+  return has_none ? std::string_view() : record_at(found.ended_at).value;
+}
+
+std::string_view journal::payload_of(const journal_signal& signal) {
+  return form_ == journal_form::indexed ? record_at(signal.place).value : signal.payload;
 }
 
 const journal_signal* journal::first_queued(std::string_view name) const {
@@ -127,148 +126,167 @@ const journal_signal* journal::first_queued(std::string_view name) const {
   return nullptr;
 }
 
-bool journal::has_room(std::size_t bytes) const {
-  const auto used = header_.input.size() + header_.result.size() + record_bytes_;
-  return used + record_overhead_bytes + bytes <= run_bytes_max;
-}
+// ---- appending ---------------------------------------------------------------------------------
 
-std::string_view journal::keep(std::string text) {
-  return kept_.emplace_front(std::move(text));
-}
+/// A new record takes effect by being read, so the next handler sees exactly what this one does.
+void journal::append(run_record record) {
+  if (form_ == journal_form::single_field && record.kind == record_kind::end) {
+    result_ = keep(std::string(record.value));
+    return;
+  }
+  if (form_ != journal_form::single_field && record.kind == record_kind::step &&
+      record.value.size() > shown_bytes_max) {
+    put_row(arguments_row, totals_.steps + 1, std::string(record.value));
+    argument_bytes_ += record.value.size();
+    if (form_ == journal_form::segmented) record.check = keep(check_of(record.value));
+    record.value = {};
+    record.flags |= record_flag::truncated;
+  }
+  apply_records(keep(encode_record(record, layout())));
 
-// ---- records -----------------------------------------------------------------------------------
-
-void journal::add_step(const step_request& request, std::uint64_t id, std::int64_t now_ms,
-                       std::int64_t due_ms) {
-  auto out = begin_record(record_kind::step);
-  out.integer(static_cast<std::uint64_t>(request.kind));
-  out.text(request.name);
-  out.text(request.type);
-  out.text(request.key);
-  out.binary(request.arguments);
-  out.integer(id);
-  out.integer(now_ms);
-  out.integer(due_ms);
-  append(std::move(out));
-}
-
-void journal::add_result(step_number number, step_state state, std::int64_t now_ms,
-                         std::string_view payload, std::size_t spilled_bytes) {
-  auto out = begin_record(record_kind::result);
-  out.integer(number);
-  out.integer(static_cast<std::uint64_t>(state));
-  out.integer(now_ms);
-  out.binary(payload);
-  out.integer(spilled_bytes);
-  append(std::move(out));
-}
-
-void journal::add_signal(std::string_view name, std::string_view payload, std::int64_t now_ms) {
-  auto out = begin_record(record_kind::signal);
-  out.text(name);
-  out.binary(payload);
-  out.integer(now_ms);
-  append(std::move(out));
-}
-
-void journal::take_signal(step_number number, const journal_signal& taken) {
-  auto out = begin_record(record_kind::take);
-  out.integer(number);
-  out.integer(&taken - signals_.data() + 1);
-  append(std::move(out));
-}
-
-void journal::add_cancellation(std::int64_t now_ms) {
-  auto out = begin_record(record_kind::cancellation);
-  out.integer(now_ms);
-  append(std::move(out));
-}
-
-void journal::add_retry(step_number number, std::uint64_t id, bool keeps_place) {
-  auto out = begin_record(record_kind::retry);
-  out.integer(number);
-  out.integer(id);
-  out.boolean(keeps_place);
-  append(std::move(out));
+  const auto number = record.kind == record_kind::step ? totals_.steps : record.step;
+  if (record.kind != record_kind::step && record.kind != record_kind::result) return;
+  if (const auto& changed = step(number);
+      changed.state == step_state::completed && changed.has(record_flag::truncated)) {
+    const auto bytes = row(arguments_row, number).size();
+    argument_bytes_ -= std::min<std::uint64_t>(argument_bytes_, bytes);
+    if (bytes != 0) erase_row(arguments_row, number);
+  }
 }
 
 void journal::roll_back(std::size_t marked) {
-  journal earlier;
-  for (std::size_t i = 0; i < marked; ++i) earlier.read_records(chunks_[i]);
-  earlier.header_ = std::move(header_);
-  earlier.kept_ = std::move(kept_);
-  *this = std::move(earlier);
+  if (marked == chunks_.size()) return;
+  const auto chunks = std::exchange(chunks_, {});
+  totals_ = {};
+  steps_.clear();
+  signals_.clear();
+  taken_prefix_ = spilled_bytes_ = tail_bytes_ = 0;
+  for (std::size_t i = 0; i < marked; ++i) {
+    apply_records(chunks[i]);
+    if (i < written_chunks_) tail_bytes_ = 0;
+  }
 }
 
-/// A new record takes effect by being read, so the next handler sees exactly what this one does.
-void journal::append(codec::field_writer record) {
-  read_records(keep(std::move(record).take()));
-}
-
-void journal::read_records(std::string_view records) {
+void journal::apply_records(std::string_view records) {
   chunks_.push_back(records);
-  record_bytes_ += records.size();
+  totals_.bytes += records.size();
   codec::field_reader in(records);
-  while (in.ok() && in.bytes_left() > 0) read_record(in);
-  require_intact(in);
+  while (in.bytes_left() > 0) {
+    const auto offset = static_cast<std::uint32_t>(tail_bytes_ + records.size() - in.bytes_left());
+    const auto record = read_record(in, layout());
+    if (!in.ok()) fail_as_damaged(in.error().what);
+    apply(record, {segments_, offset});
+  }
+  tail_bytes_ += records.size();
 }
 
-void journal::read_record(codec::field_reader& in) {
-  ++records_;
-  switch (read_enum(in, "record", record_kind::retry)) {
-    case record_kind::step: {
-      auto& added = steps_.emplace_back();
-      added.request = {read_enum(in, "kind", step_kind::child), in.text("name"), in.text("type"),
-                       in.text("key"), in.binary("arguments")};
-      added.id = in.integer("id");
-      added.started_ms = read_time(in);
-      added.due_ms = read_time(in);
-      if (added.request.kind == step_kind::send) {
-        added.state = step_state::completed;
-        added.ended = {records_, added.started_ms};
-      }
+void journal::add_step(const run_record& record, record_place place) {
+  const auto number = ++totals_.steps;
+  const bool is_indexed = form_ == journal_form::indexed;
+  auto& added = is_indexed ? indexed_steps_[number] : steps_.emplace_back();
+  added.request = {static_cast<step_kind>(record.how), record.name, record.type, record.key,
+                   record.value};
+  added.flags = record.flags;
+  added.check = record.check;
+  added.started_ms = record.time_ms;
+  added.due_ms = record.ms;
+  added.started_at = place;
+  if (is_indexed) {
+    added.limit = static_cast<std::uint32_t>(record.number);
+    unwritten_steps_.insert(number);
+  } else {
+    added.id = record.number;
+  }
+  if (added.request.kind != step_kind::send) return totals_.pending.insert(number);
+  added.state = step_state::completed;
+  added.ended = {totals_.records, added.started_ms};
+}
+
+journal_step& journal::end_step(step_number number, step_state how, arrival when) {
+  auto& ended = change_step(number);
+  ended.state = how;
+  ended.ended = when;
+  if (how != step_state::abandoned && ended.place.number == 0) ended.place = when;
+  totals_.pending.erase(number);
+  return ended;
+}
+
+void journal::take_signal(step_number number, std::vector<journal_signal>::iterator taken) {
+  if (taken == signals_.end()) fail_as_damaged("signal: does not exist");
+  auto& taker = end_step(number, step_state::completed, taken->arrived);
+  taker.payload = taken->payload;
+  taker.ended_at = taken->place;
+  taken->is_taken = true;
+  if (form_ == journal_form::indexed) signals_.erase(taken);
+  while (taken_prefix_ < signals_.size() && signals_[taken_prefix_].is_taken) ++taken_prefix_;
+}
+
+void journal::apply(const run_record& record, record_place place) {
+  const arrival now{++totals_.records, record.time_ms};
+  switch (record.kind) {
+    case record_kind::start:
+      input_ = record.value;
       return;
-    }
+    case record_kind::step:
+      return add_step(record, place);
     case record_kind::result: {
-      auto& ended = read_reference(in, "step", steps_);
-      ended.state = read_enum(in, "state", step_state::abandoned);
-      ended.ended = {records_, read_time(in)};
-      ended.payload = in.binary("payload");
-      ended.spilled_bytes = in.integer("spilled", UINT32_MAX);
+      auto& ended = end_step(record.step, static_cast<step_state>(record.how), now);
+      ended.flags |= record.flags & record_flag::threw;
+      ended.payload = record.value;
+      ended.ended_at = place;
+      ended.spilled_bytes = record.number;
       spilled_bytes_ += ended.spilled_bytes;
-      if (ended.state != step_state::abandoned && ended.place.number == 0) {
-        ended.place = ended.ended;
-      }
       return;
     }
     case record_kind::signal:
-      signals_.push_back({in.text("name"), in.binary("payload"), {records_, read_time(in)}});
+      signals_.push_back({record.name, record.value, now, record.value.size(), place});
       return;
     case record_kind::take: {
-      auto& taker = read_reference(in, "step", steps_);
-      auto& taken = read_reference(in, "signal", signals_);
-      taken.is_taken = true;
-      taker.state = step_state::completed;
-      taker.payload = taken.payload;
-      taker.place = taker.ended = taken.arrived;
-      while (taken_prefix_ < signals_.size() && signals_[taken_prefix_].is_taken) ++taken_prefix_;
-      return;
+      const auto index = std::min<std::uint64_t>(record.number - 1, signals_.size());
+      return take_signal(record.step, signals_.begin() + static_cast<std::ptrdiff_t>(index));
     }
+    case record_kind::deliver:
+      if (record.step == 0 || record.number == 0) return;
+      return take_signal(record.step, std::ranges::find_if(signals_, [&](const auto& one) {
+                           return one.arrived.number == record.number;
+                         }));
     case record_kind::cancellation:
-      cancellation_ = {records_, read_time(in)};
+      totals_.cancellation = now;
+      totals_.steps_before_cancellation = totals_.steps;
       return;
-    case record_kind::retry: {
-      auto& retried = read_reference(in, "step", steps_);
-      retried.id = in.integer("id");
-      if (!in.boolean("keeps place")) retried.place = {};
-      retried.state = step_state::pending;
-      retried.payload = {};
-      retried.ended = {};
-      spilled_bytes_ -= std::exchange(retried.spilled_bytes, 0);
+    case record_kind::repeat: {
+      auto& repeated = change_step(record.step);
+      repeated.id = record.number;
+      if (!record.has(record_flag::keeps_place)) repeated.place = {};
+      if (repeated.state == step_state::failed) ++repeated.rejections;
+      repeated.flags &= ~record_flag::threw;
+      repeated.state = step_state::pending;
+      repeated.payload = {};
+      repeated.ended = {};
+      repeated.attempts = repeated.failed_attempt = 0;
+      spilled_bytes_ -= std::exchange(repeated.spilled_bytes, 0);
+      return totals_.pending.insert(record.step);
+    }
+    case record_kind::attempt:
+      ++change_step(record.step).attempts;
+      return;
+    case record_kind::failure: {
+      auto& failed = change_step(record.step);
+      failed.failed_attempt = failed.attempts;
+      failed.due_ms = record.time_ms + record.ms;
+      failed.ended_at = place;
       return;
     }
+    case record_kind::end:
+      result_ = record.value;
+      totals_.result_at = place;
+      return;
+    case record_kind::termination:
+      totals_.is_terminated = true;
+      return;
+    default:  // the others only concern a worker
+      return;
   }
-  in.fail("record", "is unknown");
 }
 
 }  // namespace troupe::durable

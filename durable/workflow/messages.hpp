@@ -25,6 +25,15 @@ constexpr bool is_final(std::string_view phase) {
 }
 }  // namespace run_phase
 
+/// An operator's commands reach a run as these messages to the handler of its timer.
+namespace run_order {
+inline constexpr std::string_view terminate = "terminate";
+inline constexpr std::string_view retry = "retry";
+inline constexpr std::string_view erase = "erase";
+}  // namespace run_order
+
+inline constexpr std::string_view terminated_with_parent = "its parent was terminated";
+
 struct run_state {
   std::string phase;
   std::uint32_t version = 0;
@@ -60,7 +69,7 @@ struct child_message {
   std::uint64_t id = 0;  ///< of the request that started the child
   std::string parent_type{};
   std::string parent_key{};
-  bool is_failed = false;
+  bool is_failed = false;  ///< in a cancellation: the child is terminated instead
   raft::bytes payload{};  ///< the child's input, result or error
   TROUPE_NAMED_FIELDS(child_message, "troupe_run_child", "id", id, "parent_type", parent_type,
                       "parent_key", parent_key, "is_failed", is_failed, "payload", payload)

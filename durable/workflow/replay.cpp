@@ -20,7 +20,7 @@ struct end_of_pass {};
 constexpr std::int64_t sleep_due_max_ms = 253'402'300'799'999;
 
 /// After the end of a pass. More than destructors can start, so only a loop gets this far.
-constexpr std::size_t ignored_steps_max = 10 * run_steps_max;
+constexpr std::size_t ignored_steps_max = 10 * limits_of(journal_form::segmented).steps_max;
 
 pass_result stuck_pass(std::string why) {
   return {.how = pass_result::end::stuck, .text = std::move(why)};
@@ -44,7 +44,7 @@ std::string divergence(const std::string& difference) {
 replay::replay(run_store& store)
     : store_(store),
       journal_(store.journal),
-      recorded_steps_(journal_.steps().size()),
+      recorded_steps_(journal_.totals().steps),
       uncaught_exceptions_(std::uncaught_exceptions()),
       now_ms_(journal_.header().restarted_ms) {
   uses_.reserve(recorded_steps_ + 2);
@@ -56,7 +56,7 @@ pass_result replay::run() {
   const auto marked = journal_.mark();
   auto returned = call_workflow();
   if (returned.how != pass_result::end::stuck) start_held_steps();
-  uses_.resize(std::min(uses_.size(), journal_.steps().size()));  // without the held steps
+  uses_.resize(std::min(uses_.size(), std::size_t{journal_.totals().steps}));  // without the held steps
   // Whatever the code does after the end of the pass is ignored.
   auto result = result_ ? *std::move(result_) : std::move(returned);
   result.has_diverged = uses_.size() < recorded_steps_;
@@ -74,7 +74,7 @@ pass_result replay::call_workflow() {
   using end = pass_result::end;
   try {
     workflow w(*this);
-    auto returned = store_.definition.run(w, journal_.header().input);
+    auto returned = store_.definition.run(w, journal_.input());
     if (!returned) return {.how = end::failed, .text = std::move(returned).error().message};
     return {.how = end::completed, .text = *std::move(returned)};
   } catch (const end_of_pass&) {
@@ -100,19 +100,26 @@ void replay::end_pass(pass_result result) {
 
 // A step that started after the exception may depend on it, so it must be thrown again. Likewise,
 // the code may have given up on an unread effect at any wait, and compensated in a later step.
-bool replay::retry_uncertain_effects() {
-  const auto is_unanswered = [&](const step_use& use) { return use.uncertain_at == uses_.size(); };
-  if (std::ranges::none_of(uses_, is_unanswered)) return false;
-  bool has_retried = false;
+bool replay::retry_steps(bool includes_failed) {
+  const auto is_unanswered = [&](step_number number) {
+    const auto state = journal_.step(number).state;
+    return uses_[number - 1].thrown_at == uses_.size() &&
+           (includes_failed || state == step_state::uncertain);
+  };
+  bool has_unanswered = false;
   for (step_number number = 1; number <= uses_.size(); ++number) {
+    has_unanswered = has_unanswered || is_unanswered(number);
+  }
+  bool has_retried = false;
+  for (step_number number = 1; has_unanswered && number <= uses_.size(); ++number) {
     const auto& recorded = journal_.step(number);
     const auto& use = uses_[number - 1];
-    if (recorded.request.kind != step_kind::effect || recorded.state != step_state::uncertain) {
-      continue;
-    }
+    const bool is_uncertain_effect =
+        recorded.request.kind == step_kind::effect && recorded.state == step_state::uncertain;
+    if (!is_uncertain_effect && !(includes_failed && recorded.state == step_state::failed)) continue;
     const bool is_in_last_batch = use.progress == uses_.back().progress;
-    if (!(is_unanswered(use) || is_in_last_batch) || !journal_.has_room(0)) continue;
-    store_.retry_effect(number, use.is_returned);
+    if (!(is_unanswered(number) || is_in_last_batch) || !journal_.has_room(0)) continue;
+    store_.repeat_step(number, use.is_returned);
     has_retried = true;
   }
   return has_retried;
@@ -159,7 +166,7 @@ void replay::start_new_step(const step_request& request, std::int64_t due_ms) {
   store_.start_step(request, due_ms);
   const bool is_cancelled = journal_.cancellation().number != 0 && !has_thrown_cancelled_;
   if (request.kind == step_kind::child && is_cancelled) {
-    store_.cancel_child(journal_.steps().back());
+    store_.stop_child(journal_.step(journal_.totals().steps));
   }
 }
 
@@ -170,9 +177,13 @@ step_number replay::repeat_or_start(const step_request& request, std::int64_t du
     kept.key = journal_.keep(std::string(request.key));
     kept.arguments = journal_.keep(std::string(request.arguments));
     held_.push_back({kept, due_ms});
+  } else if (number > recorded_steps_ && store_.has_started_enough()) {
+    result_ = pass_result{};  // the run's timer continues it
+    return 0;
   } else if (number > recorded_steps_) {
     start_new_step(request, due_ms);
-  } else if (const auto& recorded = journal_.step(number).request; recorded != request) {
+  } else if (!journal_.step(number).is_repeated_by(request)) {
+    const auto& recorded = journal_.step(number).request;
     const auto now = describe_request(request);
     misuse(divergence(describe_step(number, recorded) + (now == describe_request(recorded)
                                                              ? " now has other arguments"
@@ -301,7 +312,10 @@ step_number replay::choose(std::span<const step_number> steps) {
     awaited.erase(std::unique(awaited.begin(), awaited.end()), awaited.end());
     end_pass({.awaited = std::move(awaited)});
   }
-  if (winning_signal != nullptr) journal_.take_signal(winner, *winning_signal);
+  if (winning_signal != nullptr) {
+    const auto index = static_cast<std::uint64_t>(winning_signal - journal_.signals().data());
+    journal_.append({.kind = record_kind::take, .step = winner, .number = index + 1});
+  }
   uses_[winner - 1].is_returned = true;
   consume(journal_.step(winner).place);
   return winner;
@@ -317,7 +331,10 @@ bool replay::wait_for(step_number step, std::chrono::milliseconds time) {
   const auto deadline = sleep(time, deadline_name);
   const auto winner = choose(std::array{step, deadline});
   if (journal_.step(deadline).state == step_state::pending) {
-    journal_.add_result(deadline, step_state::abandoned, store_.backend.now_ms(), {});
+    journal_.append({.kind = record_kind::result,
+                     .time_ms = store_.backend.now_ms(),
+                     .step = deadline,
+                     .how = as_how(step_state::abandoned)});
   }
   if (winner == 0) throw cancelled();
   return winner == step;
@@ -327,11 +344,11 @@ void replay::read(step_number step, const type_info& type, void* value) {
   const auto& recorded = journal_.step(step);
   if (recorded.state == step_state::pending) end_pass({.awaited = {step}});  // it is being retried
   consume(recorded.ended);
-  const auto payload = store_.payload_of(step);
+  const auto payload = journal_.payload_of(step);
+  auto& thrown_at = uses_[step - 1].thrown_at;
+  if (recorded.state != step_state::completed && thrown_at == 0) thrown_at = uses_.size();
   if (recorded.state == step_state::failed) throw step_failed(std::string(payload));
   if (recorded.state == step_state::uncertain) {
-    auto& thrown_at = uses_[step - 1].uncertain_at;
-    if (thrown_at == 0) thrown_at = uses_.size();
     throw step_uncertain(describe_step(step, recorded.request) +
                          " has an unknown outcome: " + std::string(payload));
   }

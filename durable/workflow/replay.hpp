@@ -15,9 +15,6 @@
 
 namespace troupe::durable {
 
-/// The name of the sleep that get_for() starts.
-inline constexpr std::string_view deadline_name = "deadline";
-
 struct pass_result {
   enum class end : std::uint8_t { waiting, completed, failed, stuck, restarted };
 
@@ -37,7 +34,9 @@ class replay {
   pass_result run();
   /// After a run() that ended stuck: starts the uncertain effects again on which the code has not
   /// acted. Returns whether there were any.
-  bool retry_uncertain_effects();
+  bool retry_uncertain_effects() { return retry_steps(false); }
+  /// Likewise after a run() that ended failed, and also for failed steps.
+  bool retry_failed_steps() { return retry_steps(true); }
   [[nodiscard]] std::uint64_t progress() const { return progress_; }
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
 
@@ -66,8 +65,8 @@ class replay {
   struct step_use {
     std::uint64_t progress = 0;  ///< when it started
     bool is_returned = false;  ///< by a wait
-    /// How many steps had started when it first threw step_uncertain; 0 if it has not.
-    std::size_t uncertain_at = 0;
+    /// How many steps had started when it first threw; 0 if it has not.
+    std::size_t thrown_at = 0;
   };
 
   /// A new step of a destructor, which starts only if the exception does not make the run stuck.
@@ -76,6 +75,7 @@ class replay {
     std::int64_t due_ms = 0;
   };
 
+  bool retry_steps(bool includes_failed);
   [[nodiscard]] bool is_unwinding() const;
   void start_held_steps();
   void start_new_step(const step_request& request, std::int64_t due_ms);

@@ -29,6 +29,9 @@ struct run_call {
   const handler_input& input;
 };
 
+/// A run's only timer: for its next sleep, work that it has left, or its deletion.
+inline constexpr std::string_view wake_timer = "wake";
+
 // The internal handlers. The one for results is any_response_name.
 inline constexpr std::string_view wake_name = "troupe_wake";
 inline constexpr std::string_view start_child_name = "troupe_start_child";
@@ -44,11 +47,9 @@ encoded_outcome handle_wake(const run_call& call);
 encoded_outcome handle_start_child(const run_call& call);
 encoded_outcome handle_cancel_child(const run_call& call);
 encoded_outcome handle_child_ended(const run_call& call);
-
-// The queries, in inspection.cpp.
 encoded_outcome handle_steps(const run_call& call);
-/// Returns the encoded result, which points into `state`; empty unless the run has completed.
-std::string_view summarize_run(const run_state& state, run_summary& summary);
+/// Returns the encoded result; empty unless the run has completed.
+std::string summarize_run(const run_call& call, run_summary& summary);
 
 /// An actor type with a run's state, and no handlers yet.
 actor_definition define_run(std::string_view name);

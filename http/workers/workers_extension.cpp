@@ -58,11 +58,12 @@ struct worker_apps {
     auto enroll_here = [source = apps, app, from = std::move(from), done](const auto& instance) {
       if (!instance) return done(app, {instance.error()});
       app->instance = *instance;
+      if (app->without_live_runs) app->without_live_runs->instance = *instance;
       const auto host = host_of(source, app->schema.app);
       if (!host) {
         return done(app, {{troupe::error_code::no_leader, "the app is not running here yet", {}}});
       }
-      host->enroll(app, from, [app, done](const auto& outcome) { done(app, outcome); });
+      host->enroll(app, from, [done](const auto& outcome) { done(outcome.accepted, outcome); });
     };
     registrar(name, app->shard_count, app->instance, std::move(enroll_here));
   }
@@ -102,6 +103,7 @@ struct registration_call {
     if (host && fidelity_of(call->request(), *host) == durable::fidelity::exact) {
       body["exact_json"] = true;
     }
+    if (app->has_live_runs) body["live_runs"] = true;
     if (!warning.empty()) body["warning"] = warning;
     if (!outcome.change.empty()) {
       body["warning"] =
@@ -138,7 +140,8 @@ void register_worker(const exchange_ptr& call, const std::string& name, const wo
   const durable::applicant from{
       .account = call->user(),
       .worker = std::string(worker.substr(0, durable::worker_name_bytes_max)),
-      .is_development = on->remover != nullptr};
+      .is_development = on->remover != nullptr,
+      .keeps_runs = query.find("keep_runs") == "true"};
   registration_call{call, on, name, from}.start();
 }
 
@@ -228,10 +231,11 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
                                                        .app = request.app,
                                                        .account = request.account,
                                                        .held_bytes_max = request.held_bytes_max,
-                                                       .blocked = request.blocked},
+                                                       .blocked = request.blocked,
+                                                       .keeps_runs = request.keeps_runs},
                                                       std::move(parsed.problems),
                                                       fidelity_of(call->request(), *host)});
-  const bool may_wait = request.capacity != 0;
+  const bool may_wait = request.capacity != 0 || request.wants_own_runs;
   auto abandon = host->exchange(std::move(request), [current](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
     const auto sent = std::make_shared<const durable::exchange_reply>(*std::move(reply));

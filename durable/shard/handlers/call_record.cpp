@@ -93,7 +93,7 @@ std::string pending_key_in(const lane_record& lane) {
 void expire_lane(shard_write& w, std::string_view key) {
   const auto lane = get_row<lane_record>(w.batch, key);
   if (lane.expires_ms > w.now_ms()) return schedule_expiry(w, key, lane.expires_ms, 0);
-  if (w.has_workers && !pending_key_in(lane).empty()) {
+  if (w.mode.has_workers && !pending_key_in(lane).empty()) {
     return schedule_expiry(w, key, w.now_ms() + w.limits.lane_ttl_ms, 0);
   }
   erase_large_response(w, lane.position, lane.large_bytes);
@@ -145,7 +145,7 @@ std::optional<reply> call_record::find_by_key() {
 /// Which structs of the same JSON are partial depends on the level and on the app's version.
 std::uint64_t call_record::hash_of_call() const {
   const auto name = call_.name + '\0';
-  if (active_ != nullptr && w_.record.status.level >= codec::group_level::level_4 &&
+  if (active_ != nullptr && w_.mode.has_level_4 &&
       call_.message.find(partial_struct_mark) != std::string::npos) {
     const auto handler = find_handler(*active_, call_.actor.type, call_.name);
     if (handler &&
@@ -159,7 +159,7 @@ std::uint64_t call_record::hash_of_call() const {
 
 /// At level 3, only pending calls and keys from level 2 have a row outside the periods.
 bool call_record::may_have_key_rows() const {
-  return w_.has_workers || w_.record.status.idempotency_keys.count > keys_in_periods(w_.record);
+  return w_.mode.has_workers || w_.record.status.idempotency_keys.count > keys_in_periods(w_.record);
 }
 
 std::optional<reply> call_record::find_by_lane() {

@@ -72,7 +72,7 @@ run_result handler_run::run_or_fail(const actor_definition& type, const handler_
                                     handler_input input) {
   input.state = record_.state;
   const bool may_migrate =
-      !type.has_private_migrate || scope_.shard.status.level >= codec::group_level::level_4;
+      !type.has_private_migrate || scope_.mode.has_level_4;
   input.migrate_from = may_migrate && record_.version < version() ? record_.version : 0;
   try {
     auto* const decoded = scope_.decoded;
@@ -114,6 +114,8 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   for (const auto& deadline : deadlines_) add_delayed(w, deadline);
   for (const auto& pending : effects_) add_effect(w, pending);
   for (auto& event : events_) append_event(w, actor_, record_, std::move(event));
+  for (const auto& letter : dead_letters_) durable::add_dead_letter(w, letter, letter.reason, false);
+  commit_run_change(w);
 
   const bool exists = record_.revision != 0;
   if (is_destroyed_ || stays_destroyed_) {
@@ -164,10 +166,10 @@ void handler_run::commit_rows_and_timers(shard_write& w) {
 
 void handler_run::charge(std::uint64_t added, std::uint64_t replaced) {
   const auto total = written_bytes_ - replaced + added;
-  if (total > scope_.limits.handler_bytes_max) {
+  if (total > bytes_max_) {
     throw handler_failure(error_code::too_large,
                           "the handler writes more than " +
-                              std::to_string(scope_.limits.handler_bytes_max) +
+                              std::to_string(bytes_max_) +
                               " bytes; split the work into several messages");
   }
   written_bytes_ = total;
@@ -309,7 +311,7 @@ void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
 void handler_run::set_repeating_timer(std::string_view name, std::string schedule,
                                       const handler_definition& handler, std::string message) {
   require_level_3("a repeating timer");
-  if (scope_.shard.status.level >= codec::group_level::level_4 && schedule.starts_with("cron ")) {
+  if (scope_.mode.has_level_4 && schedule.starts_with("cron ")) {
     schedule = "cron " + plain_cron(std::string_view(schedule).substr(5));
   }
   const auto now = scope_.shard.status.now_ms;
@@ -360,6 +362,14 @@ bool handler_run::sets_timers() const {
 void handler_run::publish(std::string event) {
   charge(row_overhead_bytes + actor_.key.size() + event.size());
   events_.push_back(std::move(event));
+}
+
+void handler_run::add_dead_letter(std::string_view name, std::string why) {
+  dead_letters_.push_back({.kind = work_kind::effect,
+                           .time_ms = scope_.shard.status.now_ms,
+                           .actor = actor_,
+                           .name = std::string(name),
+                           .reason = as_final({error_code::refused, std::move(why), {}})});
 }
 
 std::optional<std::string> handler_run::get_row(std::string_view table,

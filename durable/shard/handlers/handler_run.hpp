@@ -14,11 +14,9 @@
 #include "durable/shard/queues/work_queues.hpp"
 #include "durable/shard/storage/shard_write.hpp"
 #include "durable/shard/types/actor_tables.hpp"
+#include "durable/workflow/live_backend.hpp"
 
 namespace troupe::durable {
-
-struct item_result;
-struct worker_action;
 
 /// What the handlers of one entry or query share.
 struct run_scope {
@@ -27,6 +25,7 @@ struct run_scope {
   const state_view& view;
   const shard_record& shard;
   const shard_limits& limits;
+  shard_mode mode;
   /// Unique to the entry, also across clusters and restores. Seeds random() and effect keys.
   std::string_view entry_id{};
   // Null in a query.
@@ -43,10 +42,11 @@ struct run_result {
   handler_report::result how = handler_report::result::returned;
   error failure{};  ///< unless it returned
   std::string response{};
-  std::uint64_t revision = 0;  ///< the actor's, after the commit
+  std::uint64_t revision = 0;   ///< the actor's, after the commit
+  bool responds_later = false;  ///< to a request
 };
 
-class handler_run final : public context_backend {
+class handler_run final : public live_backend {
  public:
   /// The arguments must outlive it. `ordinal` numbers the entry's handlers.
   handler_run(const run_scope& scope, const actor_address& actor, const std::string& caller,
@@ -62,6 +62,9 @@ class handler_run final : public context_backend {
                     handler_input input);
   /// Instead of invoke(), for a result that has passed check_result().
   run_result adopt(const item_result& given, std::uint32_t worker_version);
+  // Instead of invoke(), for the engine of a worker app. In live_runs.cpp.
+  run_result invoke_engine(const work_item& item);
+  run_result adopt_append(const finished_turn& done);
   /// Writes what the handler did. Returns whether the actor's revision changed.
   bool commit(shard_write& w, outbox& messages);
   /// Before commit(), for an actor that was destroyed earlier: it must not be stored again.
@@ -70,6 +73,8 @@ class handler_run final : public context_backend {
   void commit_destruction(shard_write& w);
 
   [[nodiscard]] std::uint64_t revision() const { return record_.revision; }
+  /// The stored one, until commit().
+  [[nodiscard]] const std::string& state() const { return record_.state; }
   [[nodiscard]] std::uint64_t written_bytes() const { return written_bytes_; }
   /// Until commit().
   [[nodiscard]] const std::vector<work_item>& messages() const { return messages_; }
@@ -88,7 +93,8 @@ class handler_run final : public context_backend {
   [[nodiscard]] std::int64_t now_ms() const override;
   [[nodiscard]] const std::string& caller() const override { return caller_; }
   [[nodiscard]] std::uint32_t version() const override { return version_; }
-  [[nodiscard]] bool has_level_3() const override { return scope_.shard.status.has_level_3(); }
+  [[nodiscard]] bool has_level_3() const override { return scope_.mode.has_level_3; }
+  [[nodiscard]] bool has_level_4() const override { return scope_.mode.has_level_4; }
   [[nodiscard]] const schema& active_schema() const override { return scope_.active; }
   [[nodiscard]] const actor_address* sender() const override { return sender_; }
   std::uint64_t random() override;
@@ -110,6 +116,7 @@ class handler_run final : public context_backend {
                              std::string key) override;
   void cancel_effect(std::uint64_t id) override;
   void publish(std::string event) override;
+  void add_dead_letter(std::string_view name, std::string why) override;
   void destroy() override { is_destroyed_ = true; }
   void check_table(std::string_view table, const row_type& type, bool is_write) override {
     tables_.check(record_.tables_id, table, type, is_write);
@@ -124,6 +131,9 @@ class handler_run final : public context_backend {
   void clear_rows(std::string_view table) override;
   void put_row(std::string_view table, std::string_view key, std::string value) override;
   void erase_row(std::string_view table, std::string_view key) override;
+  void perform(const worker_action& action) override;
+  void respond(work_item response) override { post(std::move(response)); }
+  void report(run_change change) override { run_change_ = std::move(change); }
 
  private:
   struct timer_change {
@@ -139,7 +149,9 @@ class handler_run final : public context_backend {
   std::uint64_t new_id() { return take_id(next_id_, scope_.shard.status.place); }
   void warn_if_destroyed(std::string_view what, std::string_view name);
   void require_level_3(std::string_view what) const;
-  void perform(const worker_action& action);
+  template <class Command>
+  run_result run_engine(const Command& command);
+  void commit_run_change(shard_write& w);
   void post(work_item message);
   void start_timer(std::string_view name, std::uint64_t due_ms, std::string schedule,
                    const handler_definition& handler, std::string message);
@@ -154,13 +166,14 @@ class handler_run final : public context_backend {
   std::uint32_t version_ = scope_.shard.status.version;
   actor_record record_;
   table_checks tables_{scope_, actor_.type};
-  mutable actor_tables rows_{scope_.view, record_.tables_id, scope_.shard.status.has_level_3()};
+  mutable actor_tables rows_{scope_.view, record_.tables_id, scope_.mode.has_level_3};
   const actor_address* sender_ = nullptr;
   std::string trace_;
   std::uint64_t next_id_;
   std::uint64_t timer_count_;
   std::uint64_t random_numbers_ = 0;
   std::uint64_t written_bytes_ = 0;
+  std::uint64_t bytes_max_ = scope_.limits.handler_bytes_max;
   std::uint64_t effect_bytes_ = 0;
   std::uint64_t results_ = 0;
 
@@ -174,6 +187,8 @@ class handler_run final : public context_backend {
   std::string warning_;
   std::vector<std::string> log_;
   std::vector<std::string> events_;
+  std::vector<work_item> dead_letters_;
+  std::optional<run_change> run_change_;
   std::map<std::string, timer_change, std::less<>> timers_;
 };
 

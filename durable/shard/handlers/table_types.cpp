@@ -94,7 +94,7 @@ std::shared_ptr<const row_type_command> unrecorded_row_types::first() const {
 
 void table_checks::check(std::uint64_t tables_id, std::string_view table, const row_type& type,
                          bool is_write) {
-  if (!scope_.shard.status.has_level_3()) return;
+  if (!scope_.mode.has_level_3) return;
   auto at = tables_.find(table);
   if (at == tables_.end()) {
     at = tables_.emplace(table, used_table{}).first;

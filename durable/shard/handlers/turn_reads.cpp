@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
@@ -51,6 +52,10 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
   const auto own = find_backlog(scope.view, wanted.actor);
   if (!own || !may_have_turn(*own)) return std::nullopt;
   auto out = turn_without_items(scope, wanted.actor);
+  if (own->turn != 0 && scope.mode.has_live_runs &&
+      is_for_engine(scope, first_in_inbox(scope.view, *own))) {
+    return std::nullopt;
+  }
   auto next = scope.earlier != nullptr ? find_next_item(scope.view, *scope.earlier, *own, out.state)
                                        : next_item{};
   if (!next.held.empty()) held.push_back({wanted.actor, std::move(next.held)});
@@ -61,7 +66,7 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
                               bytes + out.items.size() * out.state.size() < turn_bytes_max;) {
     auto item = item_in_inbox(scope.view, *own, *next.offset + out.items.size());
     // The handler of an earlier item could make it obsolete, and it must then not run at all.
-    if (!out.items.empty() && may_become_obsolete(item)) break;
+    if (!out.items.empty() && (may_become_obsolete(item) || is_for_engine(scope, item))) break;
     if (is_obsolete(scope.view, item)) return std::nullopt;
     if (scope.earlier != nullptr && !lacked_for_item(scope.view, *scope.earlier, item).empty()) {
       break;
@@ -73,7 +78,7 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
   std::string keys;
   for (const auto& item : out.items) keys += item.key;
   out.basis.digest =
-      digest_of(out.state, has_lasting_keys(scope.shard.status) ? keys : out.items.back().key);
+      digest_of(out.state, scope.mode.has_level_4 ? keys : out.items.back().key);
   return out;
 }
 
@@ -83,6 +88,9 @@ raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const a
   auto target =
       check_request(scope.app, scope.running(), query.actor, query.name, query.message, true);
   if (!target) return raft::unexpected(std::move(target).error());
+  const work_item asked{
+      .actor = query.actor, .name = query.name, .payload = query.message, .caller = query.caller};
+  if (is_for_engine(scope, asked)) return found_turns{.reply = encode_reply(answer_for_run(scope, asked))};
   found_turns out;
   auto& read = out.turns.emplace_back(turn_without_items(scope, query.actor));
   if (scope.earlier != nullptr) {
@@ -127,6 +135,7 @@ std::uint64_t digest_of(std::string_view state, std::string_view keys) {
 
 raft::expected<found_turns, error> read_turns(const run_scope& scope, const turn_search& search) {
   if (search.query) return turn_of_query(scope, *search.query);
+  if (search.is_for_runs()) return read_run_turns(scope, search);
   if (search.list_from) return actors_with_work(scope, *search.list_from);
   found_turns out;
   const auto bytes_max = search.bytes_max == 0

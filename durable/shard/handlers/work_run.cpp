@@ -5,6 +5,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/shard/handlers/admission.hpp"
+#include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
@@ -15,7 +16,7 @@ namespace {
 
 /// Empty if the item needs no key, or gets one from its inbox.
 std::string key_when_due(const shard_write& w, const work_item& item) {
-  const bool is_lasting = w.has_workers && has_lasting_keys(w.record.status);
+  const bool is_lasting = w.mode.has_workers && w.mode.has_level_4;
   return is_lasting ? scheduled_key(w.batch, w.record, item) : std::string();
 }
 
@@ -78,6 +79,10 @@ bool work_run::has_budget() const {
          (rows_ == 0 || rows_ < w_.limits.tick_rows_max);
 }
 
+bool work_run::must_wait(const work_item& item) {
+  return (w_.mode.has_workers && !is_for_engine(scope_, item)) || durable::must_wait(w_, item.actor);
+}
+
 void work_run::store() {
   messages_.store();
   store_backlogs(w_);
@@ -102,6 +107,10 @@ run_result work_run::invoke(handler_run& run, const actor_definition& type,
     return result;
   }
   return skipped_run(w_);
+}
+
+run_result work_run::invoke_engine(handler_run& run, const work_item& item) {
+  return is_skipped_ ? skipped_run(w_) : run.invoke_engine(item);
 }
 
 void work_run::conclude(handler_run& run, const run_result& result, handler_report report) {
@@ -129,7 +138,10 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
   const auto span = span_of_next_handler(call.trace);
   handler_run run(scope_, call.actor, call.caller, handlers_++);
   run.set_trace(next_trace_link(call.trace, span, w_.has_level_3()));
-  auto result = invoke(run, *target.type, *target.handler, {.message = call.message});
+  auto result =
+      w_.mode.has_workers
+          ? invoke_engine(run, {.actor = call.actor, .name = call.name, .payload = call.message})
+          : invoke(run, *target.type, *target.handler, {.message = call.message});
   if (result.how == handler_report::result::returned) {
     problem = admit_call(w_, run);
     if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
@@ -157,7 +169,7 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   const auto ordinal = handlers_++;
   message_bytes_ += size_of(item);
   const auto* const handler = handler_of(item);
-  if (handler == nullptr && worker_.given == nullptr) {
+  if (handler == nullptr && !w_.mode.has_workers) {
     return failed_with({error_code::refused, item.actor.type + " has no handler " + item.name, {}});
   }
   const std::string no_caller;
@@ -165,9 +177,14 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   run.set_trace(next_trace_link(item.trace, span, w_.has_level_3()));
   run.set_sender(item.sender);
   run_result result;
-  if (worker_.given == nullptr) {
+  if (!w_.mode.has_workers) {
     result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
-                    {.message = item.payload, .request_id = item.id, .failure = item.failure});
+                    {.message = item.payload,
+                     .request_id = item.id,
+                     .failure = item.failure,
+                     .has_thrown = item.has_thrown()});
+  } else if (worker_.given == nullptr) {
+    result = invoke_engine(run, item);
   } else {
     result = is_skipped_ ? skipped_run(w_) : run.adopt(*worker_.given, worker_.version);
     if (worker_.given->how == result_kind::returned) {
@@ -191,7 +208,7 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   }
   conclude(run, result,
            {.actor = item.actor,
-            .name = w_.has_workers && item.kind == work_kind::response ? "response" : item.name,
+            .name = w_.mode.has_workers && item.kind == work_kind::response ? "response" : item.name,
             .kind = item.kind == work_kind::call ? std::nullopt : std::optional(item.kind),
             .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
             .trace = item.trace,
@@ -211,14 +228,17 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
   const auto failure = result->failure;
   if (item.kind == work_kind::call) {
     finish_call(item, *std::move(result));
-    if (worker_.given->how == result_kind::lost) add_dead_letter(w_, item, failure, false);
+    const bool is_lost = worker_.given != nullptr && worker_.given->how == result_kind::lost;
+    if (is_lost) add_dead_letter(w_, item, failure, false);
     return pause_reason::none;
   }
   const auto* const answering =
       item.kind == work_kind::request ? response_name_for(scope_.app, item) : nullptr;
-  if (answering != nullptr) {
-    messages_.push(response_to_request(item, *answering, w_.now_ms(), *std::move(result),
-                                       next_trace_link(item.trace, span, w_.has_level_3())));
+  if (answering != nullptr && !result->responds_later) {
+    auto response = response_to_request(item, *answering, w_.now_ms(), *std::move(result),
+                                        next_trace_link(item.trace, span, w_.has_level_3()));
+    response.can_retry = w_.mode.has_level_4 && how == handler_report::result::failed;
+    messages_.push(std::move(response));
   }
   if (how == handler_report::result::returned) {
     if (item.kind == work_kind::response) settle_result(w_, item.actor);
@@ -242,7 +262,7 @@ pause_reason work_run::try_response_with_deadline(const work_item& response, boo
 // ---- messages ----------------------------------------------------------------------------------
 
 void work_run::dispatch(const work_item& item) {
-  if (!must_wait(w_, item.actor) && try_item(item, false) == pause_reason::none) return;
+  if (!must_wait(item) && try_item(item, false) == pause_reason::none) return;
   // Only its turn pauses an actor, because a handler may then take the item's bytes into account.
   ++rows_;
   written_bytes_ += size_of(item);
@@ -287,7 +307,7 @@ void work_run::deliver_waiting_work() {
 // ---- inboxes -----------------------------------------------------------------------------------
 
 void work_run::run_turn(const actor_address& actor) {
-  if (w_.has_workers) return skip_to_work({actor});
+  if (w_.mode.has_workers) return skip_to_work({actor});
   const auto& own = backlog_of(w_, actor);
   for (std::uint64_t items = 0; own.inbox.count > 0; ++items) {
     const bool is_purged = own.first < own.purged_to;
@@ -343,7 +363,7 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   if (is_response) {
     auto lost = item;
     lost.payload.clear();
-    if (has_lasting_keys(w_.record.status)) lost.effect_key.clear();  // it is another item
+    if (w_.mode.has_level_4) lost.effect_key.clear();  // it is another item
     lost.failure = {error_code::outcome_unknown, "an operator purged the response", {}};
     return messages_.push(std::move(lost));
   }
@@ -420,7 +440,7 @@ void work_run::fire_timers() {
     // An earlier handler of this entry may have cancelled or replaced it.
     const auto timer = current_timer(w_.batch, due);
     if (!timer) continue;
-    if (!must_wait(w_, due.actor) && try_timer(*timer) == pause_reason::none) continue;
+    if (!must_wait(*timer) && try_timer(*timer) == pause_reason::none) continue;
     written_bytes_ += size_of(*timer);
     unindex_timer(w_, *timer);
     add_to_inbox(w_, place_of(w_, *timer));

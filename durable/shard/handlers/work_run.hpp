@@ -18,6 +18,8 @@ class work_run {
   work_run(const run_scope& scope, const schema& active, shard_write& w, bool is_skipped);
 
   [[nodiscard]] bool has_budget() const;
+  /// Whether the item must join its actor's inbox instead of running.
+  [[nodiscard]] bool must_wait(const work_item& item);
 
   /// Error: overloaded.
   raft::expected<call_reply, error> run_call(const call_command& call,
@@ -45,6 +47,11 @@ class work_run {
   /// Changes nothing if the turn is stale.
   void finish_turn(const finished_turn& done);
 
+  // In live_runs.cpp.
+  void finish_run_turn(const finished_turn& done);
+  /// Gives the engine an operator's run_order, in any app. The type must exist.
+  [[nodiscard]] error order_run(const actor_address& actor, std::string_view order);
+
   /// Writes the work that is left. Call it once, at the end of the entry.
   void store();
 
@@ -68,6 +75,7 @@ class work_run {
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   run_result invoke(handler_run& run, const actor_definition& type,
                     const handler_definition& handler, handler_input input);
+  run_result invoke_engine(handler_run& run, const work_item& item);
   void conclude(handler_run& run, const run_result& result, handler_report report);
   [[nodiscard]] const handler_definition* handler_of(const work_item& item) const;
   raft::expected<run_result, pause_reason> run_item(const work_item& item, std::uint64_t span,

@@ -6,6 +6,7 @@
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/call_record.hpp"
+#include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/handlers/turn_reads.hpp"
 #include "durable/shard/handlers/work_run.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -40,7 +41,7 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   } catch (const handler_failure& e) {
     return {how::failed, as_final({e.code(), e.what(), {}})};
   }
-  if (has_lasting_keys(scope_.shard.status)) {
+  if (scope_.mode.has_level_4) {
     // The others get their keys from this entry's inbox or channel.
     const auto give_key = [this](work_item& scheduled) {
       scheduled.effect_key = new_item_key(scope_.entry_id, 'd', scheduled.id);
@@ -140,7 +141,7 @@ std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
   const auto last_key = item_in_inbox(w_.batch, own, *offset + basis.items - 1).effect_key;
   // A turn of one item, or one that was read at level 3.
   if (digest_of(record.state, last_key) == basis.digest) return offset;
-  if (!has_lasting_keys(w_.record.status)) return std::nullopt;
+  if (!w_.mode.has_level_4) return std::nullopt;
   std::string keys;
   for (std::uint32_t i = 0; i + 1 < basis.items; ++i) {
     keys += item_in_inbox(w_.batch, own, i).effect_key;
@@ -171,6 +172,8 @@ void work_run::finish_turn(const finished_turn& done) {
 bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
   const auto first = first_in_inbox(w_.batch, backlog_of(w_, basis.actor));
   if (is_obsolete(w_.batch, first)) return false;
+  // An earlier result of this turn has deleted the run, so the engine starts the next.
+  if (backlog_of(w_, basis.actor).first != basis.first && is_for_engine(scope_, first)) return false;
   const bool has_value = first.kind == work_kind::call || first.kind == work_kind::request;
   const auto fault =
       given.how != result_kind::returned
@@ -196,7 +199,8 @@ void work_run::skip_to_work(ended_turn end) {
   for (std::uint64_t items = 0; own.inbox.count > 0; ++items) {
     const auto first = first_in_inbox(w_.batch, own);
     const bool is_purged = own.first < own.purged_to;
-    if (!is_purged && !is_obsolete(w_.batch, first)) {
+    const bool is_due = !is_purged && !is_obsolete(w_.batch, first);
+    if (is_due && (own.pause != pause_reason::none || !is_for_engine(scope_, first))) {
       end.has_more = may_have_turn(own);
       break;
     }
@@ -205,6 +209,11 @@ void work_run::skip_to_work(ended_turn end) {
       break;
     }
     if (is_purged) discard(first, own.first < own.deleted_to);
+    if (const auto reason = is_due ? try_first_in_inbox(first) : pause_reason::none;
+        reason != pause_reason::none) {
+      set_pause(w_, end.actor, reason);
+      break;
+    }
     ++rows_;
     remove_from_inbox(w_, first);
     end.retry_ms.reset();

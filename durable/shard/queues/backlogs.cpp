@@ -7,6 +7,7 @@
 #include "durable/shard/queues/channels.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 
@@ -169,7 +170,6 @@ void store_backlogs(shard_write& w) {
 // ---- inboxes -----------------------------------------------------------------------------------
 
 bool must_wait(shard_write& w, const actor_address& actor) {
-  if (w.has_workers) return true;
   const auto& all = w.record.status.backlogs;
   if (all.inboxes.count == 0 && all.paused(pause_reason::by_operator).count == 0) return false;
   const auto& b = backlog_of(w, actor);
@@ -200,7 +200,7 @@ std::string next_item_key(const shard_write& w) {
 }
 
 void add_to_inbox(shard_write& w, const work_item& item) {
-  if (w.has_workers && item.effect_key.empty()) {
+  if (w.mode.has_workers && item.effect_key.empty()) {
     auto keyed = item;
     keyed.effect_key = next_item_key(w);
     return add_to_inbox(w, keyed);
@@ -216,11 +216,13 @@ void add_to_inbox(shard_write& w, const work_item& item) {
   }
   charge(w, item);
   if (b.pause != pause_reason::none) return;
-  if (w.has_workers && b.inbox.count > 1) {
+  if (w.mode.has_workers && b.inbox.count > 1) {
     if (w.earlier != nullptr) w.summary.turns.woken.push_back(item.actor);  // the rest may be held
     return;
   }
-  if (!w.has_workers || is_obsolete(w.batch, item)) return add_turn(w, item.actor);
+  // The shard's own turn finds out whether the item is for the engine.
+  const bool is_live = w.mode.has_live_runs && is_live_type(*w.active, item.actor.type);
+  if (!w.mode.has_workers || is_live || is_obsolete(w.batch, item)) return add_turn(w, item.actor);
   w.summary.turns.woken.push_back(item.actor);
 }
 
@@ -359,7 +361,7 @@ void end_pause(shard_write& w, const actor_address& actor) {
 }
 
 void try_again(shard_write& w, const actor_address& actor) {
-  if (w.has_workers) return add_turn(w, actor);
+  if (w.mode.has_workers) return add_turn(w, actor);
   const auto is_reason = [&](pause_reason reason) {
     return w.record.status.backlogs.paused(reason).count > 0 &&
            backlog_of(w, actor).pause == reason;

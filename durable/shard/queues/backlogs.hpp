@@ -23,7 +23,7 @@ void store_backlogs(shard_write& w);
 
 // Inboxes.
 
-/// Whether work for this actor must join its inbox instead of running.
+/// Whether work for this actor must join its inbox, although the shard could run it.
 bool must_wait(shard_write& w, const actor_address& actor);
 /// Adds the item at the end of its receiver's inbox, and gives that actor a turn.
 void add_to_inbox(shard_write& w, const work_item& item);
@@ -52,7 +52,8 @@ bool may_become_obsolete(const work_item& item);
 bool is_obsolete(const state_view& view, const work_item& item);
 
 // In a worker app all work waits in inboxes, and the commit_summary names the actors that have
-// some. Their turns in the shard's queue only discard the items that no worker may get.
+// some. Their turns in the shard's queue only discard the items that no worker may get, and handle
+// those of live runs.
 
 bool may_have_turn(const backlog& of);
 /// The key that add_to_inbox() gives the next item that has none.

@@ -182,8 +182,8 @@ bool delete_received(shard_write& w, std::span<const channel_position> received)
 
 batches_reply read_batches(const state_view& view, const shard_status& status,
                            const shard_limits& limits, const batches_query& query,
-                           bool has_workers) {
-  const bool gives_keys = has_workers && has_lasting_keys(status);
+                           shard_mode mode) {
+  const bool gives_keys = mode.has_workers && mode.has_level_4;
   batches_reply out{status.outgoing_added};
   std::uint64_t bytes = 0;
   for (const auto& after : query.after) {

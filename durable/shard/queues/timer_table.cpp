@@ -76,7 +76,7 @@ work_item repeat_timer(shard_write& w, const work_item& timer) {
   auto next = timer;
   next.time_ms = *due_ms;
   next.effect_key.clear();
-  if (w.has_workers && has_lasting_keys(w.record.status)) {
+  if (w.mode.has_workers && w.mode.has_level_4) {
     next.effect_key =
         key_of_later_run(scheduled_key(w.batch, w.record, timer), timer.time_ms, next.time_ms);
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "durable/protocol.hpp"
+#include "durable/run_turns.hpp"
 #include "raft/bytes.hpp"
 
 namespace troupe::durable {
@@ -50,6 +51,7 @@ struct turn_summary {
   std::vector<ended_turn> ended{};
   std::vector<actor_address> woken{};  ///< they have work for a turn
   std::vector<finished_call> calls{};
+  std::vector<run_change> runs{};
 };
 
 /// Which workers get a shard's turns.
@@ -57,6 +59,7 @@ struct served_version {
   std::uint32_t active = 0;
   std::uint64_t schema_hash = 0;  ///< of the active version
   std::uint32_t newest = 0;       ///< higher after an operator has gone back
+  bool has_live_runs = false;     ///< in the newest
   friend bool operator==(const served_version&, const served_version&) = default;
 };
 

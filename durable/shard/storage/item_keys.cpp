@@ -31,10 +31,6 @@ std::uint64_t oldest_history(const state_view& view, const shard_record& shard) 
 
 }  // namespace
 
-bool has_lasting_keys(const shard_status& status) {
-  return status.level >= codec::group_level::level_4;
-}
-
 std::string new_item_key(std::string_view entry_id, char purpose, std::uint64_t number) {
   std::string input(1, purpose);
   append_number(input, number);

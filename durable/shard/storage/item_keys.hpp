@@ -14,8 +14,7 @@
 
 namespace troupe::durable {
 
-/// Below level 4, an item's key comes from the entry that moves it into an inbox.
-bool has_lasting_keys(const shard_status& status);
+// Below level 4, an item's key comes from the entry that moves it into an inbox instead.
 
 /// For an item that this entry creates. `number` is unique to the entry and the `purpose`.
 std::string new_item_key(std::string_view entry_id, char purpose, std::uint64_t number);

@@ -10,6 +10,7 @@
 #include "durable/shard/storage/commit_summary.hpp"
 #include "durable/shard/storage/limits.hpp"
 #include "durable/shard/storage/rows.hpp"
+#include "durable/shard/storage/shard_mode.hpp"
 
 namespace troupe::durable {
 
@@ -41,11 +42,12 @@ struct shard_write {
   unrecorded_row_types* unrecorded = nullptr;  ///< this replica's; not part of the state
   decoded_actors* decoded = nullptr;           ///< likewise
   std::uint64_t (*handler_clock)() = nullptr;  ///< only for handler_report::elapsed_ms
-  bool has_workers = false;
+  shard_mode mode{};
   std::string_view entry_id{};      ///< see run_scope
   const schema* earlier = nullptr;  ///< likewise
+  const schema* active = nullptr;   ///< only needed with live runs
 
-  [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
+  [[nodiscard]] bool has_level_3() const { return mode.has_level_3; }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
   std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }
 };

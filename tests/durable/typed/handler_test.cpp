@@ -16,6 +16,8 @@ class recording_backend final : public context_backend {
   const std::string& caller() const override { return key_; }
   std::uint32_t version() const override { return 2; }
   bool has_level_3() const override { return is_at_level_3; }
+  bool has_level_4() const override { return false; }
+  void add_dead_letter(std::string_view, std::string) override {}
   std::uint64_t random() override { return 4; }
   // tests/durable/shard/ covers these with a real shard.
   const schema& active_schema() const override { throw std::logic_error("not recorded"); }

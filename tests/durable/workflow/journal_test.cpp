@@ -21,22 +21,24 @@ const auto golden =
 
 TEST_CASE("a journal has the documented bytes") {
   journal written;
-  written.header() = {2, 3, 4, 5, 6, 0, 7, "P", "p", 8, {1}, "i"};
-  written.add_step({.kind = step_kind::effect, .name = "m", .arguments = "x"}, 9, 10, 0);
-  written.add_result(1, step_state::uncertain, 11, "y");
-  written.add_retry(1, 12, true);
-  written.add_signal("s", "z", 13);
-  written.add_step({.kind = step_kind::signal, .name = "s"}, 0, 14, 0);
-  written.take_signal(2, *written.first_queued("s"));
-  written.add_cancellation(15);
-  CHECK(written.encode() == golden);
+  written.header() = {2, 3, 4, 5, 6, 0, {7, "P", "p"}, 8, {1}};
+  written.begin(journal_form::single_field, "i", 6);
+  using enum record_kind;
+  written.append({step, 0, 10, 0, as_how(step_kind::effect), 9, 0, "m", "", "", "x"});
+  written.append({result, 0, 11, 1, as_how(step_state::uncertain), 0, 0, "", "", "", "y"});
+  written.append({repeat, record_flag::keeps_place, 0, 1, 0, 12});
+  written.append({signal, 0, 13, 0, 0, 0, 0, "s", "", "", "z"});
+  written.append({step, 0, 14, 0, as_how(step_kind::signal), 0, 0, "s"});
+  written.append({take, 0, 0, 2, 0, 1});
+  written.append({cancellation, 0, 15});
+  CHECK(written.save() == golden);
 
-  const journal read(golden);
-  CHECK(read.find_pending(12) == 1);
+  journal read(golden);
+  CHECK(read.step(1).id == 12);
   CHECK(read.step(1).place.number == 2);
   CHECK(read.step(2).payload == "z");
   CHECK(read.cancellation().number == 7);
-  CHECK(read.encode() == golden);
+  CHECK(read.save() == golden);
 }
 
 TEST_CASE("a journal with a changed byte is read, or reported as damaged") {

@@ -1,0 +1,152 @@
+// The parts of dispatcher that choose the workers of live runs.
+#include <algorithm>
+#include <utility>
+
+#include "durable/encoding/value_reader.hpp"
+#include "durable/workers/dispatcher.hpp"
+
+namespace troupe::durable {
+
+void dispatcher::note_runs(led_shard& shard, const std::vector<run_change>& changes,
+                           std::uint64_t now_ms) {
+  for (const auto& change : changes) {
+    const auto [finished, cancelled] = shard.runs.changed(change, now_ms);
+    finish(finished, now_ms);
+    if (cancelled == 0) continue;
+    cancel(cancelled, now_ms);
+    if (const auto at = leased_.find(cancelled); at != leased_.end()) end_lease(at);
+  }
+}
+
+// ---- who gets a run ----------------------------------------------------------------------------
+
+/// Attempts would be repeated, so their owner gets the time that a lease would give it.
+bool dispatcher::is_present(const led_shard& shard, const std::string& worker, bool has_attempts,
+                            std::uint64_t now_ms) const {
+  const auto* const known = workers_.find(worker);
+  // A node that has just started has not heard from all workers.
+  if (known == nullptr) return has_attempts && now_ms < shard.led_ms + unlisted_ms;
+  if (known->version > shard.version.active && !known->keeps_runs) return false;
+  if (!has_attempts) return known->gets_turns();
+  return !known->is_gone || now_ms < known->seen_ms + gone_ms;
+}
+
+run_schedule::presence dispatcher::presence_in(const led_shard& shard, std::uint64_t now_ms) const {
+  return [this, &shard, now_ms](const std::string& worker, bool has_attempts) {
+    return is_present(shard, worker, has_attempts, now_ms);
+  };
+}
+
+bool dispatcher::serves(const waiting_take& take, const led_shard& shard, run_queue queue) const {
+  const auto& request = take.request;
+  const bool is_active = request.schema_hash == shard.version.schema_hash;
+  const auto version = version_of_queue(queue);
+  if (!request.has_live_runs) return false;
+  if (version == request.version) return is_active || request.keeps_runs;
+  const auto keeps_them = [version](const auto& one) {
+    return one.second.version == version && one.second.keeps_runs && one.second.is_serving();
+  };
+  return is_active && !is_exclusive_queue(queue) && std::ranges::none_of(workers_.all(), keeps_them);
+}
+
+void dispatcher::read_runs(std::uint64_t now_ms) {
+  // All shards together read only as many turns as the waiting takes can hold.
+  std::size_t prepared = 0;
+  for (const auto& [index, shard] : shards_) prepared += shard.runs.prepared();
+  auto at = shards_.lower_bound(next_run_read_);
+  for (auto count = shards_.size(); count > 0; --count, ++at) {
+    if (at == shards_.end()) at = shards_.begin();
+    auto& shard = at->second;
+    if (!shard.version.has_live_runs || !shard.pause.is_over(now_ms, out_.wake_ms)) continue;
+    const auto take_demand = [&](run_queue queue, std::size_t waiting) {
+      std::size_t places = 0;
+      for (const auto& take : takes_) {
+        if (space_of(take) != 0 && serves(take, shard, queue)) places += take.places();
+      }
+      const auto taken = std::min(waiting, places - std::min(places, prepared));
+      prepared += taken;
+      if (taken != 0) next_run_read_ = at->first + 1;
+      return taken;
+    };
+    if (auto wanted = shard.runs.begin_read(take_demand, presence_in(shard, now_ms))) {
+      search(at->first, shard, *std::move(wanted));
+    }
+  }
+}
+
+// ---- leases ------------------------------------------------------------------------------------
+
+void dispatcher::fill_with_runs(waiting_take& take, std::size_t count_max, std::uint64_t now_ms) {
+  if (!take.request.has_live_runs) return;
+  for (auto& [index, led] : shards_) {
+    auto& shard = led;
+    const auto is_served = [&](run_queue queue) { return serves(take, shard, queue); };
+    for (; count_max > 0 && take.places() != 0 && space_of(take) != 0; --count_max) {
+      auto next = shard.runs.next_for_any(is_served);
+      if (!next) break;
+      hand_out_run(take, index, shard, *std::move(next), now_ms);
+    }
+  }
+}
+
+/// Also for a suspect worker, and beyond its bytes unless a turn has records: it needs them to
+/// report its attempts.
+void dispatcher::fill_with_own_runs(waiting_take& take, std::uint64_t now_ms) {
+  constexpr std::size_t own_bytes_min = std::size_t{256} << 10U;
+  if (!take.request.has_live_runs || take.worker->is_gone || take.worker->blocked.ms != 0) return;
+  for (auto& [index, shard] : shards_) {
+    while (take.reply.turns.size() < read_turns_max &&
+           (take.bytes < own_bytes_min || space_of(take) != 0)) {
+      auto next = shard.runs.next_for_owner(take.request.worker);
+      if (!next) break;
+      hand_out_run(take, index, shard, *std::move(next), now_ms);
+    }
+  }
+}
+
+void dispatcher::hand_out_run(waiting_take& take, std::uint32_t index, led_shard& shard,
+                              run_schedule::offer next, std::uint64_t now_ms) {
+  auto& read = next.read;
+  read.basis.version = take.request.version;
+  read.lease = ++leases_;
+  const auto replaced = leased_.find(shard.runs.lease(read, now_ms));
+  if (replaced != leased_.end()) end_lease(replaced);
+  auto& added = hand_out(take, std::move(read), now_ms);
+  added.shard = index;
+  added.timeout_ms = next.facts.timeout_ms;
+  if (added.deadline_ms != never_ms) added.deadline_ms = now_ms + added.timeout_ms;
+}
+
+/// Returns false if the lease continues until the run is stuck.
+bool dispatcher::lose_run(std::uint64_t id, lease& lost, std::uint64_t now_ms) {
+  using run_loss = run_schedule::loss;
+  const bool is_late = lost.deadline_ms <= now_ms;
+  const auto& run = lost.basis.actor;
+  auto& runs = shards_.at(lost.shard).runs;
+  // A worker that still sends requests has not received the turn, or its append was not used.
+  const bool has_died =
+      lost.worker->is_gone || lost.worker->seen_ms + worker_table::silence_ms <= now_ms;
+  const bool is_alone = lost.is_alone || runs.is_isolated(run);
+  const auto how = is_late     ? run_loss::timeout
+                   : !has_died ? run_loss::blameless
+                   : is_alone  ? run_loss::alone
+                               : run_loss::among_others;
+  if (how != run_loss::blameless) {
+    out_.warnings.push_back("a turn of " + run.type + '/' + printable(run.key) + " on worker " +
+                            printable(lost.worker_name) +
+                            (is_late ? " has timed out" : " was lost"));
+  }
+  if (!runs.lose(run, id, how, is_late, now_ms)) return true;
+  const auto why = std::string(is_late ? "the run has timed out in its worker "
+                                       : "the run has ended its worker ") +
+                   std::to_string(run_schedule::strikes_max) + " times";
+  const item_result dead{result_kind::lost, {error_code::refused, why, {}}};
+  out_.requests.push_back(
+      {++requests_, lost.shard, false, encode(command_of({{{lost.basis, id, {dead}}}}))});
+  lost.listed_ms = now_ms;
+  lost.lost_ms = now_ms + gone_ms;
+  lost.deadline_ms = is_late ? now_ms + gone_ms : never_ms;
+  return false;
+}
+
+}  // namespace troupe::durable

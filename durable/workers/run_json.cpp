@@ -1,0 +1,319 @@
+#include "durable/workers/run_json.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "codec/base64.hpp"
+#include "codec/fields.hpp"
+#include "durable/encoding/value_codec.hpp"
+#include "durable/encoding/value_reader.hpp"
+#include "durable/trace_link.hpp"
+#include "durable/workers/member_writer.hpp"
+#include "durable/workflow/inspection.hpp"
+#include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/permits.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// By record_kind, from 1. The empty ones are not part of the protocol.
+constexpr std::array<std::string_view, 19> record_names{
+    "step",    "result",  "signal",  "",      "cancel", "repeat", "start",      "end",   "",
+    "options", "attempt", "failure", "deliver", "ready",  "wait",   "resume", "near_limit", "event",
+    "restart"};
+constexpr std::array<std::string_view, 6> step_kind_names{"call",  "send",   "effect",
+                                                          "sleep", "signal", "child"};
+constexpr std::array<std::string_view, 5> step_state_names{"", "completed", "failed", "uncertain",
+                                                           "abandoned"};
+constexpr std::array<std::string_view, 3> ending_names{"completed", "failed", "stuck"};
+
+/// The 1 MiB of the protocol, one more record, and what encoding may add.
+constexpr std::size_t append_bytes_max = std::size_t{4} << 20U;
+
+// ---- appends -----------------------------------------------------------------------------------
+
+template <std::size_t Count>
+std::uint8_t choice_in(const json_object& in, const char* member,
+                       const std::array<std::string_view, Count>& names) {
+  const auto& given = in.text(member);
+  const auto found = std::ranges::find(names, given);
+  if (given.empty() || found == names.end()) {
+    in.fail(member, "'" + printable(given) + "' is unknown");
+  }
+  return static_cast<std::uint8_t>(found - names.begin());
+}
+
+class record_reader {
+ public:
+  record_reader(const schema& active, std::string_view type, fidelity detail)
+      : active_(active), type_(type), detail_(detail) {}
+
+  std::string read(const json_object& in) {
+    run_record out{.kind = static_cast<record_kind>(choice_in(in, "kind", record_names) + 1)};
+    out.step = static_cast<step_number>(in.number("step", 1, UINT32_MAX, 0));
+    switch (out.kind) {
+      case record_kind::step:
+        read_step(in, out);
+        break;
+      case record_kind::options:
+        in.allow({"kind", "text"});
+        out.value = in.text("text");
+        break;
+      case record_kind::attempt:
+        in.allow({"kind", "step", "timeout_ms"});
+        out.ms = time_in(in, "timeout_ms");
+        break;
+      case record_kind::failure:
+        in.allow({"kind", "step", "error", "retry_ms"});
+        out.value = in.text("error");
+        out.ms = time_in(in, "retry_ms");
+        break;
+      case record_kind::result:
+        in.allow({"kind", "step", "state", "text", "error"});
+        out.how = choice_in(in, "state", step_state_names);
+        out.value = text_in(in, out.how == as_how(step_state::completed) ? "text" : "error");
+        break;
+      case record_kind::deliver:
+        in.allow({"kind", "step", "record", "time_ms"});
+        out.number = in.number("record", 1, UINT32_MAX, 0);
+        out.time_ms = time_in(in, "time_ms");
+        break;
+      case record_kind::event:
+        read_event(in, out);
+        break;
+      case record_kind::end:
+        in.allow({"kind", "phase", "value", "error"});
+        out.how = choice_in(in, "phase", ending_names);
+        out.value = out.how == as_how(run_ending::completed)
+                        ? value_in(in, "value", result_type_of(active_, type_))
+                        : text_in(in, "error");
+        break;
+      case record_kind::restart:
+        in.allow({"kind", "input"});
+        out.value = message_in(in, "input", type_, "start");
+        break;
+      default:
+        in.fail("kind", "is only for the engine");
+    }
+    return encode_record(out);
+  }
+
+ private:
+  static std::int64_t time_in(const json_object& in, const char* name) {
+    return static_cast<std::int64_t>(in.number(name, 0, action_ms_max, 0));
+  }
+
+  static std::string_view text_in(const json_object& in, const char* name) {
+    return in.find(name) == nullptr ? std::string_view() : in.text(name);
+  }
+
+  std::string_view value_in(const json_object& in, const char* name, const schema_type* type) {
+    if (type == nullptr) in.fail(name, "the app has no such handler");
+    return value_ = in.value(name, active_, *type, detail_);
+  }
+
+  std::string_view message_in(const json_object& in, const char* name, std::string_view type,
+                              std::string_view handler) {
+    const auto* const found = handler_in(active_, type, handler);
+    return value_in(in, name, found == nullptr ? nullptr : &found->message);
+  }
+
+  void read_step(const json_object& in, run_record& out) {
+    in.allow({"kind", "step", "do", "name", "check", "shielded", "shown", "truncated", "limit",
+              "type", "key", "params", "after_ms", "at_ms"});
+    out.how = choice_in(in, "do", step_kind_names);
+    out.name = text_in(in, "name");
+    out.check = text_in(in, "check");
+    if (in.flag("shielded")) out.flags |= record_flag::shielded;
+    const auto kind = static_cast<step_kind>(out.how);
+    if (kind != step_kind::effect && in.find("limit") != nullptr) {
+      in.fail("limit", "is only for an effect");
+    }
+    if (kind == step_kind::effect) {
+      out.value = text_in(in, "shown");
+      if (in.flag("truncated") || out.value.size() > shown_bytes_max) {
+        out.flags |= record_flag::truncated;
+        out.value = {};
+      }
+      if (in.find("limit") != nullptr) read_limit(in.object("limit"), out);
+    } else if (kind == step_kind::sleep) {
+      const bool is_relative = in.find("at_ms") == nullptr;
+      if (is_relative) out.flags |= record_flag::relative;
+      out.ms = time_in(in, is_relative ? "after_ms" : "at_ms");
+    } else if (kind != step_kind::signal) {
+      out.type = in.text("type");
+      out.key = in.text("key");
+      out.value = message_in(in, "params", out.type, kind == step_kind::child ? "start" : out.name);
+    }
+  }
+
+  void read_limit(const json_object& in, run_record& out) {
+    in.allow({"name", "key", "max"});
+    key_ = in.text("name");
+    if (key_.empty() || key_.find('/') != std::string::npos) {
+      in.fail("name", "must not be empty or have a slash");
+    }
+    if (const auto key = text_in(in, "key"); !key.empty()) key_.append("/").append(key);
+    if (in.find("max") == nullptr) in.fail("max", "is missing");
+    out.key = key_;
+    out.number = in.number("max", 1, limit_max, 0);
+  }
+
+  void read_event(const json_object& in, run_record& out) {
+    in.allow({"kind", "step", "attempt", "text"});
+    out.number = in.number("attempt", 0, UINT32_MAX, 0);
+    const schema_type json{type_kind::text, 0, std::string(json_unit)};
+    const auto checked = value_from_json(active_, json, in.text("text"));
+    if (!checked) in.fail("text", checked.error().message, checked.error().code);
+    out.value = value_ = decode_value<std::string>(*checked).value();
+  }
+
+  const schema& active_;
+  const std::string_view type_;
+  const fidelity detail_;
+  // The record that is being read points into these.
+  std::string value_;
+  std::string key_;
+};
+
+// ---- turns -------------------------------------------------------------------------------------
+
+class record_writer {
+ public:
+  record_writer(std::string& out, const schema& active, std::string_view type, fidelity detail)
+      : out_(out), add_(out, active, detail), active_(active), type_(type) {}
+
+  void write(std::uint64_t number, const run_record& record) {
+    out_.append(R"({"number":)").append(std::to_string(number));
+    add_.text("kind", record_names.at(static_cast<std::size_t>(record.kind) - 1));
+    add_.number("time_ms", static_cast<std::uint64_t>(record.time_ms));
+    if (record.kind == record_kind::step) write_step(record);
+    if (record.step != 0) add_.number("step", record.step);
+    switch (record.kind) {
+      case record_kind::start:
+        write_value("input", type_, "start", &schema_handler::message, record.value);
+        break;
+      case record_kind::signal:
+        add_.text("name", record.name);
+        write_value("value", type_, record.name, &schema_handler::message, record.value);
+        break;
+      case record_kind::result:
+        write_result(record);
+        break;
+      case record_kind::repeat:
+        add_.json("new_key", record.has(record_flag::new_key) ? "true" : "false");
+        break;
+      case record_kind::options:
+        add_.text("text", record.value);
+        break;
+      case record_kind::failure:
+        add_.text("error", record.value);
+        add_.number("retry_ms", static_cast<std::uint64_t>(record.ms));
+        break;
+      case record_kind::deliver:
+        if (record.number != 0) add_.number("record", record.number);
+        break;
+      default:
+        break;
+    }
+    out_ += '}';
+  }
+
+ private:
+  void write_step(const run_record& record) {
+    add_.text("do", step_kind_names.at(record.how));
+    add_.text("name", record.name);
+    if (!record.type.empty()) {
+      add_.text("type", record.type);
+      add_.text("key", record.key);
+    }
+    if (!record.check.empty()) add_.text("check", record.check);
+    if (record.has(record_flag::shielded)) add_.json("shielded", "true");
+    if (record.number != 0) add_.json("limit", "true");
+  }
+
+  void write_result(const run_record& record) {
+    add_.text("state", step_state_names.at(record.how));
+    if (record.has(record_flag::threw)) add_.json("threw", "true");
+    if (record.how != as_how(step_state::completed)) return add_.text("error", record.value);
+    if (record.has(record_flag::by_worker)) return add_.text("text", record.value);
+    if (record.type.empty()) return add_.json("value", "null");
+    write_value("value", record.type, record.name, &schema_handler::result, record.value);
+  }
+
+  /// The worker's version may be older than the value, and the function may never need it.
+  void write_value(std::string_view member, std::string_view type, std::string_view handler,
+                   schema_type schema_handler::*part, std::string_view bytes) {
+    const auto* const found = handler_in(active_, type, handler);
+    if (found == nullptr) {
+      return add_.text("unreadable", "this version has no handler " + std::string(handler));
+    }
+    try {
+      add_.value(member, found->*part, bytes);
+    } catch (const bad_member& bad) {
+      add_.text("unreadable", bad.why.message);
+    }
+  }
+
+  std::string& out_;
+  member_writer add_;
+  const schema& active_;
+  const std::string_view type_;
+};
+
+}  // namespace
+
+read_records read_append(const json_object& finished, const schema& active, std::string_view type,
+                         fidelity detail) {
+  read_records out;
+  auto& sent = out.sent;
+  try {
+    const auto in = finished.object("append");
+    if (in.find("position") != nullptr) {
+      sent.position = codec::from_base64(in.text("position")).value_or("");
+    }
+    in.allow({"position", "records", "more", "release", "keeps_version"});
+    sent.has_more = in.flag("more");
+    sent.releases = in.flag("release");
+    sent.keeps_version = in.flag("keeps_version");
+    record_reader reader(active, type, detail);
+    for (const auto& one : in.list("records", append_records_max)) {
+      const auto record = reader.read({one, "records", &in});
+      if (sent.records.size() + record.size() > append_bytes_max) in.fail("records", "are too large");
+      sent.records += record;
+    }
+  } catch (const bad_member& bad) {
+    out.problem = "the worker's records are invalid: " + bad.why.message;
+    sent.records += encode_record(
+        {.kind = record_kind::end, .how = as_how(run_ending::stuck), .value = out.problem});
+    sent.releases = true;
+  }
+  return out;
+}
+
+void append_run(std::string& out, const schema& active, const turn& read, fidelity detail) {
+  const auto page = decode_turns<run_page>(read.items.front().payload);
+  if (!page) throw bad_member{page.error()};
+  member_writer add(out, active, detail);
+  add.number("timeout_ms", page->timeout_ms);
+  add.json("run", R"({"owner":)");
+  append_text(out, hex_of_number(page->owner != 0 ? page->owner : read.lease));
+  add.number("appends", read.basis.revision);
+  add.text("position", codec::to_base64(page->position));
+  add.text("seed", page->seed);
+  add.number("version", page->version);
+  if (page->earlier_version != 0) add.number("earlier_version", page->earlier_version);
+  if (page->has_more) add.json("more", "true");
+  add.json("records", "[");
+  record_writer writer(out, active, read.basis.actor.type, detail);
+  for (codec::field_reader in(page->records); in.bytes_left() > 0;) {
+    const auto number = in.integer("number");
+    const auto record = read_record(in);
+    if (!in.ok()) throw bad_member{{error_code::invalid_argument, in.error().what, {}}};
+    if (out.back() != '[') out += ',';
+    writer.write(number, record);
+  }
+  out += "]}";
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,336 @@
+#include "durable/workers/run_schedule.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::durable {
+namespace {
+
+// A turn that no worker has fetched by then is read again: its owner may be gone, or the run paused.
+constexpr std::uint64_t offered_to_any_ms = 100;
+constexpr std::uint64_t offered_to_owner_ms = 250;
+
+}  // namespace
+
+// ---- phases ------------------------------------------------------------------------------------
+
+void run_schedule::enter(run_work& work, phase next) {
+  if (work.offered) offered_bytes_ -= work.offered->read.bytes();
+  work.offered.reset();
+  if (next != phase::offered && std::exchange(work.is_prepared, false)) --prepared_;
+  work.now = next;
+  work.ticket = ++tickets_;
+}
+
+void run_schedule::enqueue(run_table::iterator at, std::uint64_t now_ms, bool is_first) {
+  auto& work = at->second;
+  enter(work, phase::queued);
+  if (!is_first) work.since_ms = now_ms;
+  const bool is_for_owner = !work.owner.empty() && !work.is_absent && !work.is_taken_away;
+  auto& waiting = queues_[is_for_owner || work.queue == no_queue ? attempts_queue : work.queue].waiting;
+  waiting.insert(is_first ? waiting.begin() : waiting.end(), {at->first, work.ticket});
+}
+
+void run_schedule::remove(run_table::iterator at) {
+  enter(at->second, phase::queued);
+  runs_.erase(at);
+}
+
+run_schedule::run_table::iterator run_schedule::holder_of(const ticket& one) {
+  const auto at = runs_.find(one.run);
+  return at != runs_.end() && at->second.ticket == one.number ? at : runs_.end();
+}
+
+// ---- commits -----------------------------------------------------------------------------------
+
+void run_schedule::note_failure(const run_change& change, std::uint64_t now_ms) {
+  if (!change.is_failing) {
+    failing_.erase(change.run);
+  } else if (!change.failure.empty() &&
+             (failing_.size() < queued_max || failing_.contains(change.run))) {
+    failing_.try_emplace(change.run, now_ms).first->second.failure = change.failure;
+  }
+}
+
+run_schedule::ended_leases run_schedule::changed(const run_change& change, std::uint64_t now_ms) {
+  auto at = runs_.find(change.run);
+  if (change.is_stale) {
+    if (at == runs_.end() || at->second.lease != change.lease) return {};
+    give_back(change.run, change.lease, now_ms);
+    return {.finished = change.lease};
+  }
+  note_failure(change, now_ms);
+  const bool is_new = at == runs_.end();
+  if (is_new) {
+    if (change.queue == no_queue) return {};
+    auto& queue = queues_[change.owner.empty() ? change.queue : attempts_queue];
+    if (queue.waiting.size() >= queued_max) {
+      queues_[change.queue].has_overflowed = true;
+      return {};
+    }
+    at = runs_.try_emplace(change.run).first;
+  }
+  auto& work = at->second;
+  const bool is_append = change.lease != 0;
+  const bool has_other_owner = !work.owner.empty() && work.owner != change.owner;
+  const bool has_other_queue = change.queue != change.was_queue;
+  const bool is_outdated = is_append || has_other_owner || change.queue == no_queue;
+  ended_leases ended;
+  if (is_append) ended.finished = std::exchange(work.lease, 0);
+  if (!is_append && is_outdated) ended.cancelled = std::exchange(work.lease, 0);
+  if (is_outdated) {
+    const auto lost = std::exchange(work.lost_lease, 0);
+    if (has_other_owner && ended.cancelled == 0) ended.cancelled = lost;
+    work.is_absent = work.is_taken_away = false;
+  }
+  if (change.has_progress) work.losses = work.strikes = 0;
+  work.is_isolated = work.is_isolated && !change.has_progress;
+  work.owner = change.owner;
+  work.has_attempts = change.queue == attempts_queue;
+  if (change.queue > attempts_queue) work.queue = change.queue;
+  work.has_news = work.has_news || change.has_news;
+  if (work.now == phase::reading) {
+    work.is_outdated = work.is_outdated || is_outdated;
+    work.has_news = true;  // also if the read finds that it needs no worker
+  } else if (change.queue == no_queue) {
+    remove(at);
+  } else if (is_new || is_outdated ||
+             (work.now == phase::queued ? has_other_queue : work.is_held && change.has_news)) {
+    enqueue(at, now_ms);
+  }
+  return ended;
+}
+
+// ---- reading -----------------------------------------------------------------------------------
+
+std::optional<turn_search> run_schedule::begin_scan() {
+  if (is_scanning_) return std::nullopt;
+  for (auto& [id, queue] : queues_) {
+    // New runs can keep a queue full, so the scan also gets the places that turns have left.
+    const auto size = queue.waiting.size();
+    if (size > queued_max / 2 && (queue.read_since_scan < page_items_max || size > queued_max)) {
+      continue;
+    }
+    if (!queue.scan_from && std::exchange(queue.has_overflowed, false)) queue.scan_from = "";
+    if (!queue.scan_from) continue;
+    is_scanning_ = true;
+    queue.read_since_scan = 0;
+    return turn_search{.list_from = queue.scan_from, .queue = id};
+  }
+  return std::nullopt;
+}
+
+void run_schedule::end_scan(run_queue queue, const found_turns& found, std::uint64_t now_ms) {
+  for (const auto& run : found.listed) {
+    const auto [at, is_new] = runs_.try_emplace(run);
+    if (!is_new) {
+      // A read that is in progress may be older than this page.
+      at->second.has_news = at->second.has_news || at->second.now == phase::reading;
+      continue;
+    }
+    at->second.queue = queue == attempts_queue ? no_queue : queue;
+    enqueue(at, now_ms);
+  }
+  queues_[queue].scan_from = found.next.empty() ? std::nullopt : std::optional(found.next);
+  if (found.next_queue != no_queue) queues_.try_emplace(found.next_queue);
+}
+
+std::optional<turn_search> run_schedule::begin_read(
+    const std::function<std::size_t(run_queue, std::size_t)>& take_demand,
+    const presence& is_present) {
+  if (is_reading_ || offered_bytes_ >= offered_bytes_max) return std::nullopt;
+  turn_search search;
+  for (auto& [id, queue] : queues_) {
+    auto& waiting = queue.waiting;
+    while (!waiting.empty() && holder_of(waiting.front()) == runs_.end()) waiting.pop_front();
+    if (waiting.empty()) continue;
+    auto left = std::min(waiting.size(), read_turns_max - search.runs.size());
+    if (id != attempts_queue) left = take_demand(id, left);
+    for (; left > 0 && !waiting.empty(); waiting.pop_front()) {
+      const auto at = holder_of(waiting.front());
+      if (at == runs_.end()) continue;
+      auto& work = at->second;
+      enter(work, phase::reading);
+      work.is_prepared = id != attempts_queue;
+      prepared_ += work.is_prepared ? 1 : 0;
+      work.has_news = work.is_outdated = false;
+      work.is_absent = work.is_absent && !is_present(work.owner, work.has_attempts);
+      search.runs.push_back({at->first, work.is_absent || work.is_taken_away ? work.owner : ""});
+      ++queue.read_since_scan;
+      --left;
+    }
+  }
+  is_reading_ = !search.runs.empty();
+  return is_reading_ ? std::optional(std::move(search)) : std::nullopt;
+}
+
+void run_schedule::end_search(const turn_search& search, found_turns found, bool is_successful,
+                              const presence& is_present, std::uint64_t now_ms) {
+  if (search.queue) {
+    is_scanning_ = false;
+    if (is_successful) end_scan(*search.queue, found, now_ms);
+    return;
+  }
+  is_reading_ = false;
+  std::size_t next = 0;
+  for (std::size_t i = 0; i < search.runs.size(); ++i) {
+    const auto at = runs_.find(search.runs[i].run);
+    auto& work = at->second;
+    const bool is_found = next < found.runs.size() && found.turns[next].basis.actor == at->first;
+    if (is_found && !work.is_outdated) {
+      end_read(at, {std::move(found.turns[next]), std::move(found.runs[next])}, is_present, now_ms);
+    } else if (is_found || i >= found.searched || work.has_news) {
+      enqueue(at, now_ms, true);
+    } else if (work.lease != 0) {
+      enter(work, phase::leased);  // an operator has paused it
+    } else {
+      remove(at);
+    }
+    if (is_found) ++next;
+  }
+}
+
+void run_schedule::end_read(run_table::iterator at, offer read, const presence& is_present,
+                            std::uint64_t now_ms) {
+  auto& work = at->second;
+  const auto& facts = read.facts;
+  const bool is_for_owner = !facts.owner.empty();
+  const bool was_wanted = work.is_prepared && work.queue == facts.queue;
+  work.queue = facts.queue;
+  work.is_held = !facts.has_records;
+  if (is_for_owner) {
+    work.owner = facts.owner;
+    work.has_attempts = facts.has_attempts;
+    work.is_absent = !is_present(work.owner, work.has_attempts);
+    if (work.is_absent || (work.is_held && work.has_news)) return enqueue(at, now_ms, true);
+    if (std::exchange(work.is_prepared, false)) --prepared_;
+  } else if (!was_wanted) {
+    // Its time with its owner is over, so it waits for a worker like any other.
+    if (!work.is_absent && !work.is_taken_away) work.owner.clear();
+    return enqueue(at, now_ms, true);
+  }
+  enter(work, phase::offered);
+  read.read.is_alone = !is_for_owner && work.losses >= losses_until_alone;
+  auto& offers = is_for_owner ? owners_offers_[work.owner] : queues_[work.queue].offers;
+  offers.push_back(
+      {at->first, work.ticket, now_ms + (is_for_owner ? offered_to_owner_ms : offered_to_any_ms)});
+  offered_bytes_ += read.read.bytes();
+  work.offered = std::move(read);
+}
+
+// ---- offers ------------------------------------------------------------------------------------
+
+void run_schedule::expire(std::deque<ticket>& offers, std::uint64_t now_ms) {
+  for (; !offers.empty() && offers.front().expires_ms <= now_ms; offers.pop_front()) {
+    if (const auto at = holder_of(offers.front()); at != runs_.end()) enqueue(at, now_ms, true);
+  }
+}
+
+void run_schedule::advance(std::uint64_t now_ms) {
+  for (auto& [id, queue] : queues_) expire(queue.offers, now_ms);
+  for (auto at = owners_offers_.begin(); at != owners_offers_.end();) {
+    expire(at->second, now_ms);
+    at = at->second.empty() ? owners_offers_.erase(at) : std::next(at);
+  }
+}
+
+std::uint64_t run_schedule::next_expiry_ms() const {
+  auto first_ms = never_ms;
+  const auto look_at = [&](const std::deque<ticket>& offers) {
+    if (!offers.empty()) first_ms = std::min(first_ms, offers.front().expires_ms);
+  };
+  for (const auto& [id, queue] : queues_) look_at(queue.offers);
+  for (const auto& [worker, offers] : owners_offers_) look_at(offers);
+  return first_ms;
+}
+
+std::optional<run_schedule::offer> run_schedule::next_in(std::deque<ticket>& offers) {
+  while (!offers.empty()) {
+    const auto at = holder_of(offers.front());
+    offers.pop_front();
+    if (at == runs_.end() || !at->second.offered) continue;
+    auto next = std::exchange(at->second.offered, std::nullopt);
+    offered_bytes_ -= next->read.bytes();
+    return next;
+  }
+  return std::nullopt;
+}
+
+std::optional<run_schedule::offer> run_schedule::next_for_owner(const std::string& worker) {
+  const auto at = owners_offers_.find(worker);
+  return at == owners_offers_.end() ? std::nullopt : next_in(at->second);
+}
+
+std::optional<run_schedule::offer> run_schedule::next_for_any(
+    const std::function<bool(run_queue)>& serves) {
+  for (auto& [id, queue] : queues_) {
+    if (queue.offers.empty() || !serves(id)) continue;
+    if (auto next = next_in(queue.offers)) return next;
+  }
+  return std::nullopt;
+}
+
+// ---- leases ------------------------------------------------------------------------------------
+
+std::uint64_t run_schedule::lease(const turn& read, std::uint64_t now_ms) {
+  auto& work = runs_.at(read.basis.actor);
+  enter(work, phase::leased);
+  work.since_ms = now_ms;
+  if (!read.basis.is_for_owner()) {
+    work.is_isolated = read.is_alone;
+    if (work.lease != 0) work.lost_lease = work.lease;
+  }
+  return std::exchange(work.lease, read.lease);
+}
+
+void run_schedule::give_back(const actor_address& run, std::uint64_t lease, std::uint64_t now_ms) {
+  static_cast<void>(lose(run, lease, loss::blameless, false, now_ms));
+}
+
+bool run_schedule::lose(const actor_address& run, std::uint64_t lease, loss how, bool is_taken_away,
+                        std::uint64_t now_ms) {
+  const auto at = runs_.find(run);
+  if (at == runs_.end() || at->second.lease != lease) return false;
+  auto& work = at->second;
+  if (how == loss::alone && work.strikes == 0) {
+    // This run explains the losses of those that ran beside it.
+    for (auto& [other_run, other] : runs_) {
+      if (other.strikes == 0 && &other != &work) other.losses = 0;
+    }
+  }
+  if (how == loss::among_others) ++work.losses;
+  if (how == loss::alone || (how == loss::timeout && (work.has_attempts || !work.is_held))) {
+    if (++work.strikes >= strikes_max) return true;
+  }
+  if (how != loss::blameless) work.lost_lease = lease;
+  work.lease = 0;
+  work.is_taken_away = work.is_taken_away || is_taken_away;
+  if (work.now == phase::leased || (is_taken_away && work.now != phase::reading)) {
+    enqueue(at, now_ms, true);
+  }
+  work.is_outdated = work.is_outdated || is_taken_away;
+  return false;
+}
+
+bool run_schedule::is_isolated(const actor_address& run) const {
+  const auto at = runs_.find(run);
+  return at != runs_.end() && at->second.is_isolated;
+}
+
+void run_schedule::add_to(shard_turns& report, std::uint64_t now_ms) const {
+  for (const auto& [run, work] : runs_) {
+    if (work.now == phase::leased || is_exclusive_queue(work.queue)) continue;
+    ++report.waiting_actors;
+    report.waiting_ms = std::max(report.waiting_ms, now_ms - std::min(now_ms, work.since_ms));
+  }
+  report.retrying_actors += failing_.size();
+  for (const auto& [run, failing] : failing_) {
+    const auto retried_ms = now_ms - std::min(now_ms, failing.since_ms);
+    if (retried_ms < report.retried_ms) continue;
+    report.retried_ms = retried_ms;
+    report.retried = run;
+    report.retry_error = failing.failure;
+  }
+}
+
+}  // namespace troupe::durable

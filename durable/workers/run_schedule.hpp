@@ -1,0 +1,160 @@
+// run_schedule: which live runs of one shard need a turn, and for which worker. It exists only in
+// the leader's memory, and only avoids duplicate work: the shard checks every append. Independent
+// of clocks and threads, and of how workers are known.
+//
+// A run that is in the table is in one phase:
+//
+//     queued --> reading --> offered --> leased
+//
+// From any of them it returns to `queued`, or leaves the table when it needs no worker. A run with
+// an owner is queued in attempts_queue, and is read at once; any other waits until a worker that
+// serves its queue asks. Invariants:
+//
+//   1. A run that needs a worker is in the table, or a scan of its queue is due or in progress.
+//   2. A run has at most one lease. It always has one when it is leased, and may keep it in the
+//      other phases while a turn with news is prepared for the same owner.
+//   3. A turn is handed out only if no append has committed since it was read.
+//   4. An entry of `waiting` or `offers` counts only while its ticket is that of its run.
+//   5. Losses and strikes end when the run makes progress, and not when another worker takes it.
+//
+//   bound   queued_max runs in each queue; a scan finds the others later. As many are reported as
+//           failing. offered_bytes_max of turns, and one read beyond it.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "durable/workers/takes.hpp"
+
+namespace troupe::durable {
+
+/// Times are milliseconds of one monotonic clock.
+class run_schedule {
+ public:
+  static constexpr std::size_t queued_max = 16'384;
+  static constexpr std::size_t offered_bytes_max = std::size_t{8} << 20U;
+  static constexpr std::uint32_t losses_until_alone = 3;
+  static constexpr std::uint32_t strikes_max = 5;
+
+  /// Whether this worker can be expected to take the turn of a run that it owns.
+  using presence = std::function<bool(const std::string& worker, bool has_attempts)>;
+
+  struct offer {
+    turn read;
+    run_facts facts;
+  };
+  /// The leases that a commit has ended; 0 if none.
+  struct ended_leases {
+    std::uint64_t finished = 0;
+    std::uint64_t cancelled = 0;  ///< its worker must drop the run
+  };
+
+  [[nodiscard]] ended_leases changed(const run_change& change, std::uint64_t now_ms);
+  /// Takes back the turns that no worker has fetched.
+  void advance(std::uint64_t now_ms);
+  [[nodiscard]] std::uint64_t next_expiry_ms() const;
+
+  /// The next page of a scan, if one is needed and none is being read.
+  [[nodiscard]] std::optional<turn_search> begin_scan();
+  /// All runs with an owner, and as many of each other queue as `take_demand` returns for the number
+  /// that wait. Nullopt if there are none, or a read is in progress.
+  [[nodiscard]] std::optional<turn_search> begin_read(
+      const std::function<std::size_t(run_queue, std::size_t)>& take_demand,
+      const presence& is_present);
+  /// For both.
+  void end_search(const turn_search& search, found_turns found, bool is_successful,
+                  const presence& is_present, std::uint64_t now_ms);
+  /// The turns for any worker that are being read or offered.
+  [[nodiscard]] std::size_t prepared() const { return prepared_; }
+
+  // Pass the result of these to lease().
+  [[nodiscard]] std::optional<offer> next_for_owner(const std::string& worker);
+  [[nodiscard]] std::optional<offer> next_for_any(const std::function<bool(run_queue)>& serves);
+  /// Returns the lease that it replaces, or 0.
+  [[nodiscard]] std::uint64_t lease(const turn& read, std::uint64_t now_ms);
+
+  /// For a turn that its worker has not received or finished, but could have.
+  void give_back(const actor_address& run, std::uint64_t lease, std::uint64_t now_ms);
+  enum class loss : std::uint8_t { blameless, among_others, alone, timeout };
+  /// `is_taken_away`: the owner must not get the next turn, even if it is present. Returns true if
+  /// the run is to become stuck; it then keeps its lease.
+  [[nodiscard]] bool lose(const actor_address& run, std::uint64_t lease, loss how,
+                          bool is_taken_away, std::uint64_t now_ms);
+
+  /// Its owner has taken it alone, and keeps it so until it makes progress.
+  [[nodiscard]] bool is_isolated(const actor_address& run) const;
+
+  void add_to(shard_turns& report, std::uint64_t now_ms) const;
+
+ private:
+  enum class phase : std::uint8_t { queued, reading, offered, leased };
+
+  struct run_work {
+    phase now = phase::queued;
+    std::uint64_t ticket = 0;
+    std::uint64_t since_ms = 0;
+    run_queue queue = no_queue;  ///< for when it has no owner; no_queue if that is unknown
+    std::string owner{};
+    bool has_attempts = false;
+    bool is_absent = false;      ///< its owner
+    bool is_taken_away = false;  ///< from its owner
+    bool is_prepared = false;    ///< it counts in prepared_
+    std::uint64_t lease = 0;
+    std::uint64_t lost_lease = 0;  ///< whose worker may only have paused
+    // Since its read began.
+    bool has_news = false;
+    bool is_outdated = false;
+    bool is_held = false;  ///< its turn has no records, so news need another
+    std::optional<offer> offered{};
+    bool is_isolated = false;
+    std::uint32_t losses = 0;
+    std::uint32_t strikes = 0;  ///< the losses that it has caused
+  };
+  using run_table = std::map<actor_address, run_work>;
+
+  struct ticket {
+    actor_address run;
+    std::uint64_t number = 0;
+    std::uint64_t expires_ms = 0;  ///< of an offer
+  };
+  struct queue_state {
+    std::deque<ticket> waiting{};
+    std::deque<ticket> offers{};
+    std::optional<std::string> scan_from = "";
+    bool has_overflowed = false;  ///< since its scan began
+    std::size_t read_since_scan = 0;
+  };
+  struct failing_run {
+    std::uint64_t since_ms = 0;
+    std::string failure{};
+  };
+
+  void enter(run_work& work, phase next);
+  void enqueue(run_table::iterator at, std::uint64_t now_ms, bool is_first = false);
+  void remove(run_table::iterator at);
+  /// runs_.end() unless it still counts.
+  [[nodiscard]] run_table::iterator holder_of(const ticket& one);
+  [[nodiscard]] std::optional<offer> next_in(std::deque<ticket>& offers);
+  void expire(std::deque<ticket>& offers, std::uint64_t now_ms);
+  void end_scan(run_queue queue, const found_turns& found, std::uint64_t now_ms);
+  void end_read(run_table::iterator at, offer read, const presence& is_present,
+                std::uint64_t now_ms);
+  void note_failure(const run_change& change, std::uint64_t now_ms);
+
+  run_table runs_;
+  std::map<run_queue, queue_state> queues_{{attempts_queue, {}}};
+  std::map<std::string, std::deque<ticket>> owners_offers_;
+  std::map<actor_address, failing_run> failing_;
+  std::uint64_t tickets_ = 0;
+  std::size_t prepared_ = 0;
+  std::size_t offered_bytes_ = 0;
+  bool is_scanning_ = false;
+  bool is_reading_ = false;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,223 @@
+#include "durable/workflow/cpp_run.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "troupe/context.hpp"
+
+namespace troupe::durable {
+
+cpp_run::cpp_run(run_store& store)
+    : run_engine(store.definition.name, store.state, store.backend, store.journal), store_(store) {
+  note_timer();
+}
+
+journal_form cpp_run::new_form() const {
+  return backend_.has_level_4() ? journal_form::segmented : journal_form::single_field;
+}
+
+// ---- passes ------------------------------------------------------------------------------------
+
+/// A running run awaits nothing only before the first pass of a journal, or after one that has
+/// started all that a command may.
+void cpp_run::proceed(record_kind arrived, std::string_view signal_name) {
+  if (state_.phase != run_phase::running) return;
+  const auto ends_wait = [&](step_number number) {
+    const auto& step = journal_.step(number);
+    if (arrived == record_kind::result) return step.state != step_state::pending;
+    return arrived != record_kind::signal ||
+           (step.request.kind == step_kind::signal && step.request.name == signal_name);
+  };
+  const auto& awaited = journal_.header().awaited;
+  if (!awaited.empty() && std::ranges::none_of(awaited, ends_wait)) return;
+  replay pass(store_);
+  conclude(pass, pass.run());
+}
+
+void cpp_run::conclude(const replay& pass, pass_result result) {
+  using end = pass_result::end;
+  auto& header = journal_.header();
+  if (!result.has_diverged) header.progress = pass.progress();
+  header.awaited = std::move(result.awaited);
+  switch (result.how) {
+    case end::waiting:
+      return;
+    case end::stuck:
+      return become_stuck(std::move(result.text));
+    case end::restarted:
+      // The first pass is left to the timer, so that a loop of restarts does not block the shard.
+      restart(result.text, !pass.has_thrown_cancelled());
+      return;
+    case end::failed:
+      return fail(std::move(result.text));
+    case end::completed:
+      return complete(result.text);
+  }
+}
+
+void cpp_run::continue_run() {
+  ask_pending_children();
+  if (state_.phase == run_phase::running) return;
+  set_phase(run_phase::running);
+  const auto own_version = std::exchange(state_.version, backend_.version());
+  std::optional<replay> pass(store_);
+  auto result = pass->run();
+  if (result.has_diverged && own_version != state_.version) {
+    // The active version takes another path before the point at which the run is stuck.
+    state_.version = own_version;
+    result = pass.emplace(store_).run();
+  }
+  if (result.how == pass_result::end::stuck && !result.has_diverged &&
+      pass->retry_uncertain_effects()) {
+    journal_.header().progress = pass->progress();
+    result = pass.emplace(store_).run();
+  }
+  conclude(*pass, std::move(result));
+}
+
+bool cpp_run::repeat_failed_steps() {
+  std::optional<replay> pass(store_);
+  const auto steps = journal_.totals().steps;
+  if (pass->run().how != pass_result::end::failed || journal_.totals().steps != steps ||
+      !pass->retry_failed_steps()) {
+    return false;
+  }
+  set_phase(run_phase::running);
+  auto result = pass.emplace(store_).run();
+  conclude(*pass, std::move(result));
+  return true;
+}
+
+// ---- results -----------------------------------------------------------------------------------
+
+step_number cpp_run::find_pending(std::uint64_t id) {
+  for (auto number = journal_.totals().steps; number > 0; --number) {
+    const auto& step = journal_.step(number);
+    if (step.id == id && step.state == step_state::pending) return number;
+  }
+  return 0;
+}
+
+encoded_outcome cpp_run::respond(const handler_input& response) {
+  const auto number = find_pending(response.request_id);
+  if (number == 0) return unchanged();
+  const auto kind = journal_.step(number).request.kind;
+  const auto code = response.failure.code;
+  if (code == error_code::ok) {
+    if (kind == step_kind::child) return unchanged();
+    return end_step(number, step_state::completed, response.message);
+  }
+  // An effect has run before its result can be too large.
+  const bool is_uncertain = code == error_code::outcome_unknown ||
+                            (code == error_code::too_large && kind == step_kind::effect);
+  return end_step(number, is_uncertain ? step_state::uncertain : step_state::failed,
+                  response.failure.message);
+}
+
+encoded_outcome cpp_run::end_step(step_number number, step_state how, std::string_view payload) {
+  const run_record result{.kind = record_kind::result,
+                          .time_ms = backend_.now_ms(),
+                          .step = number,
+                          .how = as_how(how),
+                          .value = payload};
+  const bool fits = payload.size() <= short_value_bytes_max || journal_.has_room(payload.size());
+  fits ? journal_.append(result) : journal_.append_spilled(result);
+  if (!fits && state_.phase == run_phase::running) {
+    const auto step = describe_step(number, journal_.step(number).request);
+    become_stuck(run_is_full(journal_, "the result of " + step));
+  }
+  proceed(record_kind::result, {});
+  return save();
+}
+
+void cpp_run::stop_step(step_number number) {
+  const auto& step = journal_.step(number);
+  if (step.request.kind == step_kind::effect) backend_.cancel_effect(step.id);
+}
+
+// ---- parents and children ----------------------------------------------------------------------
+
+encoded_outcome cpp_run::end_child(const child_message& ended) {
+  const auto number = find_pending(ended.id);
+  if (number == 0) return unchanged();
+  return end_step(number, ended.is_failed ? step_state::failed : step_state::completed,
+                  ended.payload.view());
+}
+
+void cpp_run::stop_child(step_number number, bool terminates) {
+  store_.stop_child(journal_.step(number), terminates);
+}
+
+void cpp_run::report_to_parent() {
+  const auto& parent = journal_.header().parent;
+  const bool is_failed = state_.phase == run_phase::failed;
+  auto payload = is_failed ? state_.error : std::string(journal_.result());
+  store_.send_to_run(
+      parent.type, parent.key, child_ended_name,
+      {.id = parent.id, .is_failed = is_failed, .payload = raft::bytes(std::move(payload))});
+}
+
+/// An operator may have deleted a child, or purged its result.
+void cpp_run::ask_pending_children() {
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind != step_kind::child) continue;
+    store_.send_to_run(step.request.type, step.request.key, start_child_name,
+                       {.id = step.id,
+                        .parent_type = std::string(store_.definition.name),
+                        .parent_key = backend_.key()});
+  }
+}
+
+encoded_outcome cpp_run::answer_parent(const child_message& parent) {
+  const auto& own = journal_.header().parent;
+  if (own.id != parent.id || own.type != parent.parent_type || own.key != parent.parent_key) {
+    store_.send_to_run(
+        parent.parent_type, parent.parent_key, child_ended_name,
+        {.id = parent.id, .is_failed = true, .payload = raft::bytes(name() + " was deleted")});
+  } else if (!is_unfinished()) {
+    report_to_parent();
+  }
+  return unchanged();
+}
+
+// ---- the timer ---------------------------------------------------------------------------------
+
+std::optional<std::int64_t> cpp_run::next_work_ms() {
+  if (state_.phase == run_phase::running && journal_.header().awaited.empty()) return 0;
+  std::optional<std::int64_t> first;
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind != step_kind::sleep) continue;
+    first = std::min(first.value_or(step.due_ms), step.due_ms);
+  }
+  return first;
+}
+
+void cpp_run::do_timed_work() {
+  const auto now_ms = backend_.now_ms();
+  std::vector<std::pair<std::int64_t, step_number>> due;
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind == step_kind::sleep && step.due_ms <= now_ms) {
+      due.emplace_back(step.due_ms, number);
+    }
+  }
+  std::ranges::sort(due);
+  for (const auto& [due_ms, number] : due) {
+    journal_.append({.kind = record_kind::result,
+                     .time_ms = now_ms,
+                     .step = number,
+                     .how = as_how(step_state::completed)});
+  }
+  proceed(record_kind::result, {});
+}
+
+void cpp_run::set_timer(std::optional<std::int64_t> due_ms) {
+  if (!due_ms) return backend_.cancel_timer(wake_timer);
+  backend_.set_timer(wake_timer, *due_ms, *store_.c.actor_definition().find_handler(wake_name),
+                     std::string(encoded_nothing));
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,44 @@
+// cpp_run: the engine for a workflow in C++, whose function is replayed inside the command.
+// Independent of the workflow's types.
+#pragma once
+
+#include "durable/workflow/replay.hpp"
+#include "durable/workflow/run_engine.hpp"
+
+namespace troupe::durable {
+
+class cpp_run final : public run_engine {
+ public:
+  explicit cpp_run(run_store& store);
+
+  [[nodiscard]] bool is_child_of(std::uint64_t id) const {
+    return is_unfinished() && journal_.header().parent.id == id;
+  }
+  /// The response to a call, an effect or the start of a child.
+  encoded_outcome respond(const handler_input& response);
+  /// For a parent that was resumed. An unfinished child will report its end anyway.
+  encoded_outcome answer_parent(const child_message& parent);
+  encoded_outcome end_child(const child_message& ended);
+
+ private:
+  [[nodiscard]] journal_form new_form() const override;
+  void proceed(record_kind arrived, std::string_view signal_name) override;
+  void continue_run() override;
+  bool repeat_failed_steps() override;
+  [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
+  void do_timed_work() override;
+  void set_timer(std::optional<std::int64_t> due_ms) override;
+  void stop_child(step_number number, bool terminates) override;
+  void stop_step(step_number number) override;
+  void report_to_parent() override;
+
+  /// The pending step with this ID, or 0.
+  [[nodiscard]] step_number find_pending(std::uint64_t id);
+  encoded_outcome end_step(step_number number, step_state how, std::string_view payload);
+  void conclude(const replay& pass, pass_result result);
+  void ask_pending_children();
+
+  run_store& store_;
+};
+
+}  // namespace troupe::durable

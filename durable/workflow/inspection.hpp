@@ -1,0 +1,24 @@
+// inspection: the queries `status` and `steps` of a run. They read its journal, and never run its
+// code.
+#pragma once
+
+#include <string_view>
+
+#include "durable/app_definition.hpp"
+#include "durable/workflow/journal.hpp"
+#include "durable/workflow/messages.hpp"
+
+namespace troupe::durable {
+
+run_summary summary_of(const run_state& state, journal& recorded);
+/// `message` is a get_run_steps, and the response a step_page.
+encoded_outcome list_steps(const schema& described, std::string_view type, const run_state& state,
+                           journal& recorded, std::string_view message);
+
+/// Null if the schema lacks it.
+const schema_handler* handler_in(const schema& described, std::string_view type,
+                                 std::string_view name);
+/// The type of `result` in the status of a workflow's runs; null if it has none.
+const schema_type* result_type_of(const schema& described, std::string_view workflow);
+
+}  // namespace troupe::durable

@@ -1,0 +1,20 @@
+// live_backend: what the engine needs of a worker app's shard, beyond what any handler may do.
+#pragma once
+
+#include "durable/app_definition.hpp"
+#include "durable/run_turns.hpp"
+#include "durable/turns.hpp"
+
+namespace troupe::durable {
+
+class live_backend : public context_backend {
+ public:
+  /// As for a worker's result, but unchecked.
+  virtual void perform(const worker_action& action) = 0;
+  /// Sends the response to a request that an earlier handler has left open.
+  virtual void respond(work_item response) = 0;
+  /// At most once. It reaches the dispatcher if the handler commits.
+  virtual void report(run_change change) = 0;
+};
+
+}  // namespace troupe::durable

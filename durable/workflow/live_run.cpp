@@ -1,0 +1,422 @@
+// The commands that reach a live run from clients, actors and timers. live_turns.cpp has those of
+// its worker.
+#include "durable/workflow/live_run.hpp"
+
+#include <charconv>
+#include <utility>
+
+#include "durable/api/define_actor.hpp"
+#include "durable/protocol_fields.hpp"
+#include "durable/workflow/inspection.hpp"
+#include "troupe/outcome.hpp"
+
+namespace troupe::durable {
+
+void fields(auto& f, codec::is<live_header> auto& m) {
+  f("head", m.head);
+  f("owner", m.owner);
+  f("worker", m.worker);
+  f("appends", m.appends);
+  f("records before owner", m.records_before_owner);
+  f("seen", m.seen.records);
+  f("seen segment", m.seen.end.segment);
+  f("seen offset", m.seen.end.offset);
+  f("owned until", m.owned_until_ms);
+  f("last news", m.last_news);
+  f("has news", m.has_news);
+  f("needs own version", m.needs_own_version);
+  f("earlier version", m.earlier_version);
+  f("is cancellation delivered", m.is_cancellation_delivered);
+  f("is near limit", m.is_near_limit);
+  f("has reached limit", m.has_reached_limit);
+  f("ready", m.ready);
+  f("timers", m.timers);
+  f("signals", m.signals);
+  f("failing", m.failing);
+  f("running", m.running);
+  f("undelivered", m.undelivered);
+  f("unanswered", m.unanswered);
+}
+
+namespace {
+
+/// By one command. Another `resume` repeats the rest.
+constexpr std::size_t repeated_steps_max = 2000;
+constexpr std::size_t repeated_bytes_max = std::size_t{4} << 20U;
+
+void count_down(std::uint32_t& count) {
+  if (count > 0) --count;
+}
+
+}  // namespace
+
+live_run::live_run(const actor_address& run, run_state& state, live_backend& backend,
+                   journal& recorded)
+    : run_engine(run.type, state, backend, recorded), run_(run), shard_(backend) {
+  if (!recorded.owner_state().empty()) {
+    auto stored = decode_fields<live_header>(recorded.owner_state());
+    if (!stored) fail_as_damaged(stored.error().message);
+    live_ = *std::move(stored);
+  }
+  change_ = {.run = run, .was_queue = queue()};
+  note_timer();
+}
+
+// ---- who must do what --------------------------------------------------------------------------
+
+run_queue live_run::queue() const {
+  if (journal_.totals().is_terminated) return no_queue;
+  if (!live_.running.empty()) return attempts_queue;
+  if (state_.phase == run_phase::stuck) {
+    return live_.needs_own_version ? queue_of_version(state_.version, true) : no_queue;
+  }
+  const bool has_work = live_.ready > 0 || (live_.has_news && state_.phase == run_phase::running);
+  return has_work ? queue_of_version(state_.version, false) : no_queue;
+}
+
+bool live_run::is_owned() const {
+  return live_.owner != 0 && std::cmp_less(backend_.now_ms(), live_.owned_until_ms);
+}
+
+void live_run::remove_owner() {
+  live_.head = backend_.random();
+  live_.owner = live_.owned_until_ms = live_.appends = 0;
+  live_.worker.clear();
+  live_.seen = {};
+  const bool had_attempts = !live_.running.empty();
+  live_.running.clear();
+  if (had_attempts && state_.phase == run_phase::stuck) review_steps();
+}
+
+void live_run::tell(run_record record) {
+  record.time_ms = backend_.now_ms();
+  journal_.append(record);
+  proceed(record.kind, {});
+}
+
+void live_run::proceed(record_kind arrived, std::string_view /*signal_name*/) {
+  if (arrived == record_kind::start) live_ = {.head = backend_.random()};
+  live_.last_news = journal_.totals().records;
+  if (arrived != record_kind::signal || live_.signals > 0) live_.has_news = change_.has_news = true;
+}
+
+void live_run::before_saving() {
+  const auto& totals = journal_.totals();
+  const auto limits = journal_.limits();
+  const bool is_near =
+      totals.steps >= limits.steps_max / 5 * 4 || !journal_.has_room(limits.bytes_max / 5);
+  if (is_near && is_unfinished() && !std::exchange(live_.is_near_limit, true)) {
+    tell({.kind = record_kind::near_limit});
+  }
+  const bool is_stuck = state_.phase == run_phase::stuck;
+  if (live_.owner != 0 && (totals.is_terminated || (is_stuck && live_.running.empty()))) {
+    remove_owner();
+  }
+  journal_.set_owner_state(encode_fields(live_));
+  change_.queue = queue();
+  if (is_owned()) change_.owner = live_.worker;
+  change_.is_failing = live_.failing > 0 && !is_stuck;
+  shard_.report(std::move(change_));
+}
+
+void live_run::before_destroying() {
+  shard_.report(std::move(change_));
+}
+
+// ---- items -------------------------------------------------------------------------------------
+
+encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash) {
+  if (item.kind == work_kind::response) return respond(item);
+  if (item.name == live_child_name) return start_as_child(item, input_hash);
+  if (item.name.starts_with(live_prefix)) return handle_note(item);
+  // The engine of an SDK has sent it to an earlier run with this key.
+  if (item.name.starts_with("troupe_")) {
+    if (item.kind != work_kind::request) return unchanged();
+    return reject(name() + " already exists; give the child another key");
+  }
+  if (item.name == "start") return start(item.payload, input_hash, {});
+  if (item.name == "cancel") return cancel();
+  if (item.name == "resume") return resume();
+  if (item.name == "status") return encode_status(summary_of(state_, journal_), journal_.result());
+  if (item.name == "steps") {
+    return list_steps(backend_.active_schema(), run_.type, state_, journal_, item.payload);
+  }
+  return signal(item.name, item.payload);
+}
+
+encoded_outcome live_run::start_as_child(const work_item& request, std::uint64_t input_hash) {
+  if (request.kind != work_kind::request) return reject(request.name + " must be a request");
+  responds_later_ = true;
+  auto& parent = journal_.header().parent;
+  // The parent has repeated this step, so it has not acted on the failure.
+  if (state_.phase == run_phase::failed && parent.tag == request.tag &&
+      parent.type == request.sender.type && parent.key == request.sender.key) {
+    parent.id = 0;
+    next_parent_id_ = request.id;
+    return retry();
+  }
+  return start(request.payload, input_hash,
+               {request.id, request.sender.type, request.sender.key, request.tag});
+}
+
+encoded_outcome live_run::handle_note(const work_item& item) {
+  if (item.name == live_wake_name && !item.timer_name.starts_with(tag_of(0))) {
+    const bool is_of_step = item.timer_name.size() > live_prefix.size();
+    return is_of_step ? unchanged() : wake(item.payload);
+  }
+  if (item.name == live_wake_name) {
+    const auto number = pending_step_of(item.timer_name);
+    if (number == 0) return unchanged();
+    if (journal_.step(number).request.kind == step_kind::sleep) {
+      end_step({.kind = record_kind::result, .step = number, .how = as_how(step_state::completed)});
+    } else if (journal_.step(number).stage == effect_stage::pausing) {
+      stop_step(number);
+      arm(number);
+    }
+    return save();
+  }
+  const auto note = decode_or_fail<run_note>("the message", item.payload);
+  if (item.name == live_permit_name) {
+    // Otherwise the permit has been released since.
+    const auto number = pending_step_of(note.tag);
+    if (number == 0 || journal_.step(number).stage != effect_stage::waiting ||
+        journal_.step(number).permit_requests != note.number) {
+      return unchanged();
+    }
+    make_ready(number);
+    return save();
+  }
+  const auto& parent = journal_.header().parent;
+  if (!is_unfinished() || parent.id == 0 || parent.tag != note.tag ||
+      parent.type != item.sender.type || parent.key != item.sender.key) {
+    return unchanged();
+  }
+  return item.name == live_cancel_name ? cancel() : terminate(std::string(terminated_with_parent));
+}
+
+encoded_outcome live_run::respond(const work_item& response) {
+  const auto number = pending_step_of(response.tag);
+  if (number == 0) return unchanged();
+  const auto kind = journal_.step(number).request.kind;
+  if (kind != step_kind::call && kind != step_kind::child) return unchanged();
+  const auto code = response.failure.code;
+  const auto how = code == error_code::ok                ? step_state::completed
+                   : code == error_code::outcome_unknown ? step_state::uncertain
+                                                         : step_state::failed;
+  // With the handler, whose result type a worker needs.
+  end_step({.kind = record_kind::result,
+            .flags = response.has_thrown() ? record_flag::threw : 0,
+            .step = number,
+            .how = as_how(how),
+            .name = response.name,
+            .type = response.sender.type,
+            .value = code == error_code::ok ? response.payload : response.failure.message});
+  return save();
+}
+
+void live_run::report_to_parent() {
+  const auto& parent = journal_.header().parent;
+  const bool is_failed = state_.phase == run_phase::failed;
+  shard_.respond({.kind = work_kind::response,
+                  .id = parent.id,
+                  .actor = {std::string(parent.type), std::string(parent.key)},
+                  .name = std::string(live_child_name),
+                  .payload = is_failed ? "" : std::string(journal_.result()),
+                  .failure = is_failed ? error{error_code::refused, state_.error, {}} : error{},
+                  .tag = std::string(parent.tag)});
+}
+
+void live_run::set_timer(std::optional<std::int64_t> due_ms) {
+  if (!due_ms) return backend_.cancel_timer(live_prefix);
+  backend_.set_timer(live_prefix, *due_ms, {.name = std::string(live_wake_name)},
+                     std::string(encoded_defaults));
+}
+
+// ---- steps -------------------------------------------------------------------------------------
+
+/// For 0, the start of all tags.
+std::string live_run::tag_of(step_number number) const {
+  const auto start = std::string(live_prefix) + hex_of_number(journal_.header().seed_low) + '-';
+  return number == 0 ? start : start + std::to_string(number);
+}
+
+step_number live_run::pending_step_of(std::string_view tag) const {
+  const auto start = tag_of(0);
+  if (!tag.starts_with(start)) return 0;
+  step_number number = 0;
+  std::from_chars(std::to_address(tag.begin()) + start.size(), std::to_address(tag.end()), number);
+  return journal_.totals().pending.contains(number) ? number : 0;
+}
+
+/// For a step that has just started, or is repeated.
+void live_run::dispatch(step_number number) {
+  const auto& step = journal_.step(number);
+  const auto kind = step.request.kind;
+  if (kind == step_kind::signal) {
+    ++live_.signals;
+  } else if (kind == step_kind::sleep) {
+    ++live_.timers;
+    set_step_timer(number);
+  } else if (kind == step_kind::effect && step.limit == 0) {
+    journal_.change_step(number).stage = effect_stage::ready;
+    ++live_.ready;
+  } else if (kind == step_kind::effect) {
+    arm(number);
+  } else {
+    const bool is_child = kind == step_kind::child;
+    shard_.perform({.kind = kind == step_kind::send ? action_kind::send : action_kind::request,
+                    .to = {std::string(step.request.type), std::string(step.request.key)},
+                    .name = std::string(is_child ? live_child_name : step.request.name),
+                    .payload = std::string(journal_.arguments_of(number)),
+                    .label = kind == step_kind::send ? "" : tag_of(number)});
+    const bool is_cancelled =
+        journal_.cancellation().number != 0 && !live_.is_cancellation_delivered;
+    if (is_child && is_cancelled && !step.has(record_flag::shielded)) stop_child(number, false);
+  }
+}
+
+void live_run::set_step_timer(step_number number) {
+  backend_.set_timer(tag_of(number), journal_.step(number).due_ms,
+                     {.name = std::string(live_wake_name)}, std::string(encoded_defaults));
+}
+
+void live_run::ask_for_permit(step_number number) {
+  const auto& step = journal_.step(number);
+  shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
+                  .name = std::string(acquire_name),
+                  .payload = encode_value(run_note{tag_of(number), step.permit_requests, step.limit})});
+}
+
+void live_run::make_ready(step_number number) {
+  journal_.change_step(number).stage = effect_stage::ready;
+  ++live_.ready;
+  tell({.kind = record_kind::ready, .step = number});
+}
+
+void live_run::arm(step_number number) {
+  auto& step = journal_.change_step(number);
+  if (step.limit == 0) return make_ready(number);
+  if (state_.phase == run_phase::stuck) return;
+  step.stage = effect_stage::waiting;
+  ++step.permit_requests;
+  ask_for_permit(number);
+}
+
+void live_run::stop_step(step_number number) {
+  const auto& step = journal_.step(number);
+  const auto kind = step.request.kind;
+  if (kind == step_kind::signal) count_down(live_.signals);
+  const auto stage = kind == step_kind::effect ? step.stage : effect_stage::parked;
+  if (kind == step_kind::sleep || stage == effect_stage::pausing) {
+    count_down(live_.timers);
+    backend_.cancel_timer(tag_of(number));
+  }
+  if (stage == effect_stage::parked) return;
+  if (stage == effect_stage::ready) count_down(live_.ready);
+  live_.running.erase(number);
+  if (step.limit != 0 && stage != effect_stage::pausing) {
+    shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
+                    .name = std::string(release_name),
+                    .payload = encode_value(run_note{tag_of(number)})});
+  }
+  journal_.change_step(number).stage = effect_stage::parked;
+}
+
+void live_run::stop_child(step_number number, bool terminates) {
+  const auto& child = journal_.step(number).request;
+  shard_.perform({.to = {std::string(child.type), std::string(child.key)},
+                  .name = std::string(terminates ? live_terminate_name : live_cancel_name),
+                  .payload = encode_value(run_note{tag_of(number)})});
+}
+
+/// It also sets timers and asks for permits again, in case an operator has removed them.
+void live_run::review_step(step_number number) {
+  const auto& step = journal_.step(number);
+  const auto stage = step.stage;
+  if (step.request.kind == step_kind::sleep) return set_step_timer(number);
+  if (step.request.kind != step_kind::effect) return;
+  if (stage == effect_stage::pausing) return set_step_timer(number);
+  if (step.limit == 0 || live_.running.contains(number)) return;
+  if (state_.phase == run_phase::stuck) {
+    stop_step(number);
+    if (stage == effect_stage::ready) tell({.kind = record_kind::wait, .step = number});
+  } else if (stage == effect_stage::parked) {
+    arm(number);
+  } else if (stage == effect_stage::waiting) {
+    ask_for_permit(number);
+  }
+}
+
+void live_run::end_step(run_record result) {
+  const auto number = result.step;
+  if (journal_.step(number).failed_attempt != 0) count_down(live_.failing);
+  stop_step(number);
+  result.time_ms = backend_.now_ms();
+  result.has(record_flag::by_worker) ? journal_.append(result) : tell(result);
+  const auto how = static_cast<step_state>(result.how);
+  if (how != step_state::failed && how != step_state::uncertain) return;
+  live_.undelivered.insert(number);
+  if (!is_unfinished()) report_unread(number);
+}
+
+void live_run::report_unread(step_number number, std::size_t others) {
+  const auto& request = journal_.step(number).request;
+  auto why = "the workflow has ended without reading the failure of " +
+             describe_step(number, request);
+  if (others != 0) why += ", or those of " + std::to_string(others) + " other steps";
+  backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(number)));
+}
+
+// ---- repair ------------------------------------------------------------------------------------
+
+/// The function has not acted on these steps, so it can get another result.
+bool live_run::repeat_steps(bool includes_failed) {
+  auto numbers = live_.unanswered.first(repeated_steps_max);
+  for (const auto number : live_.undelivered.first(repeated_steps_max)) numbers.push_back(number);
+  std::size_t bytes = 0;
+  bool has_repeated = false;
+  for (const auto number : numbers) {
+    const auto& step = journal_.step(number);
+    const auto kind = step.request.kind;
+    const bool is_failed = step.state == step_state::failed;
+    // A call with an unknown outcome must not run twice.
+    const bool is_repeated = is_failed ? includes_failed || step.has(record_flag::threw)
+                                       : kind == step_kind::effect;
+    if (!is_repeated || bytes > repeated_bytes_max) continue;
+    if (kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
+    live_.unanswered.erase(number);
+    live_.undelivered.erase(number);
+    tell({.kind = record_kind::repeat,
+          .flags = is_failed ? record_flag::new_key : 0,
+          .step = number});
+    dispatch(number);
+    has_repeated = true;
+  }
+  return has_repeated;
+}
+
+void live_run::continue_run() {
+  const bool was_stuck = state_.phase == run_phase::stuck;
+  if (was_stuck) set_phase(run_phase::running);
+  review_steps();
+  if (!was_stuck) return;
+  if (state_.version != backend_.version()) {
+    live_.earlier_version = std::exchange(state_.version, backend_.version());
+  }
+  live_.needs_own_version = false;
+  repeat_steps(false);
+  tell({.kind = record_kind::resume});
+  change_.has_progress = true;
+}
+
+bool live_run::repeat_failed_steps() {
+  if (live_.unanswered.empty()) return false;
+  journal_.header().parent.id = next_parent_id_;
+  set_phase(run_phase::running);
+  if (!repeat_steps(true)) return false;
+  tell({.kind = record_kind::resume});
+  if (live_.running.empty()) remove_owner();
+  return true;
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,147 @@
+// live_run: the engine for a workflow whose function runs in a worker (docs/specification/runs.md).
+// Independent of leases, which only avoid duplicate work.
+//
+// A pending effect has a *stage*. Without a limit, it goes straight from `parked` to `ready`.
+//
+//     parked --> waiting --> ready --> (an attempt) --> pausing --> parked
+//
+// Invariants, after each command:
+//
+//   1. `head` changes with every append and whenever the owner is removed, and an append commits
+//      only if its turn had the current one. So after a worker's first append, no record of an
+//      earlier owner or of a discarded history can commit.
+//   2. A step is in `running` only if it is ready, and the current owner has recorded an attempt.
+//   3. A step has a request at its limit's actor exactly if it is waiting or ready. A stuck run has
+//      requests only for its running steps, once review_steps() has finished.
+//   4. A step has a timer exactly if it is a pending sleep, or pausing.
+//   5. The run is in a queue exactly if a worker has something to do; see queue().
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/workflow/live_backend.hpp"
+#include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/run_engine.hpp"
+
+namespace troupe::durable {
+
+/// How far a worker has read a journal.
+struct journal_position {
+  std::uint32_t records = 0;
+  record_place end{};       ///< of the last of them
+  std::uint64_t check = 0;  ///< of their last segment, because a restore can replace them
+};
+
+/// What a live run keeps beside its records.
+struct live_header {
+  std::uint64_t head = 0;
+  std::uint64_t owner = 0;  ///< the lease of the turn with which it took the run; 0 if none
+  std::string worker{};
+  std::uint32_t appends = 0;
+  std::uint32_t records_before_owner = 0;
+  journal_position seen{};
+  std::uint64_t owned_until_ms = 0;
+
+  std::uint32_t last_news = 0;  ///< the number of the engine's last record
+  bool has_news = false;
+  bool needs_own_version = false;
+  std::uint32_t earlier_version = 0;  ///< until a worker has replayed after a resume
+  bool is_cancellation_delivered = false;
+  bool is_near_limit = false;
+  bool has_reached_limit = false;
+
+  // Of the pending steps.
+  std::uint32_t ready = 0;
+  std::uint32_t timers = 0;
+  std::uint32_t signals = 0;
+  std::uint32_t failing = 0;
+  step_set running{};
+  // The steps that have failed or are uncertain.
+  step_set undelivered{};
+  step_set unanswered{};  ///< delivered, and no step has started since
+};
+
+class live_run final : public run_engine {
+ public:
+  /// The arguments must outlive it.
+  live_run(const actor_address& run, run_state& state, live_backend& backend, journal& recorded);
+
+  /// Any item for which is_for_engine() holds. `input_hash` is that of a start's payload.
+  encoded_outcome handle(const work_item& item, std::uint64_t input_hash);
+  /// Whether the item was a request that gets its response when the run ends.
+  [[nodiscard]] bool responds_later() const { return responds_later_; }
+
+  // In live_turns.cpp.
+  struct next_turn {
+    turn read;
+    run_facts facts;
+  };
+  /// Nullopt if the run needs no worker. The turn is for any worker if the run's owner is
+  /// `absent_worker`.
+  [[nodiscard]] std::optional<next_turn> read_turn(std::string_view absent_worker);
+  /// Reports a stale turn, and changes nothing else then.
+  encoded_outcome finish_turn(const finished_turn& done);
+
+ private:
+  [[nodiscard]] journal_form new_form() const override { return journal_form::indexed; }
+  void proceed(record_kind arrived, std::string_view signal_name) override;
+  void continue_run() override;
+  bool repeat_failed_steps() override;
+  void set_timer(std::optional<std::int64_t> due_ms) override;
+  void stop_child(step_number number, bool terminates) override;
+  void stop_step(step_number number) override;
+  void review_step(step_number number) override;
+  void report_to_parent() override;
+  void before_saving() override;
+  void before_destroying() override;
+
+  [[nodiscard]] run_queue queue() const;
+  [[nodiscard]] bool is_owned() const;
+  void remove_owner();
+  /// Appends a record of the engine.
+  void tell(run_record record);
+  [[nodiscard]] std::string tag_of(step_number number) const;
+  /// 0 unless it names a pending step of this journal.
+  [[nodiscard]] step_number pending_step_of(std::string_view tag) const;
+
+  encoded_outcome start_as_child(const work_item& request, std::uint64_t input_hash);
+  encoded_outcome handle_note(const work_item& item);
+  encoded_outcome respond(const work_item& response);
+  void dispatch(step_number number);
+  void set_step_timer(step_number number);
+  void ask_for_permit(step_number number);
+  void make_ready(step_number number);
+  /// For an effect that is parked.
+  void arm(step_number number);
+  void end_step(run_record result);
+  bool repeat_steps(bool includes_failed);
+  void report_unread(step_number number, std::size_t others = 0);
+
+  // In live_turns.cpp.
+  [[nodiscard]] std::uint64_t check_of(const journal_position& position);
+  [[nodiscard]] bool accept_position(std::string_view encoded);
+  void append(const run_append& sent, std::uint32_t worker_version);
+  void append_record(run_record record, std::uint32_t worker_version);
+  void start_step(run_record record);
+  void check_step(const run_record& record) const;
+  [[nodiscard]] std::string reason_to_fail(const run_record& step);
+  void record_attempt(run_record record);
+  void record_failure(run_record record);
+  void record_result(const run_record& record);
+  void deliver(const run_record& record);
+  void end(const run_record& record, std::uint32_t worker_version);
+  void give_up(std::string why, std::uint32_t worker_version);
+  void begin_again(std::string_view input);
+  void check_part(std::string_view what, const schema_type* type, std::string_view value) const;
+
+  const actor_address& run_;
+  live_backend& shard_;
+  live_header live_;
+  run_change change_;
+  bool responds_later_ = false;
+  std::uint64_t next_parent_id_ = 0;  ///< while a parent has its failed child retried
+};
+
+}  // namespace troupe::durable

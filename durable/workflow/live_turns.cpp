@@ -1,0 +1,408 @@
+// The parts of live_run that give a worker its records, and check and append those that it returns.
+#include <algorithm>
+#include <utility>
+
+#include "codec/checksum.hpp"
+#include "durable/protocol_fields.hpp"
+#include "durable/workflow/inspection.hpp"
+#include "durable/workflow/live_run.hpp"
+#include "durable/workflow/permits.hpp"
+
+namespace troupe::durable {
+
+void fields(auto& f, codec::is<journal_position> auto& m) {
+  f("records", m.records);
+  f("segment", m.end.segment);
+  f("offset", m.end.offset);
+  f("check", m.check);
+}
+
+namespace {
+
+// A page ends with the record that reaches one of these.
+constexpr std::size_t run_page_bytes_max = std::size_t{1} << 20U;
+constexpr std::size_t run_page_records_max = 16'384;
+/// For a worker to replay a journal, or to begin the attempts that are ready.
+constexpr std::uint64_t run_turn_timeout_ms = 30'000;
+
+// What is left after one step has failed at the limit.
+constexpr std::size_t reserved_steps = 1000;
+constexpr std::size_t reserved_bytes = std::size_t{8} << 20U;
+/// Below the limit of an actor's timers.
+constexpr std::uint32_t step_timers_max = 9000;
+constexpr std::size_t check_bytes_max = 64;
+
+/// An append breaks a rule. The records before that one count.
+struct broken_rule {
+  std::string why;
+};
+
+void require_rule(bool holds, const char* otherwise) {
+  if (!holds) throw broken_rule{otherwise};
+}
+
+bool ends_stuck(std::string_view records) {
+  codec::field_reader in(records);
+  while (in.ok() && in.bytes_left() > 0) {
+    const auto record = read_record(in);
+    if (record.kind == record_kind::end && record.how == as_how(run_ending::stuck)) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+// ---- turns -------------------------------------------------------------------------------------
+
+std::uint64_t live_run::check_of(const journal_position& position) {
+  return codec::checksum64(journal_.segment(position.end.segment).substr(0, position.end.offset),
+                           std::to_string(position.records));
+}
+
+std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_worker) {
+  if (state_.phase.empty() || queue() == no_queue) return std::nullopt;
+  const bool is_for_owner = is_owned() && live_.worker != absent_worker;
+  const auto& header = journal_.header();
+  const auto now_ms = static_cast<std::uint64_t>(backend_.now_ms());
+  run_page page{.owner = is_for_owner ? live_.owner : 0,
+                .seed = hex_of_number(header.seed_high) + hex_of_number(header.seed_low),
+                .version = state_.version,
+                .earlier_version = live_.earlier_version,
+                .timeout_ms = std::max(run_turn_timeout_ms,
+                                       is_for_owner ? live_.owned_until_ms - now_ms : 0)};
+  auto at = is_for_owner ? live_.seen : journal_position{};
+  std::size_t count = 0;
+  for (auto index = at.end.segment; index <= journal_.last_segment() && !page.has_more; ++index) {
+    const auto records = journal_.segment(index);
+    codec::field_reader in(records.substr(index == at.end.segment ? at.end.offset : 0));
+    while (in.bytes_left() > 0) {
+      page.has_more = count == run_page_records_max || page.records.size() >= run_page_bytes_max;
+      if (page.has_more) break;
+      auto record = read_record(in);
+      if (!in.ok()) fail_as_damaged(in.error().what);
+      at = {at.records + 1, {index, static_cast<std::uint32_t>(records.size() - in.bytes_left())}};
+      const bool is_own = is_for_owner && at.records > live_.records_before_owner &&
+                          record.has(record_flag::by_worker);
+      if (is_own || record.kind == record_kind::end) continue;
+      if (record.kind == record_kind::step) record.value = {};
+      codec::field_writer number;
+      number.integer(at.records);
+      page.records += std::move(number).take() + encode_record(record);
+      ++count;
+    }
+  }
+  at.check = check_of(at);
+  page.position = encode_fields(at);
+
+  next_turn next{{.basis = {.actor = run_,
+                            .first = first_item_of_run,
+                            .items = 1,
+                            .revision = is_for_owner ? live_.appends : 0,
+                            .digest = live_.head},
+                  .now_ms = now_ms},
+                 {queue_of_version(state_.version, is_exclusive_queue(queue())),
+                  is_for_owner ? live_.worker : "", count > 0,
+                  is_for_owner && !live_.running.empty(), page.timeout_ms}};
+  next.read.items.push_back(
+      {.kind = item_kind::run, .name = "run", .payload = encode_turns(page), .time_ms = now_ms});
+  return next;
+}
+
+bool live_run::accept_position(std::string_view encoded) {
+  const auto position = decode_fields<journal_position>(encoded);
+  if (!position || position->end.segment > journal_.last_segment() ||
+      position->end.offset > journal_.segment(position->end.segment).size() ||
+      position->check != check_of(*position)) {
+    return false;
+  }
+  live_.seen = *position;
+  return true;
+}
+
+encoded_outcome live_run::finish_turn(const finished_turn& done) {
+  change_.lease = done.lease;
+  const auto& basis = done.basis;
+  if (state_.phase.empty() || journal_.totals().is_terminated || basis.digest != live_.head ||
+      done.results.empty()) {
+    shard_.report({.run = run_, .lease = done.lease, .is_stale = true});
+    return unchanged();
+  }
+  const auto& result = done.results.front();
+  const auto sent = decode_turns<run_append>(result.value);
+  if (result.how != result_kind::returned || !sent) {
+    give_up(result.how != result_kind::returned ? result.failure.message : sent.error().message,
+            result.how == result_kind::lost ? state_.version : basis.version);
+    remove_owner();
+    return save();
+  }
+  if (basis.revision == 0) {
+    remove_owner();
+    live_.owner = done.lease;
+    live_.worker = sent->worker;
+    live_.records_before_owner = journal_.totals().records;
+  }
+  // Without a valid position, the worker has seen records that a restore has discarded.
+  const bool has_position = accept_position(sent->position);
+  if (has_position) append(*sent, basis.version);
+  if (!has_position || sent->releases) {
+    live_.has_news = true;
+    remove_owner();
+  }
+  return save();
+}
+
+void live_run::append(const run_append& sent, std::uint32_t worker_version) {
+  const auto now_ms = static_cast<std::uint64_t>(backend_.now_ms());
+  const bool has_whole_journal = live_.seen.records >= live_.records_before_owner;
+  live_.head = backend_.random();
+  live_.has_news = sent.has_more || !has_whole_journal || live_.seen.records < live_.last_news;
+  if (sent.keeps_version && live_.earlier_version != 0) state_.version = live_.earlier_version;
+  if (sent.keeps_version || !sent.records.empty() || !live_.has_news) live_.earlier_version = 0;
+  if (++live_.appends == 1 && state_.phase == run_phase::stuck && !ends_stuck(sent.records)) {
+    set_phase(run_phase::running);
+    live_.needs_own_version = false;
+    review_steps();
+  }
+  codec::field_reader in(sent.records);
+  try {
+    for (std::size_t count = 0; in.bytes_left() > 0 && live_.owner != 0; ++count) {
+      const auto record = read_record(in);
+      require_rule(in.ok() && count <= append_records_max, "its records cannot be read");
+      append_record(record, worker_version);
+    }
+  } catch (const broken_rule& broken) {
+    give_up("the worker's records are invalid: " + broken.why, worker_version);
+    remove_owner();
+  }
+  const auto idle_until_ms = now_ms + ownership_ms;
+  live_.owned_until_ms =
+      live_.running.empty() ? idle_until_ms : std::max(live_.owned_until_ms, idle_until_ms);
+}
+
+// ---- records -----------------------------------------------------------------------------------
+
+void live_run::append_record(run_record record, std::uint32_t worker_version) {
+  record.flags |= record_flag::by_worker;
+  if (record.kind != record_kind::deliver) record.time_ms = backend_.now_ms();
+  require_rule(record.value.size() <= value_bytes_max, "a value has more than 1048576 bytes");
+  if (record.kind == record_kind::step) return start_step(record);
+  require_rule(record.step <= journal_.totals().steps, "a record names a step that has not started");
+  // The engine may have ended the step meanwhile.
+  const bool is_pending = journal_.totals().pending.contains(record.step);
+  switch (record.kind) {
+    case record_kind::options:
+      return journal_.append(record);
+    case record_kind::attempt:
+      return is_pending ? record_attempt(record) : void();
+    case record_kind::failure:
+      return is_pending ? record_failure(record) : void();
+    case record_kind::result:
+      return is_pending ? record_result(record) : void();
+    case record_kind::deliver:
+      return deliver(record);
+    case record_kind::event:
+      return backend_.publish(encode_value(live_event{{state_.phase, {}},
+                                                      record.step,
+                                                      static_cast<std::uint32_t>(record.number),
+                                                      std::string(record.value)}));
+    case record_kind::end:
+      return end(record, worker_version);
+    case record_kind::restart:
+      return begin_again(record.value);
+    default:
+      throw broken_rule{"only the engine writes this kind of record"};
+  }
+}
+
+void live_run::check_part(std::string_view what, const schema_type* type,
+                          std::string_view value) const {
+  if (type == nullptr) throw broken_rule{std::string(what) + ": the app has no such handler"};
+  const auto why = check_value(backend_.active_schema(), *type, value);
+  if (why.code != error_code::ok) throw broken_rule{std::string(what) + ": " + why.message};
+}
+
+void live_run::check_step(const run_record& record) const {
+  require_rule(record.step == journal_.totals().steps + 1, "steps must have consecutive numbers");
+  require_rule(state_.phase == run_phase::running, "a step has started after the function's end");
+  require_rule(record.name.size() <= key_bytes_max, "a step's name has more than 256 bytes");
+  require_rule(record.check.size() <= check_bytes_max, "a step's check has more than 64 bytes");
+  const auto kind = static_cast<step_kind>(record.how);
+  const auto what = describe_step(record.step, {kind, record.name, record.type, record.key});
+  const bool is_message = kind == step_kind::call || kind == step_kind::send;
+  if (is_message || kind == step_kind::child) {
+    const auto* const handler = handler_in(backend_.active_schema(), record.type,
+                                           is_message ? record.name : live_child_name);
+    const bool is_command = handler != nullptr && !handler->is_query;
+    check_part(what, is_command ? &handler->message : nullptr, record.value);
+  } else {
+    require_rule(record.type.empty() && record.value.size() <= shown_bytes_max,
+                 "a step shows more than 4096 bytes");
+    require_rule(record.number <= limit_max, "a limit is above 1000000");
+    if (record.number == 0) return require_rule(record.key.empty(), "a limit is 0");
+  }
+  const auto why = check_key(what + ": the key", record.key);
+  if (why.code != error_code::ok) throw broken_rule{why.message};
+}
+
+/// Empty if the step may start.
+std::string live_run::reason_to_fail(const run_record& step) {
+  const auto& totals = journal_.totals();
+  const auto limits = journal_.limits();
+  const auto kind = static_cast<step_kind>(step.how);
+  if (kind == step_kind::sleep && live_.timers >= step_timers_max) {
+    return "a run may have at most " + std::to_string(step_timers_max) + " pending sleeps";
+  }
+  const bool is_full = totals.steps >= limits.steps_max || !journal_.has_room(step.value.size());
+  if (!is_full || kind == step_kind::send || step.has(record_flag::shielded)) return {};
+  const bool has_reserve = totals.steps <= limits.steps_max + reserved_steps &&
+                           totals.bytes < limits.bytes_max + reserved_bytes;
+  if (std::exchange(live_.has_reached_limit, true) && has_reserve) return {};
+  return "the run has reached its limit of " + std::to_string(limits.steps_max) + " steps or " +
+         std::to_string(limits.bytes_max) + " bytes; restart it earlier";
+}
+
+void live_run::start_step(run_record record) {
+  check_step(record);
+  const auto& totals = journal_.totals();
+  require_rule(totals.steps < 2 * journal_.limits().steps_max + reserved_steps &&
+                   totals.bytes < 2 * journal_.limits().bytes_max,
+               "the run has twice its limit of steps or bytes");
+  const auto why = reason_to_fail(record);
+  if (record.has(record_flag::relative)) record.ms += backend_.now_ms();
+  record.ms = std::min(record.ms, static_cast<std::int64_t>(action_ms_max));
+  const auto number = record.step;
+  journal_.append(record);
+  live_.unanswered.clear();
+  if (record.how == as_how(step_kind::effect)) {
+    journal_.change_step(number).stage = effect_stage::parked;
+  }
+  if (why.empty()) return dispatch(number);
+  tell({.kind = record_kind::result,
+        .step = number,
+        .how = as_how(step_state::failed),
+        .value = why});
+  live_.undelivered.insert(number);
+}
+
+void live_run::record_attempt(run_record record) {
+  const auto& step = journal_.step(record.step);
+  require_rule(step.request.kind == step_kind::effect && step.stage == effect_stage::ready,
+               "an attempt has begun for a step that is not ready");
+  require_rule(journal_.totals().bytes < 2 * journal_.limits().bytes_max,
+               "the run has twice its limit of bytes");
+  const auto until_ms =
+      static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
+  live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);
+  live_.running.insert(record.step);
+  journal_.append(record);
+}
+
+void live_run::record_failure(run_record record) {
+  const auto number = record.step;
+  const auto& step = journal_.step(number);
+  require_rule(step.request.kind == step_kind::effect && step.stage == effect_stage::ready &&
+                   step.attempts > 0,
+               "a step without an attempt has failed");
+  if (step.failed_attempt == 0) ++live_.failing;
+  const auto why = as_final({error_code::refused, std::string(record.value), {}}).message;
+  record.value = why;
+  record.ms = std::min(record.ms, static_cast<std::int64_t>(retry_ms_max));
+  stop_step(number);
+  journal_.append(record);
+  change_.has_progress = true;
+  change_.failure = describe_step(number, {step.request.kind, step.request.name}) + ", attempt " +
+                    std::to_string(step.attempts) + ": " + why;
+  if (live_.timers >= step_timers_max) return arm(number);
+  journal_.change_step(number).stage = effect_stage::pausing;
+  ++live_.timers;
+  set_step_timer(number);
+}
+
+void live_run::record_result(const run_record& record) {
+  const auto kind = journal_.step(record.step).request.kind;
+  const auto how = static_cast<step_state>(record.how);
+  const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal;
+  require_rule(is_wait ? how == step_state::abandoned
+                       : kind == step_kind::effect && how != step_state::pending,
+               "only the engine ends this step");
+  const bool has_error = how != step_state::completed;
+  const auto why = as_final({error_code::refused, has_error ? std::string(record.value) : "", {}});
+  change_.has_progress = true;
+  end_step({.kind = record_kind::result,
+            .flags = record_flag::by_worker,
+            .step = record.step,
+            .how = record.how,
+            .value = has_error ? why.message : record.value});
+}
+
+void live_run::deliver(const run_record& record) {
+  const bool is_pending = journal_.totals().pending.contains(record.step);
+  if (record.step == 0) {
+    if (record.number == journal_.cancellation().number) live_.is_cancellation_delivered = true;
+  } else if (record.number == 0) {
+    require_rule(!is_pending, "a step without a result was delivered");
+    if (live_.undelivered.erase(record.step)) live_.unanswered.insert(record.step);
+  } else {
+    const auto& request = journal_.step(record.step).request;
+    const auto is_taken = [&](const journal_signal& one) {
+      return one.arrived.number == record.number && one.name == request.name;
+    };
+    require_rule(is_pending && request.kind == step_kind::signal &&
+                     std::ranges::any_of(journal_.signals(), is_taken),
+                 "a step has taken a signal that is not queued for it");
+    stop_step(record.step);
+  }
+  journal_.append(record);
+}
+
+// ---- the function's end ------------------------------------------------------------------------
+
+void live_run::end(const run_record& record, std::uint32_t worker_version) {
+  const auto how = static_cast<run_ending>(record.how);
+  if (how == run_ending::stuck) return give_up(std::string(record.value), worker_version);
+  if (state_.phase != run_phase::running) return;
+  change_.has_progress = true;
+  if (how == run_ending::failed) {
+    fail(std::string(record.value));
+  } else {
+    check_part("the result", result_type_of(backend_.active_schema(), run_.type), record.value);
+    complete(record.value);
+  }
+  if (is_unfinished()) return review_steps();
+  const auto unread = live_.undelivered.first(SIZE_MAX);
+  if (!unread.empty()) report_unread(unread.front(), unread.size() - 1);
+}
+
+void live_run::give_up(std::string why, std::uint32_t worker_version) {
+  change_.has_progress = true;
+  if (!is_unfinished()) {
+    if (live_.ready == 0) return;
+    // A finished run cannot be stuck, so its effects are given up.
+    backend_.add_dead_letter("run", "the steps that the workflow has left cannot run: " + why);
+    return terminate_steps();
+  }
+  live_.needs_own_version = worker_version != state_.version;
+  if (live_.needs_own_version) {
+    why.insert(0, "it needs a worker of version " + std::to_string(state_.version) +
+                      ", or a fix and resume; under version " + std::to_string(worker_version) +
+                      ": ");
+  }
+  if (state_.phase != run_phase::stuck || state_.error != why) become_stuck(std::move(why));
+  review_steps();
+}
+
+void live_run::begin_again(std::string_view input) {
+  require_rule(state_.phase == run_phase::running, "the run has restarted after its end");
+  check_part("the input", &handler_in(backend_.active_schema(), run_.type, "start")->message, input);
+  const auto pending = journal_.totals().pending.first(SIZE_MAX);
+  for (const auto number : pending) {
+    require_rule(journal_.step(number).request.kind != step_kind::effect,
+                 "the run has restarted with a pending effect");
+  }
+  for (const auto number : pending) stop_step(number);
+  restart(input, !live_.is_cancellation_delivered);
+  proceed(record_kind::start, {});
+  change_.has_progress = true;
+}
+
+}  // namespace troupe::durable

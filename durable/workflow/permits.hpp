@@ -1,0 +1,37 @@
+// permits: the actor that keeps the permits of one limit, and grants them in the order of the
+// requests. Independent of runs: a holder is a sender and a tag. Both messages are safe to repeat.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "durable/app_definition.hpp"
+#include "durable/workflow/live_schema.hpp"
+
+namespace troupe::durable {
+
+inline constexpr std::uint32_t limit_max = 1'000'000;
+
+struct permit_state {
+  std::uint32_t max = 0;
+  std::uint32_t held = 0;
+  // The requests that wait have these numbers, but for those that were withdrawn.
+  std::uint64_t first = 0;
+  std::uint64_t next = 0;
+  TROUPE_NAMED_FIELDS(permit_state, "troupe_limit", "max", max, "held", held, "first", first,
+                      "next", next)
+};
+
+/// Tells a run that it has the permit that it asked for with this note.
+using permit_sender = std::function<void(const actor_address& run, const run_note& granted)>;
+
+// The holder is the backend's sender. They return whether more requests could be granted than one
+// handler may; the caller then sends this actor a release with an empty note.
+[[nodiscard]] bool acquire_permit(permit_state& state, context_backend& backend,
+                                  const run_note& note, const permit_sender& grant);
+/// Also withdraws a request.
+[[nodiscard]] bool release_permit(permit_state& state, context_backend& backend,
+                                  const run_note& note, const permit_sender& grant);
+
+}  // namespace troupe::durable

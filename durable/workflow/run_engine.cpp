@@ -1,0 +1,282 @@
+#include "durable/workflow/run_engine.hpp"
+
+#include <utility>
+#include <vector>
+
+#include "durable/encoding/value_reader.hpp"
+#include "durable/protocol_fields.hpp"
+#include "durable/workflow/signal_queue.hpp"
+#include "troupe/outcome.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+/// At least the steps of a journal of format 1, which cannot store where to continue.
+constexpr std::size_t reviewed_steps_max = 2000;
+
+}  // namespace
+
+std::string describe_request(const step_request& request) {
+  std::string text(name_of(request.kind));
+  if (request.kind == step_kind::child) {
+    return text.append(" ").append(request.type).append("/") + printable(request.key);
+  }
+  if (!request.name.empty()) text.append(" ").append(request.name);
+  if (request.type.empty()) return text;
+  return text.append(" to ").append(request.type).append("/") + printable(request.key);
+}
+
+std::string describe_step(step_number number, const step_request& request) {
+  return "step " + std::to_string(number) + " (" + describe_request(request) + ")";
+}
+
+std::string run_is_full(const journal& full, const std::string& what) {
+  return what + " does not fit into the run's " + std::to_string(full.limits().bytes_max) +
+         " bytes; use smaller values, or continue with restart()";
+}
+
+std::string run_engine::name() const {
+  return "run " + std::string(type_) + "/" + printable(backend_.key());
+}
+
+encoded_outcome run_engine::reject_finished() const {
+  return reject(name() +
+                (state_.phase.empty() ? " has not been started" : " has already " + state_.phase));
+}
+
+// ---- commands ----------------------------------------------------------------------------------
+
+encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_hash,
+                                  const run_parent& parent) {
+  if (!backend_.has_level_3()) return reject(level_3_message("a workflow"));
+  if (!state_.phase.empty()) {
+    if (parent.id != 0) return reject(name() + " already exists; give the child another key");
+    if (input_hash == journal_.header().first_input_hash) return unchanged();
+    return reject(name() + " was started with another input; use another key");
+  }
+  if (new_form() == journal_form::single_field && !journal_.has_room(input.size())) {
+    return raft::unexpected(error{error_code::too_large, run_is_full(journal_, "the input"), {}});
+  }
+  journal_.header() = {
+      .first_input_hash = input_hash, .started_ms = backend_.now_ms(), .parent = parent};
+  begin_journal(input);
+  set_phase(run_phase::running);
+  proceed(record_kind::start, {});
+  return save();
+}
+
+encoded_outcome run_engine::signal(std::string_view name, std::string_view payload) {
+  if (!is_unfinished()) return reject_finished();
+  auto is_queued = add_signal(journal_, backend_, name, payload);
+  if (!is_queued) return raft::unexpected(std::move(is_queued).error());
+  if (*is_queued) proceed(record_kind::signal, name);
+  return save();
+}
+
+encoded_outcome run_engine::cancel() {
+  if (!is_unfinished()) return reject_finished();
+  if (journal_.cancellation().number != 0) return unchanged();
+  journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
+  review_steps();
+  proceed(record_kind::cancellation, {});
+  return save();
+}
+
+encoded_outcome run_engine::resume() {
+  if (!is_unfinished()) return reject_finished();
+  timer_ms_.reset();  // an operator may have cancelled it
+  continue_run();
+  return save();
+}
+
+encoded_outcome run_engine::wake(std::string_view message) {
+  if (message == run_order::terminate) return terminate("an operator terminated the run");
+  if (message == run_order::retry) return retry();
+  if (state_.phase.empty()) return unchanged();
+  if (message == run_order::erase) return erase();
+  timer_ms_.reset();
+  if (const auto from = journal_.header().review_from; from != 0) review_steps(from);
+  if (!is_unfinished()) {
+    // The retention may have been extended.
+    const bool is_over = journal_.header().review_from == 0 && next_wake_ms() <= backend_.now_ms();
+    return is_over ? erase() : save();
+  }
+  for (const auto signal_name : admit_waiting_signals(journal_, backend_)) {
+    proceed(record_kind::signal, signal_name);
+  }
+  if (is_unfinished()) do_timed_work();
+  return save();
+}
+
+encoded_outcome run_engine::terminate(std::string why) {
+  if (!is_unfinished()) return reject_finished();
+  terminate_steps();
+  fail(std::move(why));
+  return save();
+}
+
+encoded_outcome run_engine::erase() {
+  if (is_unfinished()) {
+    terminate_steps();
+    fail(name() + " was deleted");
+  } else if (journal_.form() == journal_form::indexed && !journal_.totals().is_terminated) {
+    // Its effects need the journal, unlike those of a C++ run.
+    for (const auto number : journal_.totals().pending.first(SIZE_MAX)) stop_step(number);
+  }
+  journal_.header().is_deleted = true;
+  if (journal_.header().review_from != 0) return save();
+  before_destroying();
+  backend_.destroy();
+  return unchanged();
+}
+
+encoded_outcome run_engine::retry() {
+  const auto refuse = [&](const std::string& why) {
+    return reject(name() + " cannot be retried: " + why);
+  };
+  if (state_.phase.empty()) return reject_finished();
+  if (state_.phase != run_phase::failed) return refuse("it is " + state_.phase + ", not failed");
+  if (journal_.totals().is_terminated) return refuse("it was terminated");
+  if (const auto& parent = journal_.header().parent; parent.id != 0) {
+    return refuse("its parent " + std::string(parent.type) + "/" + printable(parent.key) +
+                  " was told of its failure");
+  }
+  journal_.header().ended_ms = 0;
+  if (!repeat_failed_steps()) {
+    return refuse("no failed step has ended it, or another step has started since");
+  }
+  return save();
+}
+
+// ---- phases ------------------------------------------------------------------------------------
+
+void run_engine::set_phase(std::string_view phase, std::string why) {
+  state_.phase = phase;
+  state_.error = as_final({error_code::refused, std::move(why), {}}).message;
+  backend_.publish(encode_value(run_event{state_.phase, state_.error}));
+}
+
+void run_engine::become_stuck(std::string why) {
+  journal_.header().awaited.clear();
+  set_phase(run_phase::stuck, std::move(why));
+  backend_.log("the run is stuck: " + state_.error);
+}
+
+void run_engine::complete(std::string_view result) {
+  if (result.size() > run_result_bytes_max && journal_.form() != journal_form::single_field) {
+    return become_stuck("the run's result has more than " + std::to_string(run_result_bytes_max) +
+                        " bytes");
+  }
+  if (journal_.form() == journal_form::single_field && result.size() > short_value_bytes_max &&
+      !journal_.has_room(result.size())) {
+    return become_stuck(run_is_full(journal_, "the run's result"));
+  }
+  journal_.append({.kind = record_kind::end, .value = result});
+  set_phase(run_phase::completed);
+  finish();
+}
+
+void run_engine::fail(std::string why) {
+  set_phase(run_phase::failed, std::move(why));
+  finish();
+}
+
+void run_engine::finish() {
+  auto& header = journal_.header();
+  header.awaited.clear();
+  header.ended_ms = backend_.now_ms();
+  if (header.parent.id != 0) report_to_parent();
+}
+
+void run_engine::begin_journal(std::string_view input) {
+  journal_.begin(new_form(), input, backend_.now_ms());
+  auto& header = journal_.header();
+  header.seed_high = backend_.random();
+  header.seed_low = backend_.random();
+  header.restarted_ms = backend_.now_ms();
+  header.progress = header.review_from = 0;
+  header.awaited.clear();
+  state_.version = backend_.version();
+}
+
+bool run_engine::restart(std::string_view input, bool keeps_cancellation) {
+  std::vector<run_record> kept;
+  if (const auto& cancelled = journal_.cancellation();
+      cancelled.number != 0 && keeps_cancellation) {
+    kept.push_back({.kind = record_kind::cancellation, .time_ms = cancelled.time_ms});
+  }
+  for (const auto& one : journal_.signals()) {
+    if (one.is_taken) continue;
+    kept.push_back({.kind = record_kind::signal,
+                    .time_ms = one.arrived.time_ms,
+                    .name = one.name,
+                    .value = journal_.payload_of(one)});
+  }
+  if (new_form() == journal_form::single_field) {
+    journal trial;
+    for (const auto& record : kept) trial.append(record);
+    if (!trial.has_room(input.size())) {
+      become_stuck(run_is_full(trial, "the input of restart()"));
+      return false;
+    }
+  }
+  begin_journal(journal_.keep(std::string(input)));
+  for (const auto& record : kept) journal_.append(record);
+  return true;
+}
+
+// ---- pending steps -----------------------------------------------------------------------------
+
+void run_engine::terminate_steps() {
+  journal_.append({.kind = record_kind::termination, .time_ms = backend_.now_ms()});
+  review_steps();
+}
+
+void run_engine::review_steps(step_number from) {
+  const auto& totals = journal_.totals();
+  auto batch = totals.pending.first(reviewed_steps_max + 1, from);
+  journal_.header().review_from = batch.size() > reviewed_steps_max ? batch.back() : 0;
+  if (batch.size() > reviewed_steps_max) batch.pop_back();
+  for (const auto number : batch) {
+    const auto& step = journal_.step(number);
+    const auto kind = step.request.kind;
+    const bool is_cancelled =
+        number <= totals.steps_before_cancellation && !step.has(record_flag::shielded);
+    if (kind == step_kind::child && (totals.is_terminated || is_cancelled)) {
+      stop_child(number, totals.is_terminated);
+    }
+    if (!totals.is_terminated) {
+      review_step(number);
+      continue;
+    }
+    stop_step(number);
+    const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal;
+    journal_.append({.kind = record_kind::result,
+                     .time_ms = backend_.now_ms(),
+                     .step = number,
+                     .how = as_how(is_wait ? step_state::abandoned : step_state::uncertain)});
+  }
+}
+
+// ---- saving ------------------------------------------------------------------------------------
+
+std::optional<std::int64_t> run_engine::next_wake_ms() {
+  const auto& header = journal_.header();
+  if (header.review_from != 0 || header.is_deleted) return 0;
+  if (run_phase::is_final(state_.phase)) {
+    return header.ended_ms +
+           static_cast<std::int64_t>(backend_.active_schema().workflow_retention_ms);
+  }
+  if (has_signals_to_admit(journal_, backend_)) return 0;
+  return next_work_ms();
+}
+
+encoded_outcome run_engine::save() {
+  before_saving();
+  if (const auto wake_ms = next_wake_ms(); wake_ms != timer_ms_) set_timer(wake_ms);
+  replaced_field_ = std::exchange(state_.journal, raft::bytes(journal_.save()));
+  return unchanged();
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,106 @@
+// run_engine: what one command does to a run, in any language: starting, queueing signals,
+// cancelling, ending, restarting, retention and operators' commands. A subclass adds the function,
+// and how its steps are sent: cpp_run replays it here, and live_run has a worker run it.
+//
+// Each public function stores the run, unless it rejects the command or changes nothing.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/app_definition.hpp"
+#include "durable/workflow/journal.hpp"
+#include "durable/workflow/messages.hpp"
+
+namespace troupe::durable {
+
+/// Such as "effect charge" or "call reserve to stock/nut".
+std::string describe_request(const step_request& request);
+/// Such as "step 3 (effect charge)".
+std::string describe_step(step_number number, const step_request& request);
+/// The error for `what`, which does not fit into the run.
+std::string run_is_full(const journal& full, const std::string& what);
+
+class run_engine {
+ public:
+  run_engine(const run_engine&) = delete;
+  run_engine& operator=(const run_engine&) = delete;
+  virtual ~run_engine() = default;
+
+  /// Equal inputs have equal hashes.
+  encoded_outcome start(std::string_view input, std::uint64_t input_hash, const run_parent& parent);
+  encoded_outcome signal(std::string_view name, std::string_view payload);
+  encoded_outcome cancel();
+  encoded_outcome resume();
+  /// For the run's timer, whose message is empty, or for an operator's command; see run_order.
+  encoded_outcome wake(std::string_view message);
+  encoded_outcome terminate(std::string why);
+
+  [[nodiscard]] bool is_unfinished() const {
+    return !state_.phase.empty() && !run_phase::is_final(state_.phase);
+  }
+
+ protected:
+  /// The arguments must outlive it. A subclass's constructor ends with note_timer().
+  run_engine(std::string_view type, run_state& state, context_backend& backend, journal& recorded)
+      : state_(state), backend_(backend), journal_(recorded), type_(type) {}
+  void note_timer() { timer_ms_ = next_wake_ms(); }
+
+  /// Of a journal that begins now.
+  [[nodiscard]] virtual journal_form new_form() const = 0;
+  /// The record is in the journal, and the function may be waiting for it.
+  virtual void proceed(record_kind arrived, std::string_view signal_name) = 0;
+  /// Repairs what an operator may have removed, and continues the run if it is stuck.
+  virtual void continue_run() = 0;
+  /// Repeats the steps whose failure has ended the run. Returns false if there are none.
+  virtual bool repeat_failed_steps() = 0;
+  /// When the function next needs the run's timer.
+  [[nodiscard]] virtual std::optional<std::int64_t> next_work_ms() { return std::nullopt; }
+  virtual void do_timed_work() {}
+  /// Nullopt cancels the run's timer.
+  virtual void set_timer(std::optional<std::int64_t> due_ms) = 0;
+  virtual void stop_child(step_number number, bool terminates) = 0;
+  /// Gives up whatever a pending step holds, before it is terminated.
+  virtual void stop_step(step_number number) = 0;
+  /// Brings a pending step in line with the run's phase.
+  virtual void review_step(step_number /*number*/) {}
+  virtual void report_to_parent() = 0;
+  virtual void before_saving() {}
+  virtual void before_destroying() {}
+
+  static encoded_outcome unchanged() { return std::string(encoded_nothing); }
+  /// Such as "run booking/t-17".
+  [[nodiscard]] std::string name() const;
+  void set_phase(std::string_view phase, std::string why = {});
+  void become_stuck(std::string why);
+  void complete(std::string_view result);
+  void fail(std::string why);
+  /// A failed run may continue.
+  encoded_outcome retry();
+  /// Returns false if the run is stuck instead.
+  bool restart(std::string_view input, bool keeps_cancellation);
+  /// Ends all pending steps, and those of its children.
+  void terminate_steps();
+  /// Visits the pending steps, a batch in each command, so that none takes long.
+  void review_steps(step_number from = 1);
+  encoded_outcome save();
+
+  run_state& state_;
+  context_backend& backend_;
+  journal& journal_;
+
+ private:
+  [[nodiscard]] encoded_outcome reject_finished() const;
+  void begin_journal(std::string_view input);
+  void finish();
+  encoded_outcome erase();
+  [[nodiscard]] std::optional<std::int64_t> next_wake_ms();
+
+  std::string_view type_;
+  std::optional<std::int64_t> timer_ms_;  ///< when the stored timer is due
+  raft::bytes replaced_field_;            ///< the journal still points into it
+};
+
+}  // namespace troupe::durable

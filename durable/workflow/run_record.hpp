@@ -1,0 +1,92 @@
+// run_record: one entry of a run's journal, and its bytes (docs/specification/journal.md).
+// Independent of what a record does to a run.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace troupe::codec {
+class field_reader;
+}
+
+namespace troupe::durable {
+
+/// Counts from 1; 0 means none.
+using step_number = std::uint32_t;
+
+// The values of these are stored: never renumber them.
+enum class step_kind : std::uint8_t { call, send, effect, sleep, signal, child };
+enum class step_state : std::uint8_t { pending, completed, failed, uncertain, abandoned };
+enum class run_ending : std::uint8_t { completed, failed, stuck };
+enum class record_kind : std::uint8_t {
+  step = 1,
+  result,
+  signal,
+  take,
+  cancellation,
+  repeat,
+  // From level 4.
+  start,
+  end,
+  termination,
+  // Only in a worker's run.
+  options,
+  attempt,
+  failure,
+  deliver,
+  ready,
+  wait,
+  resume,
+  near_limit,
+  // Only in an append.
+  event,
+  restart,
+};
+
+namespace record_flag {
+inline constexpr std::uint32_t by_worker = 1;
+inline constexpr std::uint32_t shielded = 2;
+inline constexpr std::uint32_t truncated = 4;  ///< a step's record does not have its arguments
+inline constexpr std::uint32_t threw = 8;      ///< the called handler had a bug
+inline constexpr std::uint32_t keeps_place = 16;
+inline constexpr std::uint32_t new_key = 32;
+inline constexpr std::uint32_t relative = 64;  ///< a sleep's `ms` counts from the commit
+}  // namespace record_flag
+
+std::string_view name_of(step_kind kind);
+std::string_view name_of(step_state state);
+
+/// Each kind uses a few of the fields. The views point into the decoded bytes.
+struct run_record {
+  record_kind kind = record_kind::step;
+  std::uint32_t flags = 0;
+  std::int64_t time_ms = 0;
+  step_number step = 0;
+  std::uint8_t how = 0;  ///< a step_kind, step_state or run_ending
+  /// A step's ID or its limit's maximum, a signal or notice that is taken, the size of a result
+  /// that is stored elsewhere, or an event's attempt.
+  std::uint64_t number = 0;
+  std::int64_t ms = 0;  ///< a due time, a timeout or a pause
+  std::string_view name{};
+  std::string_view type{};
+  std::string_view key{};  ///< of a receiver, a child or a limit
+  std::string_view value{};
+  std::string_view check{};  ///< a hash of a step's arguments
+
+  [[nodiscard]] bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
+};
+
+template <class Enum>
+constexpr std::uint8_t as_how(Enum value) {
+  return static_cast<std::uint8_t>(value);
+}
+
+/// Journals of format 1 have their own layout for the kinds below `start`.
+enum class record_layout : std::uint8_t { format_1, format_2 };
+
+std::string encode_record(const run_record& record, record_layout layout = record_layout::format_2);
+/// Accepts any bytes, and leaves an error in `in`.
+run_record read_record(codec::field_reader& in, record_layout layout = record_layout::format_2);
+
+}  // namespace troupe::durable

@@ -1,0 +1,30 @@
+// signal_queue: which signals enter a run's journal, and the rows in which those of actors wait
+// while its queue is full. Independent of what takes them.
+//
+//   bound   queued_signals_max and queued_signal_bytes_max in the journal, and
+//           waiting_signal_bytes_max behind them. A further signal is rejected with too_large.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "durable/app_definition.hpp"
+#include "durable/workflow/journal.hpp"
+
+namespace troupe::durable {
+
+// Signals that nothing waits for must leave room for the run's own steps.
+inline constexpr std::size_t queued_signals_max = 1000;
+inline constexpr std::size_t queued_signal_bytes_max = std::size_t{512} << 10U;
+inline constexpr std::size_t waiting_signal_bytes_max = std::size_t{64} << 20U;
+
+/// Returns whether it is in the journal now. A client's signal never waits. Error: too_large.
+raft::expected<bool, error> add_signal(journal& to, context_backend& backend, std::string_view name,
+                                       std::string_view payload);
+/// Whether admit_waiting_signals() is worth a command.
+bool has_signals_to_admit(const journal& to, const context_backend& backend);
+/// Returns the names of those that it has moved into the journal.
+std::vector<std::string_view> admit_waiting_signals(journal& to, context_backend& backend);
+
+}  // namespace troupe::durable
