@@ -7,6 +7,7 @@ import pathlib
 import re
 import subprocess
 import types
+from collections.abc import Mapping
 from typing import Any
 
 from comparison import actor_scenarios, clusters, restate, sdks
@@ -64,13 +65,13 @@ class WorkerCluster(actor_scenarios.Nodes):
             self.kill(name)
 
 
-async def call(address: str, path: str, message: dict[str, int]) -> Any:
+async def call(address: str, path: str, message: Mapping[str, object], header: str = "") -> Any:
     """One POST on its own connection. Thousands may wait at once."""
     body = json.dumps(message)
     reader, writer = await asyncio.open_connection(*address.split(":"))
     try:
         writer.write(f"POST {path} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {len(body)}\r\n"
-                     f"Content-Type: application/json\r\n\r\n{body}".encode())
+                     f"Content-Type: application/json\r\n{header}\r\n{body}".encode())
         head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), CALL_SECONDS_MAX)
         response = await reader.readexactly(int(re.findall(rb"(?i)content-length: (\d+)", head)[0]))
     finally:

@@ -47,6 +47,9 @@ request_form form_of(const call_settings& settings) {
     const auto input = R"({"steps":)" + std::to_string(settings.steps) + R"(,"value":)";
     return {"POST /chain/", "/run" + with_body(input + std::string(key_room, ' ') + "}"), "", true};
   }
+  if (settings.operation == "sleep") {
+    return {"POST /actors/v1/bench/asleep/", "/start" + with_body("{}"), "null"};
+  }
   if (settings.operation == "put") return {"PUT /kv/v1/", with_body("12345678"), R"({"version":)"};
   throw std::runtime_error(settings.operation + " does not work with --http");
 }

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from datetime import timedelta
 
 import troupe
 
@@ -44,6 +45,47 @@ async def chain(w: troupe.Workflow, value: int, steps: int) -> int:
     for _ in range(steps):
         value = await w.run("add_one", add_one, value)
     return value
+
+
+async def hang() -> None:
+    """Until its worker is killed."""
+    if troupe.attempt().number == 1:
+        await asyncio.sleep(25)
+
+
+@app.workflow
+async def held(w: troupe.Workflow, steps: int) -> int:
+    value = 0
+    for _ in range(steps):
+        value = await w.run("add_one", add_one, value)
+    await w.run("hang", hang)
+    return value
+
+
+async def length(value: str | list[str]) -> int:
+    return len(value)
+
+
+async def tool(number: int) -> str:
+    return f"{number:5}" * 1000
+
+
+@app.workflow
+async def agent(w: troupe.Workflow, calls: int) -> int:
+    history: list[str] = []
+    while await w.run("model", length, history) < calls:
+        history.append(await w.run("tool", tool, len(history)))
+    return len(history)
+
+
+@app.workflow
+async def documents(w: troupe.Workflow, texts: list[str]) -> int:
+    return sum(await asyncio.gather(*(w.run("measure", length, text) for text in texts)))
+
+
+@app.workflow
+async def asleep(w: troupe.Workflow) -> None:
+    await w.sleep(timedelta(days=30))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-// The TypeScript worker of bench/workers, with the same actors as app.py.
+// The TypeScript worker of bench/workers, with the same actors and workflows as app.py.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { actor, App } from "troupe";
+import { actor, App, workflow } from "troupe";
 import * as z from "zod";
 
 const Counter = actor("counter", {
@@ -24,6 +24,37 @@ app.actor(Sleeper, {
     if (c.attempt === 1) await sleep(ms);
     return c.attempt;
   },
+});
+
+const result = z.int();
+const Chain = workflow("chain", { input: z.object({ value: z.int(), steps: z.int() }), result });
+const Held = workflow("held", { input: z.object({ steps: z.int() }), result });
+const Agent = workflow("agent", { input: z.object({ calls: z.int() }), result });
+const Documents = workflow("documents", { input: z.object({ texts: z.array(z.string()) }), result });
+
+app.workflow(Chain, async (w, { value, steps }) => {
+  for (let i = 0; i < steps; i++) value = await w.run("add_one", () => value + 1);
+  return value;
+});
+
+app.workflow(Held, async (w, { steps }) => {
+  let value = 0;
+  for (let i = 0; i < steps; i++) value = await w.run("add_one", () => value + 1);
+  await w.run("hang", ({ number }) => sleep(number === 1 ? 25_000 : 0));  // until it is killed
+  return value;
+});
+
+app.workflow(Agent, async (w, { calls }) => {
+  const history: string[] = [];
+  while ((await w.run("model", () => history.length)) < calls) {
+    history.push(await w.run("tool", () => String(history.length).padStart(5).repeat(1000)));
+  }
+  return history.length;
+});
+
+app.workflow(Documents, async (w, { texts }) => {
+  const lengths = await Promise.all(texts.map((text) => w.run("measure", () => text.length)));
+  return lengths.reduce((sum, length) => sum + length, 0);
 });
 
 await app.run();
