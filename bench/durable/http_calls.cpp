@@ -14,7 +14,8 @@ namespace {
 /// Spaces in a JSON body or a header, which a number overwrites.
 constexpr std::size_t key_room = 20;
 
-/// A request is `before_key`, the key and `after_key`. The response has a number after `prefix`.
+/// A request is `before_key`, the key and `after_key`. The response has a number after `prefix`,
+/// unless that is "null".
 struct request_form {
   std::string before_key;
   std::string after_key;
@@ -93,8 +94,9 @@ class http_caller {
     const auto body = response_->body_start();
     std::uint64_t number = 0;
     if (response_->status() != 200 || !body.starts_with(form_.prefix) ||
-        std::from_chars(body.data() + form_.prefix.size(), body.data() + body.size(), number).ec !=
-            std::errc{}) {
+        (form_.prefix != "null" &&
+         std::from_chars(body.data() + form_.prefix.size(), body.data() + body.size(), number).ec !=
+             std::errc{})) {
       return loop_.fail("status " + std::to_string(response_->status()) + ": " + std::string(body));
     }
     loop_.complete(number_, number);
