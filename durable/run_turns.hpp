@@ -39,6 +39,7 @@ struct run_page {
   std::uint32_t earlier_version = 0;
   std::uint64_t timeout_ms = 0;
   std::string records{};  ///< each is its number and a run_record
+  std::string trace{};    ///< see trace_link.hpp
 };
 
 /// The value of the only result of a run's turn.

@@ -65,6 +65,7 @@ void fields(auto& f, codec::is<run_page> auto& m) {
   f("earlier_version", m.earlier_version);
   f("timeout_ms", m.timeout_ms);
   f("records", m.records, codec::as::binary{});
+  f("trace", m.trace, codec::as::binary{});
 }
 
 void fields(auto& f, codec::is<run_append> auto& m) {

@@ -17,6 +17,7 @@
 #include "durable/shard/queues/work_queues.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::durable {
@@ -122,11 +123,15 @@ class resharding {
     first.status.origin = origin;
     first.status.level = std::max(first.status.level, level);
     first_id_ = (first.status.next_id + count_ - 1) / count_ * count_;
+    // The shards themselves take the work of live runs from their inboxes.
+    auto stored = decode_schema(from_.front().rows.get(row_key(row_kind::schema)).value_or(""));
+    if (stored) active_ = *std::move(stored);
     for (std::uint32_t index = 0; index < count_; ++index) {
       first.status.place = {index, count_};
       first.status.next_id = first_id_ + index;
       to_.emplace_back(shard_write{*to[index], limits_, first}).mode =
-          shard_mode::of(first.status.level, has_workers, false);
+          shard_mode::of(first.status.level, has_workers, has_live_runs(active_));
+      to_.back().active = &active_;
     }
   }
 
@@ -478,6 +483,7 @@ class resharding {
 
   const shard_limits limits_{};
   const std::vector<old_shard> from_;
+  schema active_;
   const std::uint32_t count_;
   std::uint64_t first_id_ = 0;  ///< above every ID of the old shards
   std::deque<shard_write> to_;

@@ -74,7 +74,9 @@ class record_reader {
         out.value = text_in(in, out.how == as_how(step_state::completed) ? "text" : "error");
         break;
       case record_kind::deliver:
-        in.allow({"kind", "step", "record", "time_ms"});
+        in.allow({"kind", "step", "record", "time_ms", "peek", "error"});
+        if (in.flag("peek")) out.flags |= record_flag::peeks;
+        out.value = text_in(in, "error");
         out.number = in.number("record", 1, UINT32_MAX, 0);
         out.time_ms = time_in(in, "time_ms");
         break;
@@ -212,6 +214,7 @@ class record_writer {
         break;
       case record_kind::deliver:
         if (record.number != 0) add_.number("record", record.number);
+        if (record.has(record_flag::peeks)) add_.json("peek", "true");
         break;
       default:
         break;
@@ -276,6 +279,8 @@ read_records read_append(const json_object& finished, const schema& active, std:
     sent.has_more = in.flag("more");
     sent.releases = in.flag("release");
     sent.keeps_version = in.flag("keeps_version");
+    const bool has_records = !in.list("records", append_records_max).empty();
+    if (sent.position.empty() && (has_records || !sent.releases)) in.fail("position", "is missing");
     record_reader reader(active, type, detail);
     for (const auto& one : in.list("records", append_records_max)) {
       const auto record = reader.read({one, "records", &in});
@@ -303,6 +308,9 @@ void append_run(std::string& out, const schema& active, const turn& read, fideli
   add.text("seed", page->seed);
   add.number("version", page->version);
   if (page->earlier_version != 0) add.number("earlier_version", page->earlier_version);
+  if (const auto parent = traceparent_in(page->trace); !parent.empty()) {
+    add.text("traceparent", parent);
+  }
   if (page->has_more) add.json("more", "true");
   add.json("records", "[");
   record_writer writer(out, active, read.basis.actor.type, detail);

@@ -29,6 +29,9 @@ void run_schedule::enqueue(run_table::iterator at, std::uint64_t now_ms, bool is
   const bool is_for_owner = !work.owner.empty() && !work.is_absent && !work.is_taken_away;
   auto& waiting = queues_[is_for_owner || work.queue == no_queue ? attempts_queue : work.queue].waiting;
   waiting.insert(is_first ? waiting.begin() : waiting.end(), {at->first, work.ticket});
+  if (work.is_absent && work.has_attempts && !work.is_taken_away && !work.owner.empty()) {
+    absent_owners_[work.owner].push_back({at->first, work.ticket});
+  }
 }
 
 void run_schedule::remove(run_table::iterator at) {
@@ -82,6 +85,7 @@ run_schedule::ended_leases run_schedule::changed(const run_change& change, std::
     const auto lost = std::exchange(work.lost_lease, 0);
     if (has_other_owner && ended.cancelled == 0) ended.cancelled = lost;
     work.is_absent = work.is_taken_away = false;
+    work.unfetched_ms = 0;
   }
   if (change.has_progress) work.losses = work.strikes = 0;
   work.is_isolated = work.is_isolated && !change.has_progress;
@@ -95,7 +99,7 @@ run_schedule::ended_leases run_schedule::changed(const run_change& change, std::
   } else if (change.queue == no_queue) {
     remove(at);
   } else if (is_new || is_outdated ||
-             (work.now == phase::queued ? has_other_queue : work.is_held && change.has_news)) {
+             (work.now == phase::queued ? has_other_queue : work.is_held && work.has_news)) {
     enqueue(at, now_ms);
   }
   return ended;
@@ -135,10 +139,26 @@ void run_schedule::end_scan(run_queue queue, const found_turns& found, std::uint
   if (found.next_queue != no_queue) queues_.try_emplace(found.next_queue);
 }
 
+void run_schedule::recall_for_owners(const presence& is_present) {
+  for (auto owner = absent_owners_.begin(); owner != absent_owners_.end();) {
+    auto& tickets = owner->second;
+    const bool has_returned = is_present(owner->first, true);
+    for (; !tickets.empty(); tickets.pop_front()) {
+      const auto at = holder_of(tickets.front());
+      if (at == runs_.end()) continue;
+      if (!has_returned) break;
+      at->second.is_absent = false;
+      enqueue(at, at->second.since_ms);
+    }
+    owner = tickets.empty() ? absent_owners_.erase(owner) : std::next(owner);
+  }
+}
+
 std::optional<turn_search> run_schedule::begin_read(
     const std::function<std::size_t(run_queue, std::size_t)>& take_demand,
     const presence& is_present) {
   if (is_reading_ || offered_bytes_ >= offered_bytes_max) return std::nullopt;
+  recall_for_owners(is_present);
   turn_search search;
   for (auto& [id, queue] : queues_) {
     auto& waiting = queue.waiting;
@@ -183,6 +203,7 @@ void run_schedule::end_search(const turn_search& search, found_turns found, bool
       enqueue(at, now_ms, true);
     } else if (work.lease != 0) {
       enter(work, phase::leased);  // an operator has paused it
+      work.has_news = true;
     } else {
       remove(at);
     }
@@ -222,7 +243,16 @@ void run_schedule::end_read(run_table::iterator at, offer read, const presence& 
 
 void run_schedule::expire(std::deque<ticket>& offers, std::uint64_t now_ms) {
   for (; !offers.empty() && offers.front().expires_ms <= now_ms; offers.pop_front()) {
-    if (const auto at = holder_of(offers.front()); at != runs_.end()) enqueue(at, now_ms, true);
+    const auto at = holder_of(offers.front());
+    if (at == runs_.end()) continue;
+    auto& work = at->second;
+    // An idle shard's time stands still, so it would not see that the ownership has ended.
+    if (work.offered && !work.offered->facts.owner.empty()) {
+      const auto patience_ms = work.has_attempts ? work.offered->facts.timeout_ms : ownership_ms;
+      work.unfetched_ms += offered_to_owner_ms;
+      work.is_taken_away = work.unfetched_ms >= patience_ms;
+    }
+    enqueue(at, now_ms, true);
   }
 }
 
@@ -276,6 +306,7 @@ std::uint64_t run_schedule::lease(const turn& read, std::uint64_t now_ms) {
   auto& work = runs_.at(read.basis.actor);
   enter(work, phase::leased);
   work.since_ms = now_ms;
+  work.unfetched_ms = 0;
   if (!read.basis.is_for_owner()) {
     work.is_isolated = read.is_alone;
     if (work.lease != 0) work.lost_lease = work.lease;

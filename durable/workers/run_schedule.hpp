@@ -15,7 +15,9 @@
 //      other phases while a turn with news is prepared for the same owner.
 //   3. A turn is handed out only if no append has committed since it was read.
 //   4. An entry of `waiting` or `offers` counts only while its ticket is that of its run.
-//   5. Losses and strikes end when the run makes progress, and not when another worker takes it.
+//   5. A run that waits for any worker because the owner of its attempts is absent is also in
+//      `absent_owners_`, so that it needs no free capacity if that owner returns.
+//   6. Losses and strikes end when the run makes progress, and not when another worker takes it.
 //
 //   bound   queued_max runs in each queue; a scan finds the others later. As many are reported as
 //           failing. offered_bytes_max of turns, and one read beyond it.
@@ -104,6 +106,7 @@ class run_schedule {
     bool is_absent = false;      ///< its owner
     bool is_taken_away = false;  ///< from its owner
     bool is_prepared = false;    ///< it counts in prepared_
+    std::uint64_t unfetched_ms = 0;  ///< for how long its owner has ignored its turns
     std::uint64_t lease = 0;
     std::uint64_t lost_lease = 0;  ///< whose worker may only have paused
     // Since its read began.
@@ -141,6 +144,7 @@ class run_schedule {
   [[nodiscard]] run_table::iterator holder_of(const ticket& one);
   [[nodiscard]] std::optional<offer> next_in(std::deque<ticket>& offers);
   void expire(std::deque<ticket>& offers, std::uint64_t now_ms);
+  void recall_for_owners(const presence& is_present);
   void end_scan(run_queue queue, const found_turns& found, std::uint64_t now_ms);
   void end_read(run_table::iterator at, offer read, const presence& is_present,
                 std::uint64_t now_ms);
@@ -149,6 +153,7 @@ class run_schedule {
   run_table runs_;
   std::map<run_queue, queue_state> queues_{{attempts_queue, {}}};
   std::map<std::string, std::deque<ticket>> owners_offers_;
+  std::map<std::string, std::deque<ticket>> absent_owners_;
   std::map<actor_address, failing_run> failing_;
   std::uint64_t tickets_ = 0;
   std::size_t prepared_ = 0;

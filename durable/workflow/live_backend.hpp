@@ -15,6 +15,9 @@ class live_backend : public context_backend {
   virtual void respond(work_item response) = 0;
   /// At most once. It reaches the dispatcher if the handler commits.
   virtual void report(run_change change) = 0;
+  /// The link that the handler's messages and timers get; see trace_link.hpp.
+  [[nodiscard]] virtual const std::string& trace() const = 0;
+  virtual void set_trace(std::string link) = 0;
 };
 
 }  // namespace troupe::durable

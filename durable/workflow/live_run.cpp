@@ -26,6 +26,8 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("has news", m.has_news);
   f("needs own version", m.needs_own_version);
   f("earlier version", m.earlier_version);
+  f("last resume", m.last_resume);
+  f("trace", m.trace, codec::as::binary{});
   f("is cancellation delivered", m.is_cancellation_delivered);
   f("is near limit", m.is_near_limit);
   f("has reached limit", m.has_reached_limit);
@@ -95,7 +97,11 @@ void live_run::tell(run_record record) {
 }
 
 void live_run::proceed(record_kind arrived, std::string_view /*signal_name*/) {
-  if (arrived == record_kind::start) live_ = {.head = backend_.random()};
+  if (arrived == record_kind::start) {
+    auto trace = live_.head == 0 ? shard_.trace() : live_.trace;  // a restart keeps it
+    live_ = {.head = backend_.random(), .trace = std::move(trace)};
+  }
+  if (arrived == record_kind::resume) live_.last_resume = journal_.totals().records;
   live_.last_news = journal_.totals().records;
   if (arrived != record_kind::signal || live_.signals > 0) live_.has_news = change_.has_news = true;
 }
@@ -115,7 +121,7 @@ void live_run::before_saving() {
   journal_.set_owner_state(encode_fields(live_));
   change_.queue = queue();
   if (is_owned()) change_.owner = live_.worker;
-  change_.is_failing = live_.failing > 0 && !is_stuck;
+  change_.is_failing = live_.failing > 0 && !is_stuck && !totals.is_terminated;
   shard_.report(std::move(change_));
 }
 
@@ -128,6 +134,7 @@ void live_run::before_destroying() {
 encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash) {
   if (item.kind == work_kind::response) return respond(item);
   if (item.name == live_child_name) return start_as_child(item, input_hash);
+  if (item.name == live_wake_name && item.kind == work_kind::request) return report_again(item);
   if (item.name.starts_with(live_prefix)) return handle_note(item);
   // The engine of an SDK has sent it to an earlier run with this key.
   if (item.name.starts_with("troupe_")) {
@@ -157,6 +164,18 @@ encoded_outcome live_run::start_as_child(const work_item& request, std::uint64_t
   }
   return start(request.payload, input_hash,
                {request.id, request.sender.type, request.sender.key, request.tag});
+}
+
+encoded_outcome live_run::report_again(const work_item& request) {
+  auto& parent = journal_.header().parent;
+  if (!run_phase::is_final(state_.phase) || parent.tag != request.tag ||
+      parent.type != request.sender.type || parent.key != request.sender.key) {
+    return reject("an operator purged the result of " + name() + ", which no longer exists");
+  }
+  responds_later_ = true;
+  parent.id = request.id;
+  report_to_parent();
+  return save();
 }
 
 encoded_outcome live_run::handle_note(const work_item& item) {
@@ -200,6 +219,10 @@ encoded_outcome live_run::respond(const work_item& response) {
   const auto kind = journal_.step(number).request.kind;
   if (kind != step_kind::call && kind != step_kind::child) return unchanged();
   const auto code = response.failure.code;
+  if (kind == step_kind::child && code == error_code::outcome_unknown) {
+    journal_.change_step(number).stage = effect_stage::parked;
+    return save();
+  }
   const auto how = code == error_code::ok                ? step_state::completed
                    : code == error_code::outcome_unknown ? step_state::uncertain
                                                          : step_state::failed;
@@ -334,6 +357,14 @@ void live_run::review_step(step_number number) {
   const auto& step = journal_.step(number);
   const auto stage = step.stage;
   if (step.request.kind == step_kind::sleep) return set_step_timer(number);
+  if (step.request.kind == step_kind::child && stage == effect_stage::parked) {
+    journal_.change_step(number).stage = effect_stage::ready;
+    return shard_.perform({.kind = action_kind::request,
+                           .to = {std::string(step.request.type), std::string(step.request.key)},
+                           .name = std::string(live_wake_name),
+                           .payload = std::string(encoded_defaults),
+                           .label = tag_of(number)});
+  }
   if (step.request.kind != step_kind::effect) return;
   if (stage == effect_stage::pausing) return set_step_timer(number);
   if (step.limit == 0 || live_.running.contains(number)) return;

@@ -5,6 +5,8 @@
 //
 //     parked --> waiting --> ready --> (an attempt) --> pausing --> parked
 //
+// A child's step is `parked` if its response was purged, until review_step() asks for it again.
+//
 // Invariants, after each command:
 //
 //   1. `head` changes with every append and whenever the owner is removed, and an append commits
@@ -48,6 +50,8 @@ struct live_header {
   bool has_news = false;
   bool needs_own_version = false;
   std::uint32_t earlier_version = 0;  ///< until a worker has replayed after a resume
+  std::uint32_t last_resume = 0;      ///< the number of that record
+  std::string trace{};                ///< of the run's start
   bool is_cancellation_delivered = false;
   bool is_near_limit = false;
   bool has_reached_limit = false;
@@ -107,6 +111,7 @@ class live_run final : public run_engine {
   [[nodiscard]] step_number pending_step_of(std::string_view tag) const;
 
   encoded_outcome start_as_child(const work_item& request, std::uint64_t input_hash);
+  encoded_outcome report_again(const work_item& request);
   encoded_outcome handle_note(const work_item& item);
   encoded_outcome respond(const work_item& response);
   void dispatch(step_number number);
@@ -121,7 +126,7 @@ class live_run final : public run_engine {
 
   // In live_turns.cpp.
   [[nodiscard]] std::uint64_t check_of(const journal_position& position);
-  [[nodiscard]] bool accept_position(std::string_view encoded);
+  [[nodiscard]] bool is_in_journal(const journal_position& position);
   void append(const run_append& sent, std::uint32_t worker_version);
   void append_record(run_record record, std::uint32_t worker_version);
   void start_step(run_record record);
@@ -130,7 +135,9 @@ class live_run final : public run_engine {
   void record_attempt(run_record record);
   void record_failure(run_record record);
   void record_result(const run_record& record);
-  void deliver(const run_record& record);
+  void deliver(run_record record);
+  void deliver_notice(const run_record& record);
+  void require_room() const;
   void end(const run_record& record, std::uint32_t worker_version);
   void give_up(std::string why, std::uint32_t worker_version);
   void begin_again(std::string_view input);

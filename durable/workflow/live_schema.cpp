@@ -43,6 +43,7 @@ error check_live_workflow(const schema& described, const std::string& name) {
   }
   const auto& type = described.actors.at(name);
   if (type.expiry_ms != 0) return invalid("cannot have expiry_ms");
+  if (type.event.kind != type_kind::structure) return invalid("its event must be a struct");
   if (result_type_of(described, name) == nullptr) return invalid("its status has no result");
   const awaited_step wait{1, "sleep", "a", "a", 1};
   const described_step step{wait, "failed", 1, 1, "1", "1", "a", true};

@@ -24,6 +24,11 @@ inline constexpr std::string_view limit_type = "troupe_limit";
 inline constexpr std::string_view acquire_name = "acquire";
 inline constexpr std::string_view release_name = "release";
 
+namespace record_flag {
+/// Of a delivery: the function has only seen that the step has ended.
+inline constexpr std::uint32_t peeks = 128;
+}  // namespace record_flag
+
 /// The message of all these handlers but live_child_name.
 struct run_note {
   std::string tag{};         ///< names a step of one journal

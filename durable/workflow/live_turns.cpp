@@ -4,6 +4,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/trace_link.hpp"
 #include "durable/workflow/inspection.hpp"
 #include "durable/workflow/live_run.hpp"
 #include "durable/workflow/permits.hpp"
@@ -41,13 +42,16 @@ void require_rule(bool holds, const char* otherwise) {
   if (!holds) throw broken_rule{otherwise};
 }
 
-bool ends_stuck(std::string_view records) {
+/// The error, if the records make the run stuck.
+std::optional<std::string_view> why_stuck(std::string_view records) {
   codec::field_reader in(records);
   while (in.ok() && in.bytes_left() > 0) {
     const auto record = read_record(in);
-    if (record.kind == record_kind::end && record.how == as_how(run_ending::stuck)) return true;
+    if (record.kind == record_kind::end && record.how == as_how(run_ending::stuck)) {
+      return record.value;
+    }
   }
-  return false;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -69,21 +73,25 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
                 .version = state_.version,
                 .earlier_version = live_.earlier_version,
                 .timeout_ms = std::max(run_turn_timeout_ms,
-                                       is_for_owner ? live_.owned_until_ms - now_ms : 0)};
+                                       is_for_owner ? live_.owned_until_ms - now_ms : 0),
+                .trace = live_.trace};
   auto at = is_for_owner ? live_.seen : journal_position{};
   std::size_t count = 0;
   for (auto index = at.end.segment; index <= journal_.last_segment() && !page.has_more; ++index) {
     const auto records = journal_.segment(index);
     codec::field_reader in(records.substr(index == at.end.segment ? at.end.offset : 0));
     while (in.bytes_left() > 0) {
-      page.has_more = count == run_page_records_max || page.records.size() >= run_page_bytes_max;
-      if (page.has_more) break;
       auto record = read_record(in);
       if (!in.ok()) fail_as_damaged(in.error().what);
-      at = {at.records + 1, {index, static_cast<std::uint32_t>(records.size() - in.bytes_left())}};
-      const bool is_own = is_for_owner && at.records > live_.records_before_owner &&
+      const bool is_own = is_for_owner && at.records >= live_.records_before_owner &&
                           record.has(record_flag::by_worker);
-      if (is_own || record.kind == record_kind::end) continue;
+      const bool is_sent = !is_own && record.kind != record_kind::end;
+      // Only for a record that it lacks, because nothing else gives the worker another turn.
+      page.has_more =
+          is_sent && (count == run_page_records_max || page.records.size() >= run_page_bytes_max);
+      if (page.has_more) break;
+      at = {at.records + 1, {index, static_cast<std::uint32_t>(records.size() - in.bytes_left())}};
+      if (!is_sent) continue;
       if (record.kind == record_kind::step) record.value = {};
       codec::field_writer number;
       number.integer(at.records);
@@ -108,15 +116,10 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
   return next;
 }
 
-bool live_run::accept_position(std::string_view encoded) {
-  const auto position = decode_fields<journal_position>(encoded);
-  if (!position || position->end.segment > journal_.last_segment() ||
-      position->end.offset > journal_.segment(position->end.segment).size() ||
-      position->check != check_of(*position)) {
-    return false;
-  }
-  live_.seen = *position;
-  return true;
+bool live_run::is_in_journal(const journal_position& position) {
+  return position.end.segment <= journal_.last_segment() &&
+         position.end.offset <= journal_.segment(position.end.segment).size() &&
+         position.check == check_of(position);
 }
 
 encoded_outcome live_run::finish_turn(const finished_turn& done) {
@@ -135,19 +138,32 @@ encoded_outcome live_run::finish_turn(const finished_turn& done) {
     remove_owner();
     return save();
   }
+  const auto position = decode_fields<journal_position>(sent->position);
+  if (!position && (!sent->releases || !sent->records.empty())) {
+    give_up(std::string(why_stuck(sent->records).value_or("the worker's append has no position")),
+            basis.version);
+    remove_owner();
+    return save();
+  }
+  const bool had_attempts = !live_.running.empty();
   if (basis.revision == 0) {
+    live_.running.clear();  // their steps keep their permits, as the new owner has read
     remove_owner();
     live_.owner = done.lease;
     live_.worker = sent->worker;
     live_.records_before_owner = journal_.totals().records;
   }
-  // Without a valid position, the worker has seen records that a restore has discarded.
-  const bool has_position = accept_position(sent->position);
-  if (has_position) append(*sent, basis.version);
+  // Otherwise the worker has seen records that a restore has discarded.
+  const bool has_position = position && is_in_journal(*position);
+  if (has_position) {
+    live_.seen = *position;
+    append(*sent, basis.version);
+  }
   if (!has_position || sent->releases) {
     live_.has_news = true;
     remove_owner();
   }
+  if (basis.revision == 0 && had_attempts && state_.phase == run_phase::stuck) review_steps();
   return save();
 }
 
@@ -157,8 +173,15 @@ void live_run::append(const run_append& sent, std::uint32_t worker_version) {
   live_.head = backend_.random();
   live_.has_news = sent.has_more || !has_whole_journal || live_.seen.records < live_.last_news;
   if (sent.keeps_version && live_.earlier_version != 0) state_.version = live_.earlier_version;
-  if (sent.keeps_version || !sent.records.empty() || !live_.has_news) live_.earlier_version = 0;
-  if (++live_.appends == 1 && state_.phase == run_phase::stuck && !ends_stuck(sent.records)) {
+  const bool has_replayed = live_.records_before_owner >= live_.last_resume &&
+                            (!sent.records.empty() || (!live_.has_news && !sent.releases));
+  if (sent.keeps_version || has_replayed) live_.earlier_version = 0;
+  // As for any chain of handlers, a trace does not follow a run for ever.
+  const auto& header = journal_.header();
+  if (journal_.totals().steps < trace_depth_max && header.restarted_ms == header.started_ms) {
+    shard_.set_trace(live_.trace);
+  }
+  if (++live_.appends == 1 && state_.phase == run_phase::stuck && !why_stuck(sent.records)) {
     set_phase(run_phase::running);
     live_.needs_own_version = false;
     review_steps();
@@ -187,10 +210,15 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
   require_rule(record.value.size() <= value_bytes_max, "a value has more than 1048576 bytes");
   if (record.kind == record_kind::step) return start_step(record);
   require_rule(record.step <= journal_.totals().steps, "a record names a step that has not started");
+  require_rule(record.step != 0 || record.kind == record_kind::options ||
+                   record.kind == record_kind::end || record.kind == record_kind::restart ||
+                   (record.kind == record_kind::deliver && record.number != 0),
+               "a record names no step");
   // The engine may have ended the step meanwhile.
   const bool is_pending = journal_.totals().pending.contains(record.step);
   switch (record.kind) {
     case record_kind::options:
+      require_room();
       return journal_.append(record);
     case record_kind::attempt:
       return is_pending ? record_attempt(record) : void();
@@ -212,6 +240,11 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
     default:
       throw broken_rule{"only the engine writes this kind of record"};
   }
+}
+
+void live_run::require_room() const {
+  require_rule(journal_.totals().bytes < 2 * journal_.limits().bytes_max,
+               "the run has twice its limit of bytes");
 }
 
 void live_run::check_part(std::string_view what, const schema_type* type,
@@ -254,6 +287,8 @@ std::string live_run::reason_to_fail(const run_record& step) {
   }
   const bool is_full = totals.steps >= limits.steps_max || !journal_.has_room(step.value.size());
   if (!is_full || kind == step_kind::send || step.has(record_flag::shielded)) return {};
+  // The function may already have taken that signal.
+  if (kind == step_kind::signal && journal_.first_queued(step.name) != nullptr) return {};
   const bool has_reserve = totals.steps <= limits.steps_max + reserved_steps &&
                            totals.bytes < limits.bytes_max + reserved_bytes;
   if (std::exchange(live_.has_reached_limit, true) && has_reserve) return {};
@@ -264,9 +299,9 @@ std::string live_run::reason_to_fail(const run_record& step) {
 void live_run::start_step(run_record record) {
   check_step(record);
   const auto& totals = journal_.totals();
-  require_rule(totals.steps < 2 * journal_.limits().steps_max + reserved_steps &&
-                   totals.bytes < 2 * journal_.limits().bytes_max,
-               "the run has twice its limit of steps or bytes");
+  require_rule(totals.steps < 2 * journal_.limits().steps_max + reserved_steps,
+               "the run has twice its limit of steps");
+  require_room();
   const auto why = reason_to_fail(record);
   if (record.has(record_flag::relative)) record.ms += backend_.now_ms();
   record.ms = std::min(record.ms, static_cast<std::int64_t>(action_ms_max));
@@ -288,8 +323,7 @@ void live_run::record_attempt(run_record record) {
   const auto& step = journal_.step(record.step);
   require_rule(step.request.kind == step_kind::effect && step.stage == effect_stage::ready,
                "an attempt has begun for a step that is not ready");
-  require_rule(journal_.totals().bytes < 2 * journal_.limits().bytes_max,
-               "the run has twice its limit of bytes");
+  require_room();
   const auto until_ms =
       static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
   live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);
@@ -335,13 +369,27 @@ void live_run::record_result(const run_record& record) {
             .value = has_error ? why.message : record.value});
 }
 
-void live_run::deliver(const run_record& record) {
+/// A queued signal that no step takes is dropped.
+void live_run::deliver_notice(const run_record& record) {
+  require_rule(record.number <= live_.seen.records, "a record that has not arrived was delivered");
+  if (record.number == journal_.cancellation().number) live_.is_cancellation_delivered = true;
+  for (const auto& one : journal_.signals()) {
+    if (one.arrived.number != record.number) continue;
+    const auto why = record.value.empty() ? "the workflow has dropped the signal" : record.value;
+    backend_.add_dead_letter(one.name, std::string(why));
+  }
+}
+
+void live_run::deliver(run_record record) {
+  require_room();
+  const bool peeks = record.has(record_flag::peeks);
+  require_rule(!peeks || record.number == 0, "a peek must name only a step");
   const bool is_pending = journal_.totals().pending.contains(record.step);
   if (record.step == 0) {
-    if (record.number == journal_.cancellation().number) live_.is_cancellation_delivered = true;
+    deliver_notice(record);
   } else if (record.number == 0) {
     require_rule(!is_pending, "a step without a result was delivered");
-    if (live_.undelivered.erase(record.step)) live_.unanswered.insert(record.step);
+    if (!peeks && live_.undelivered.erase(record.step)) live_.unanswered.insert(record.step);
   } else {
     const auto& request = journal_.step(record.step).request;
     const auto is_taken = [&](const journal_signal& one) {
@@ -352,6 +400,7 @@ void live_run::deliver(const run_record& record) {
                  "a step has taken a signal that is not queued for it");
     stop_step(record.step);
   }
+  record.value = {};
   journal_.append(record);
 }
 

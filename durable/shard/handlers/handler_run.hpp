@@ -53,7 +53,8 @@ class handler_run final : public live_backend {
               std::uint64_t ordinal);
 
   /// Before invoke(): the trace link for its messages, timers and effects.
-  void set_trace(std::string link) { trace_ = std::move(link); }
+  void set_trace(std::string link) override { trace_ = std::move(link); }
+  [[nodiscard]] const std::string& trace() const override { return trace_; }
   /// Before invoke(); it must outlive this object. An empty address is no sender.
   void set_sender(const actor_address& from) { sender_ = from.type.empty() ? nullptr : &from; }
   /// Call it once. Throws only if this machine is out of memory or file descriptors, or

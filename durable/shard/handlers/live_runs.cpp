@@ -169,6 +169,11 @@ void work_run::finish_run_turn(const finished_turn& done) {
   }
   conclude(run, result,
            {.actor = actor, .name = std::string(live_prefix), .kind = work_kind::message});
+  // Otherwise the worker would send the same append for ever.
+  if (result.how == handler_report::result::failed && !done.results.empty() &&
+      done.results.front().how == result_kind::returned) {
+    finish_run_turn({done.basis, done.lease, {{result_kind::failed, result.failure}}});
+  }
 }
 
 error work_run::order_run(const actor_address& actor, std::string_view order) {
