@@ -1,4 +1,4 @@
-"""Books a flight and a hotel, has an expensive trip approved, and undoes it all if a step fails."""
+"""Books a flight and a hotel, has an expensive trip approved, and undoes it all if that fails."""
 
 import os
 from dataclasses import dataclass
@@ -27,20 +27,14 @@ class Approve:
     ok: bool
 
 
-@app.workflow(signals=[Approve])
+@app.workflow(signals=[Approve], cancellation="stop")
 async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
-    made = []
-    try:
-        for what in ("flight", "hotel"):
-            made.append(await w.run("reserve", agency, "reserve", f"{what} for {guest}"))
-        if cents > 100_000 and not (await w.signal(Approve).within(timedelta(hours=48))).ok:
-            raise troupe.StepFailed("not approved")
-        await w.run("charge", agency, "charge", f"{cents} from {guest}")
-        return "booked"
-    except troupe.StepFailed:  # also after a timeout or a cancellation
-        for reservation in made:
-            await w.run("release", agency, "release", reservation)
-        return "undone"
+    for what in (f"flight for {guest}", f"hotel for {guest}"):
+        await w.run("reserve", agency, "reserve", what).undo(agency, "release", what)
+    if cents > 100_000 and not (await w.signal(Approve).within(timedelta(hours=48))).ok:
+        raise troupe.StepFailed("not approved")
+    await w.run("charge", agency, "charge", f"{cents} from {guest}")
+    return "booked"
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 
 import trips
+import troupe
 from trips import Approve, booking
 from troupe.testing import wait_until
 
@@ -47,9 +48,12 @@ def test_each_trip_is_booked_or_undone(troupe_cluster, agency):
 
     runs["Ann"].signal(Approve(ok=True))
     runs["Bo"].signal(Approve(ok=False))
+    wait_until(lambda: runs["Di"].status().steps > 2)
     runs["Di"].cancel()
-    results = [run.result(timedelta(seconds=60)) for run in runs.values()]
-    assert results == ["booked", "undone", "undone", "undone"]
+    assert runs["Ann"].result(timedelta(seconds=60)) == "booked"
+    for guest, error in {"Bo": "not approved", "Cy": "from Cy", "Di": "cancelled"}.items():
+        with pytest.raises(troupe.Error, match=error):
+            runs[guest].result(timedelta(seconds=60))
     for guest in prices:
         actions = [path for path, what in agency.done.values() if what.endswith(guest)]
         assert actions == ["/reserve"] * 2 + (["/charge"] if guest == "Ann" else ["/release"] * 2)

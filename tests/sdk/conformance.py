@@ -15,6 +15,7 @@ import signal
 import subprocess
 import sys
 import time
+import typing
 import unittest
 import urllib.parse
 import uuid
@@ -349,8 +350,8 @@ class WorkflowsTest(Case):
                                 "state": "completed", "due_ms": None, "result": "4", "error": "",
                                 "truncated": False})
         self.assertEqual(run.post("steps", {"limit": 101})[0], 400)
-        self.assertEqual(run.events(), [{"phase": "running", "error": ""},
-                                        {"phase": "completed", "error": ""}])
+        self.assertEqual([(event["phase"], event["error"]) for event in run.events()],
+                         [("running", ""), ("completed", "")])
 
     def test_only_the_same_input_may_start_a_run_again(self):
         run = started("Sum", count=1)
@@ -367,7 +368,7 @@ class WorkflowsTest(Case):
         for name, params in (("approve", {"ok": True}), ("cancel", {}), ("resume", {})):
             self.assertEqual(run.post(name, params)[0], 422)
         run.call("start", timeout_ms=HOUR_MS)
-        signal_wait, deadline = run.call("status")["waiting_for"]
+        signal_wait, deadline = wait_until(lambda: run.call("status")["waiting_for"], "it waits")
         self.assertEqual(signal_wait, {"number": 1, "kind": "signal", "name": "approve",
                                        "target": "", "due_ms": None})
         self.assertEqual((deadline["kind"], deadline["name"]), ("sleep", "deadline"))
@@ -449,10 +450,6 @@ class WorkflowsTest(Case):
         self.assertEqual((status["result"], status["steps"]), ("done", 0))
         self.assertEqual(run.post("start", {"left": 3}), (200, None))
 
-    def test_a_rejected_step_fails_the_run_without_a_retry(self):
-        self.assertEqual(self.reading("reject").reaches("failed")["error"], "declined")
-        self.assertEqual(len(lines_of(self.file.with_suffix(".log"))), 1)
-
     def test_an_uncertain_step_makes_the_run_stuck_and_resumes_with_its_key(self):
         run = self.reading("throw")
         self.assertRegex(run.reaches("stuck")["error"],
@@ -499,7 +496,7 @@ class WorkflowsTest(Case):
         run.call("resume")
         self.assertIs(run.reaches("completed")["result"], True)
 
-    def test_a_cancellation_spares_a_step_which_another_worker_repeats(self):
+    def test_the_default_cancellation_spares_a_step_which_another_worker_repeats(self):
         run = self.reading("hang")
         lines_of(self.file.with_suffix(".log"))
         run.call("cancel")
@@ -509,6 +506,135 @@ class WorkflowsTest(Case):
         self.assertEqual(run.reaches("completed")["result"], "finished")
         (_, key), repeated = lines_of(self.file.with_suffix(".log"))
         self.assertEqual(repeated, (other.pid, key))
+
+
+class Scenario(typing.NamedTuple):
+    """`orders` are the texts for the steps, by name. `actions` are methods of ScenariosTest with
+    their arguments. The run then reaches `phase`, with `outcome` as its result or in its error,
+    and `attempts` are the names in its log, if they are known. A repeated line counts once,
+    unless `is_exact`."""
+
+    workflow: str
+    orders: str
+    actions: str
+    phase: str
+    outcome: str
+    attempts: str | None
+    is_exact: bool = True
+
+
+CANCELLED = "the run was cancelled"
+SCENARIOS = {
+    "a_completed_run_undoes_nothing": Scenario(
+        "Saga", "", "send approve", "completed", "done", "a b"),
+    "a_rejected_step_is_not_undone_but_the_earlier_ones_are": Scenario(
+        "Saga", "b=reject", "", "failed", "declined", "a b undo_a"),
+    "a_cancellation_ends_a_wait_and_undoes_in_reverse_order": Scenario(
+        "Saga", "", "steps 3, send cancel", "failed", CANCELLED, "a b undo_b undo_a"),
+    "a_step_in_flight_reports_its_outcome_and_no_other_starts": Scenario(
+        "Saga", "a=hold", "logged a, send cancel, order a=go", "failed", CANCELLED, "a undo_a"),
+    "a_step_in_flight_that_is_rejected_is_not_undone": Scenario(
+        "Saga", "b=hold", "logged b, send cancel, order b=reject", "failed", "declined",
+        "a b undo_a"),
+    "a_cancellation_ends_retries_and_undoes_the_uncertain_step": Scenario(
+        "Saga", "a=throw", "logged a, send cancel", "failed", CANCELLED, "a undo_a", False),
+    "an_attempt_learns_of_a_cancellation": Scenario(
+        "Saga", "a=watch", "logged a, send cancel", "failed", CANCELLED, "a aborted undo_a"),
+    "a_rejected_undo_step_does_not_stop_the_others": Scenario(
+        "Saga", "undo_b=reject", "steps 3, send cancel", "failed",
+        "step 4 (effect undo b) failed: declined", "a b undo_b undo_a"),
+    "another_worker_continues_undoing": Scenario(
+        "Saga", "undo_b=hold", "steps 3, send cancel, logged undo_b, kill, order undo_b=go",
+        "failed", CANCELLED, "a b undo_b undo_b undo_a"),
+    "the_attempts_of_a_stopping_worker_are_not_repeated": Scenario(
+        "Saga", "a=hold", "logged a, send approve, stop a=go", "completed", "done", "a b"),
+    "a_loop_cannot_swallow_a_cancellation": Scenario(
+        "Stubborn", "", "steps 2, send cancel", "failed", CANCELLED, "a undo_a"),
+    "shielded_steps_run_after_a_cancellation": Scenario(
+        "Shield", "", "steps 1, send cancel", "failed", CANCELLED, "cleanup"),
+    "a_cancelled_parent_waits_until_its_child_has_undone_its_work": Scenario(
+        "Family", "b=watch", "logged b, send cancel", "failed", CANCELLED,
+        "a b aborted undo_b undo_a"),
+    "a_replay_follows_the_order_in_which_branches_saw_their_results": Scenario(
+        "Branches", "a=hold after_a=hold", "logged after_b, order a=go, logged after_a, kill, "
+        "order after_a=go", "completed", "ba", None),
+    "a_lost_step_with_at_most_once_is_uncertain": Scenario(
+        "Once", "a=hold", "logged a, kill", "stuck", "unknown outcome", "a"),
+    "a_step_with_at_most_once_is_not_retried": Scenario(
+        "Once", "a=throw", "", "stuck", "boom", "a"),
+    "a_step_is_uncertain_after_five_timeouts": Scenario(
+        "Timed", "a=hold", "", "stuck", "unknown outcome", None),
+    "a_step_publishes_events": Scenario(
+        "Once", "a=publish", "published", "completed", "a", "a"),
+    "a_limit_holds_a_step_back_and_a_cancellation_abandons_it": Scenario(
+        "Limited", "a=watch", "logged a, send cancel", "failed", CANCELLED, "a aborted"),
+    "a_permit_is_passed_on": Scenario("Limited", "", "", "completed", "ab", "a b"),
+    "a_bug_in_a_called_handler_makes_the_run_stuck_and_undoes_nothing": Scenario(
+        "Buggy", "", "", "stuck", "boom", "a"),
+    "a_growing_history_is_not_stored_with_each_step": Scenario(
+        "Agent", "", "", "completed", "40", ""),
+}
+
+
+class ScenariosTest(Case):
+    def play(self, scenario):
+        for each in scenario.orders.split():
+            self.order(each)
+        self.run_ = started(scenario.workflow, path=str(self.file))
+        for action in filter(None, scenario.actions.split(", ")):
+            name, *arguments = action.split()
+            getattr(self, name)(*arguments)
+        status = self.run_.reaches(scenario.phase)
+        if scenario.phase == "completed":
+            self.assertEqual(status["result"], scenario.outcome)
+        else:
+            self.assertIn(scenario.outcome, status["error"])
+        attempts = [(name, key) for _, key, name in self.log()]
+        if scenario.attempts is not None:
+            counted = attempts if scenario.is_exact else dict.fromkeys(attempts)
+            self.assertEqual([name for name, _ in counted], scenario.attempts.split())
+        keys = {each for each in attempts if each[0] != "aborted"}
+        self.assertEqual(len(dict(keys)), len(keys), "a step has had two keys")
+        self.assertEqual(len({key for _, key in keys}), len(keys), "two steps share a key")
+        for each in scenario.orders.split():
+            self.order(each.partition("=")[0] + "=go")
+
+    def log(self):
+        path = self.file.with_suffix(".log")
+        return [line.split() for line in path.read_text().splitlines()] if path.exists() else []
+
+    def order(self, assignment):
+        name, text = assignment.split("=")
+        self.file.with_suffix(".new").write_text(text)
+        self.file.with_suffix(".new").replace(self.file.with_suffix(f".{name}"))
+
+    def logged(self, name):
+        wait_until(lambda: any(line[2:] == [name] for line in self.log()), f"{name} has begun")
+
+    def steps(self, count):
+        wait_until(lambda: self.run_.call("status")["steps"] >= int(count), f"step {count} starts")
+
+    def send(self, name):
+        self.run_.call(name, **({"ok": True} if name == "approve" else {}))
+
+    def kill(self):
+        kill_workers()
+        start_worker()
+
+    def stop(self, assignment):
+        self.worker.terminate()
+        self.order(assignment)
+        self.assertEqual(self.worker.wait(PATIENCE_S), 0)
+        self.kill()
+
+    def published(self):
+        self.run_.reaches("completed")
+        self.assertEqual([(each["step"], each["attempt"], each["data"])
+                          for each in self.run_.events() if each["step"]], [(1, 1, 1), (1, 1, 2)])
+
+
+for title, row in SCENARIOS.items():
+    setattr(ScenariosTest, f"test_{title}", lambda self, row=row: self.play(row))
 
 
 class UpgradeTest(Case):
@@ -528,7 +654,7 @@ class UpgradeTest(Case):
 
 def load_tests(loader, *_):
     # The upgrade is last, because it cannot be undone.
-    cases = (ActorsTest, WorkflowsTest, StoppingTest, FailuresTest, UpgradeTest)
+    cases = (ActorsTest, WorkflowsTest, ScenariosTest, StoppingTest, FailuresTest, UpgradeTest)
     return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
 
 

@@ -9,6 +9,7 @@ import time
 from dataclasses import dataclass, field
 from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 import troupe
 
@@ -247,6 +248,109 @@ async def loop(w: troupe.Workflow, left: int) -> str:
         return "done"
     await w.sleep(MS)
     w.restart(left - 1)
+
+
+def work(path: str, name: str) -> str:
+    attempt, orders = troupe.attempt(), Path(f"{path}.{name}")
+    append_line(f"{path}.log", f"{attempt.key} {name}")
+    while (text := orders.read_text(encoding="utf-8") if orders.exists() else "") == "hold":
+        time.sleep(0.01)
+    if text == "watch":
+        attempt.wait_cancelled()
+        append_line(f"{path}.log", f"{attempt.key} aborted")
+    if text in ("throw", "watch"):
+        raise ValueError("boom")
+    if text == "reject":
+        raise troupe.Reject("declined")
+    for number in (1, 2) if text == "publish" else ():
+        attempt.publish(number)
+    return name
+
+
+QUICKLY: dict[str, Any] = {"retry_delay_min": 20 * MS, "retry_delay_max": 20 * MS}
+
+
+def start_work(w: troupe.Workflow, path: str, name: str, **options: Any) -> troupe.Step[str]:
+    return w.run(name, work, path, name, **QUICKLY, **options)
+
+
+def start_undoable(w: troupe.Workflow, path: str, name: str) -> troupe.Step[str]:
+    return start_work(w, path, name).undo(work, path, f"undo_{name}", **QUICKLY)
+
+
+@app.workflow(name="Saga", signals=[Approve], cancellation="stop")
+async def saga(w: troupe.Workflow, path: str) -> str:
+    for name in "ab":
+        await start_undoable(w, path, name)
+    await w.signal(Approve)
+    return "done"
+
+
+@app.workflow(name="Stubborn", signals=[Approve], cancellation="stop")
+async def stubborn(w: troupe.Workflow, path: str) -> str:
+    await start_undoable(w, path, "a")
+    while True:
+        with contextlib.suppress(Exception):
+            await w.sleep(timedelta(hours=1))
+
+
+@app.workflow(name="Shield", signals=[Approve], cancellation="stop")
+async def shield(w: troupe.Workflow, path: str) -> str:
+    try:
+        await w.signal(Approve)
+        return "done"
+    finally:
+        with w.shielded():
+            await w.sleep(MS)
+            await start_work(w, path, "cleanup")
+
+
+@app.workflow(name="Family", signals=[Approve], cancellation="stop")
+async def family(w: troupe.Workflow, path: str) -> str:
+    return await w.child(saga, f"{w.key}.child", path)
+
+
+@app.workflow(name="Branches", signals=[Approve], cancellation="stop")
+async def branches(w: troupe.Workflow, path: str) -> str:
+    order = []
+
+    async def branch(name: str) -> None:
+        order.append(await start_work(w, path, name))
+        await start_work(w, path, f"after_{name}")
+
+    await asyncio.gather(branch("a"), branch("b"))
+    return "".join(order)
+
+
+@app.workflow(name="Once", signals=[Approve], cancellation="stop")
+async def once(w: troupe.Workflow, path: str) -> str:
+    return await start_work(w, path, "a", at_most_once=True)
+
+
+@app.workflow(name="Timed", signals=[Approve], cancellation="stop")
+async def timed(w: troupe.Workflow, path: str) -> str:
+    return await start_work(w, path, "a", timeout=100 * MS)
+
+
+@app.workflow(name="Limited", signals=[Approve], cancellation="stop")
+async def limited(w: troupe.Workflow, path: str) -> str:
+    steps = [start_work(w, path, name, limit=troupe.Limit("tests", 1, key=w.key)) for name in "ab"]
+    return "".join(await asyncio.gather(*steps))
+
+
+@app.workflow(name="Buggy", signals=[Approve], cancellation="stop")
+async def buggy(w: troupe.Workflow, path: str) -> str:
+    await start_undoable(w, path, "a")
+    await w.call(Counter, w.key, Counter.fail)
+    return "done"
+
+
+@app.workflow(name="Agent", signals=[Approve], cancellation="stop")
+async def agent(w: troupe.Workflow, path: str) -> str:
+    results: list[str] = []
+    for _ in range(40):
+        results.append(await w.run("tool", lambda _: "x" * 50_000, results))
+    return str(len(results))
 
 
 if __name__ == "__main__":

@@ -23,4 +23,7 @@ async def steps(w: troupe.Workflow) -> None:
     assert_type(await w.run("double", double, 1), int)
     assert_type(await w.call(Counter, "a", Counter.take, 1), int)
     assert_type(await w.child(total, "a", 1), int)
+    assert_type(await w.run("double", double, 1, at_most_once=True).undo(double, -1), int)
+    assert_type(await w.child(total, "a", 1).undo(Counter, "a", Counter.take, by=1), int)
+    w.run("double", double, 1, retry=1)  # type: ignore[call-overload]
     w.run("double", double, "1")  # type: ignore[arg-type]

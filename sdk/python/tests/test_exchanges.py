@@ -67,6 +67,8 @@ class Probe:
 class Dealer:
     """Hands out turns, and records the requests."""
 
+    app = app
+
     def __init__(self, *turns):
         self.turns = [{"id": key, "type": "Probe", "key": key, "state": {}, "state_version": 0,
                        "items": [{"kind": "call", "name": name, "params": {}}], "alone": alone}
@@ -75,6 +77,7 @@ class Dealer:
         self.results = {}
         self.errors = []
         self.extra = {}
+        self.registration = {"registration": "r"}
 
     async def respond(self, request):
         body = await request.json()
@@ -82,9 +85,10 @@ class Dealer:
         if self.errors and (failure := self.errors.pop(0)) is not None:
             return failure
         if request.method == "PUT":
-            return web.json_response({"registration": "r"})
-        self.results |= {each["id"]: each["results"] for each in body["finished"]}
-        capacity = body.get("capacity", 0)
+            return web.json_response(self.registration)
+        self.results |= {each["id"]: each.get("append") or each["results"]
+                         for each in body["finished"]}
+        capacity = body.get("capacity", int("own_runs" in body))
         turns, self.turns = self.turns[:capacity], self.turns[capacity:]
         return web.json_response({"turns": turns, **self.extra})
 
@@ -97,7 +101,8 @@ class Dealer:
     async def serving(self):
         gate.clear()
         async with node(self.respond) as endpoints:
-            self.worker = asyncio.create_task(app.serve(endpoints=endpoints, grace=timedelta(0)))
+            self.worker = asyncio.create_task(
+                self.app.serve(endpoints=endpoints, grace=timedelta(0)))
             try:
                 yield
             finally:
@@ -285,6 +290,108 @@ def test_a_superseded_worker_finishes_its_handlers_without_a_grace_period():
     assert dealer.results == {"b": [{"value": None}]}
 
 
+flows = troupe.App("a")
+attempts = []
+
+
+async def hang() -> None:
+    attempts.append(troupe.attempt())
+    await asyncio.Event().wait()
+
+
+@flows.workflow
+async def flow(w: troupe.Workflow, name: str) -> None:
+    await asyncio.gather(*(w.run(name * 20_000, hang) for _ in range(4 if name else 1)))
+
+
+class RunDealer(Dealer):
+    """Hands out the turns of one live run."""
+
+    app = flows
+
+    def __init__(self):
+        super().__init__()
+        self.registration["live_runs"] = True
+        attempts.clear()
+
+    async def turn(self, identifier, appends, name="", owner="o", waits=True, **members):
+        start = {"number": 1, "kind": "start", "time_ms": 0, "input": {"name": name}}
+        self.turns.append({"id": identifier, "type": "flow", "key": "k", "now_ms": 0, **members,
+                           "run": {"owner": owner, "appends": appends, "position": identifier,
+                                   "seed": "0", "version": 1,
+                                   "records": [] if appends else [start]}})
+        await self.until(lambda: identifier in self.results or not waits)
+        return self.results.get(identifier)
+
+
+def test_an_attempt_waits_for_its_record_and_ends_when_its_run_is_taken_over():
+    dealer = RunDealer()
+
+    async def scenario():
+        async with dealer.serving():
+            first = await dealer.turn("a", 0)
+            assert [record["kind"] for record in first["records"]] == ["step", "attempt"]
+            assert await dealer.turn("b", 1, owner="another") == {"release": True, "records": []}
+            assert (await dealer.turn("c", 0))["records"] == first["records"] and not attempts
+            await dealer.turn("d", 1, waits=False)
+            await dealer.until(lambda: attempts and dealer.requests[-1].get("running") == ["d"])
+            dealer.extra = {"cancel": ["d"]}
+            await attempts[0].until_cancelled()
+
+    run(scenario())
+    assert len(attempts) == 1 and "d" not in dealer.results
+
+
+def test_an_append_fits_the_limit_of_a_proxy_and_is_repeated_exactly():
+    dealer = RunDealer()
+    serve = dealer.respond
+
+    async def proxy(request):
+        return web.Response(status=413) if request.content_length > 50_000 else await serve(request)
+
+    dealer.respond = proxy
+
+    async def scenario():
+        async with dealer.serving():
+            appends = [await dealer.turn("0", 0, "x")]
+            while appends[-1].get("more"):
+                appends.append(await dealer.turn(str(len(appends)), len(appends)))
+            assert await dealer.turn("again", len(appends) - 1) == appends[-1]
+            return [record["step"] for append in appends for record in append["records"]]
+
+    assert run(scenario()) == [1, 2, 3, 4] * 2
+
+
+def test_a_run_that_must_run_alone_waits_until_the_others_are_given_up():
+    dealer = RunDealer()
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.turn("a", 0)
+            await dealer.turn("b", 1, waits=False)
+            await dealer.turn("alone", 0, waits=False, key="other", alone=True)
+            await dealer.until(lambda: attempts and dealer.requests[-1].get("own_runs"))
+            assert not any("alone" in each for each in dealer.requests)
+            dealer.extra = {"cancel": ["b"]}
+            await dealer.until(lambda: "alone" in dealer.results)
+
+    run(scenario())
+    assert [each["alone"] for each in dealer.requests if "alone" in each] == ["alone"]
+
+
+def test_a_node_that_rejects_live_runs_gets_the_registration_without_them(caplog):
+    dealer = RunDealer()
+    dealer.errors, dealer.registration = [error(400, "invalid_argument")], {"registration": "r"}
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: len(dealer.requests) > 2)
+
+    run(scenario())
+    assert ["live_runs" in each for each in dealer.requests[:2]] == [True, False]
+    assert "earlier workflow engine" in caplog.text
+
+
 def test_a_rejected_registration_raises():
     dealer = Dealer()
     dealer.errors = [error(400, "invalid_argument")]
@@ -348,11 +455,36 @@ def test_only_a_response_to_the_command_itself_ends_an_unknown_outcome(status, c
     assert failure.value.code == reported
 
 
+STATUS = {"phase": "completed", "version": 1, "result": 7, "error": "", "started_ms": 0,
+          "ended_ms": 0, "cancel_requested": False, "steps": 0, "queued_signals": 0,
+          "waiting_for": []}
+
+
+@pytest.mark.parametrize("holds, expected", [
+    (True, ["start", "status"] * 2),
+    (False, ["start", "status", "events", "status", "start", "events", "status"])])
+def test_a_result_takes_one_request_unless_the_node_does_not_hold_it(holds, expected):
+    routes = []
+
+    async def respond(request):
+        routes.append(request.path.rpartition("/")[2])
+        has_ended = (holds and "wait=" in request.headers.get("Prefer", "")
+                     or routes[-2:-1] == ["events"])
+        return web.json_response(STATUS if has_ended else {**STATUS, "phase": "running"},
+                                 headers={"Troupe-Cursor": "c"})
+
+    async def scenario():
+        async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints) as client:
+            for key in "ab":
+                await (total := client.workflow(conformance_app.total, key)).start(1)
+                assert await total.result() == 7
+
+    run(scenario())
+    assert routes == expected
+
+
 def test_waiting_for_a_result_outlasts_the_timeout_of_the_client():
-    status = {"phase": "completed", "version": 1, "result": 7, "error": "", "started_ms": 0,
-              "ended_ms": 0, "cancel_requested": False, "steps": 0, "queued_signals": 0,
-              "waiting_for": []}
-    responses = [error(504, "read_timed_out", True), web.json_response(status)]
+    responses = [error(504, "read_timed_out", True), web.json_response(STATUS)]
 
     async def respond(request):
         return responses.pop(0)

@@ -1,239 +1,253 @@
-"""The rules of workflows, on the in-memory shard."""
+"""Live runs on one real node, with workers in this process. The conformance test has the rules that
+all SDKs share. Each test has its own workflow type or app."""
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
-import gc
+import itertools
 import logging
+import os
+import subprocess
 import sys
+import threading
+import uuid
 from datetime import timedelta
 from typing import Annotated, Any
 
 import pydantic
 import pytest
 
-import conformance_app
 import troupe
 from conformance_app import Approve
-from in_memory import Shard
+from troupe._live import runs
+from troupe.testing import Cluster, wait_until
 
-SECOND = timedelta(seconds=1)
-
-
-class Run:
-    def __init__(self, function, drain=True, **given):
-        self.shard = Shard(None)
-        self.deploy(function, 1)
-        self.call("start", **given)
-        if drain:
-            self.shard.drain()
-
-    def deploy(self, function, version):
-        self.shard.app = troupe.App("a", version=version)
-        self.shard.app.workflow(name="W", signals=[Approve])(function)
-        self.shard.app.schema()
-
-    def call(self, name, **params):
-        return self.shard.call("W", "k", name, **params)
-
-    def after(self, seconds=0):
-        self.shard.drain(seconds * 1000)
-        return self.call("status")["value"]
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+MS, HOUR = timedelta(milliseconds=1), timedelta(hours=1)
+needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Python 3.11")
+names = (f"app{number}" for number in itertools.count())
 
 
-@pytest.mark.parametrize("workflow, given, result", [
-    ("Sum", {"count": 3}, 12), ("Fan", {"count": 3, "ms": 0}, 3), ("Parent", {"count": 2}, 8),
-    ("Approval", {"timeout_ms": 5}, "timed out"), ("Loop", {"left": 2}, "done")])
-def test_a_run_completes_and_is_deleted_after_its_retention(workflow, given, result):
-    shard = Shard(conformance_app.app)
-    shard.call(workflow, "k", "start", **given)
-    shard.drain(1000)
-    assert shard.call(workflow, "k", "status")["value"]["result"] == result
-    assert {name for _, name in shard.timers} == {"wake"}
-    shard.drain(7 * 86_400_000)
-    assert shard.call(workflow, "k", "status")["value"]["phase"] == ""
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(1) as made:
+        yield made
 
 
-def test_a_race_has_the_same_winner_in_every_replay():
-    async def flow(w: troupe.Workflow) -> list[bool]:
-        signal, sleep = w.signal(Approve), w.sleep(SECOND)
-        winner = await w.race(signal, sleep)
-        await w.sleep(5 * SECOND)
-        return [winner is sleep, (await w.signal(Approve)).ok]
+class Worker(threading.Thread):
+    def __init__(self, app, cluster, **options):
+        super().__init__(daemon=True)
+        self.loop = asyncio.new_event_loop()
+        self.task = self.loop.create_task(
+            app.serve(**{"endpoints": cluster.endpoints, "grace": timedelta(0), **options}))
+        self.start()
 
-    run = Run(flow)
-    run.after(2)
-    run.call("approve", ok=True)
-    assert run.after()["queued_signals"] == 1
-    assert run.after(9)["result"] == [True, True]
+    def run(self):
+        self.loop.run_until_complete(asyncio.wait([self.task]))
+
+    def stop(self):
+        self.loop.call_soon_threadsafe(self.task.cancel)
+        self.join()
 
 
-def test_a_cancellation_waits_for_a_step_and_interrupts_once():
-    async def flow(w: troupe.Workflow) -> str:
-        made = await w.run("reserve", lambda: "booking")
+class Site:
+    """One app, whose workflow `W` the test deploys."""
+
+    def __init__(self, cluster):
+        self.cluster, self.name, self.workers = cluster, next(names), []
+
+    def deploy(self, function, version=1, *, declare=None, serve=None, stops=True, **options):
+        if stops:
+            self.stop()
+        self.app = troupe.App(self.name, version=version)
+        self.flow = self.app.workflow(**{"name": "W", "signals": [Approve], **options})(function)
+        if declare:
+            declare(self.app)
+        self.options = serve or {}
+        self.serve()
+        return self.run()
+
+    def serve(self):
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(ready := self.cluster._directory / "ready")
+        os.environ["TROUPE_READY_FILE"] = str(ready)
         try:
-            await w.sleep(SECOND)
-        except troupe.Cancelled:
-            await w.sleep(SECOND)
-            return f"released {made}"
-        return "kept"
-
-    run = Run(flow, drain=False)
-    run.call("cancel")
-    run.call("cancel")
-    assert run.after(5)["result"] == "released booking"
-
-
-def test_handlers_for_any_exception_cannot_disturb_a_wait():
-    async def flow(w: troupe.Workflow) -> str:
-        try:
-            await w.sleep(SECOND)
-        except BaseException:
-            return "wrong"
+            self.workers.append(Worker(self.app, self.cluster, **self.options))
+            wait_until(lambda: ready.exists() or self.workers[-1].task.done())
         finally:
-            await w.run("cleanup", lambda: None)
-        return "right"
+            del os.environ["TROUPE_READY_FILE"]
+        if self.workers[-1].task.done():
+            self.workers.pop().task.result()
 
-    run = Run(flow)
-    assert (run.after()["phase"], run.after()["steps"]) == ("running", 1)
-    assert run.after(1)["result"] == "right"
+    def run(self, key="k"):
+        return self.cluster.client.workflow(self.flow, key)
 
+    def post(self, name, key="k", **params):
+        return self.cluster.client.ref(f"{self.name}/W", key).call(name, **params)
 
-@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_a_loop_around_a_bare_except_does_not_hang():
-    async def flow(w: troupe.Workflow) -> int:
-        while True:
-            try:
-                return await w.run("one", lambda: 1)
-            except:  # noqa: E722
-                pass
+    def steps(self, *fields, key="k"):
+        return [tuple(step[field] for field in fields) for step in self.post("steps", key)["steps"]]
 
-    assert Run(flow).after()["result"] == 1
-    gc.collect()
+    def stop(self):
+        while self.workers:
+            self.workers.pop().stop()
 
-
-def test_a_restart_forgets_a_cancellation_that_was_raised():
-    async def flow(w: troupe.Workflow, left: int) -> None:
-        try:
-            await w.signal(Approve)
-        except troupe.Cancelled:
-            if left:
-                w.restart(left - 1)
-            raise
-
-    run = Run(flow, left=1)
-    run.call("cancel")
-    assert (run.after()["phase"], run.after()["cancel_requested"]) == ("running", False)
-    run.call("cancel")
-    assert run.after()["phase"] == "failed"
+    def take_over(self, run, steps):
+        """Once the run has that many steps, a new worker must replay it."""
+        wait_until(lambda: run.status().steps >= steps)
+        self.stop()
+        self.serve()
 
 
-def test_resume_sets_a_timer_again_that_an_operator_has_cancelled():
-    async def flow(w: troupe.Workflow) -> None:
-        await w.sleep(SECOND)
-
-    run = Run(flow)
-    run.shard.timers.clear()
-    run.call("resume")
-    assert run.after(1)["phase"] == "completed"
+@pytest.fixture
+def site(cluster):
+    made = Site(cluster)
+    yield made
+    made.stop()
 
 
-def test_time_randomness_and_logs_are_safe_under_replay(caplog):
-    async def flow(w: troupe.Workflow) -> float:
+def settled(run):
+    return wait_until(lambda: (status := run.status()).phase not in ("", "running") and status)
+
+
+def outcome(site, function, *args, **options):
+    run = site.deploy(function, **options)
+    run.start(*args)
+    status = settled(run)
+    return status.result if status.phase == "completed" else f"{status.phase}: {status.error}"
+
+
+def test_the_function_stays_alive_and_a_replay_repeats_no_log_line(site, caplog):
+    starts, seen = [], []
+
+    async def flow(w: troupe.Workflow) -> bool:
+        starts.append(1)
         began = w.now
         w.log("hello %s", "there")
-        await w.run("echo", lambda *_: None, w.random.random(), began)
-        await w.sleep(3 * SECOND)
-        return (w.now - began).total_seconds()
+        await w.run("draw", lambda: w.random.random())
+        await w.sleep(20 * MS)
+        seen.append((w.random.random(), w.now, asyncio.get_running_loop().time()))
+        await w.signal(Approve)
+        return w.now >= began + 20 * MS
 
+    run = site.deploy(flow)
     with caplog.at_level(logging.INFO):
-        assert Run(flow).after(9)["result"] == 3
+        run.start()
+        wait_until(lambda: seen)
+        assert starts == [1]
+        site.take_over(run, 3)
+        run.signal(Approve(True))
+        assert run.result() is True
+    assert seen == [seen[0]] * 2 and seen[0][1].timestamp() == seen[0][2]
     assert caplog.text.count("hello there") == 1
 
 
-def test_retries_double_their_delay_and_resume_keeps_the_key():
-    attempts = []
-
-    async def flaky() -> int:
-        attempts.append((troupe.attempt().key, run.shard.now_ms))
-        return 1 // (len(attempts) > 3)
-
-    async def flow(w: troupe.Workflow) -> int:
-        return await w.run("flaky", flaky, retries=2)
-
-    run = Run(flow, drain=False)
-    status = run.after(10)
-    assert status["phase"] == "stuck" and "(test_workflows.py:" in status["error"]
-    run.call("resume")
-    assert run.after()["result"] == 1
-    assert attempts == [(attempts[0][0], ms) for ms in (1000, 2000, 4000, 11_000)]
-
-
-def test_resume_does_not_retry_a_step_that_later_steps_depend_on():
-    attempts = []
+def test_asyncio_tools_give_the_same_order_in_a_replay(site):
+    traces = []
 
     async def flow(w: troupe.Workflow) -> None:
-        try:
-            await w.run("flaky", lambda: attempts.append(1) + 1, retries=0)
-        finally:
-            await w.run("undo", lambda: None)
+        trace, two = [], asyncio.Semaphore(2)
 
-    run = Run(flow)
-    run.call("resume")
-    assert (run.after()["phase"], attempts) == ("stuck", [1])
+        async def branch(number):
+            async with two:
+                await asyncio.sleep(0.001 * (5 - number))
+                trace.append(await w.run("echo", int, number))
+            return number
 
-
-def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them():
-    def code(keeps_old):
-        async def flow(w: troupe.Workflow) -> int:
-            await w.run("old" if keeps_old(w) else "new", lambda: None)
-            await w.sleep(SECOND)
-            return w.version
-        return flow
-
-    run = Run(code(lambda w: True))
-    run.deploy(code(lambda w: False), 2)
-    assert "step 1 (effect old) is now effect new (test_workflows.py:" in run.after(1)["error"]
-    run.deploy(code(lambda w: w.version == 1), 3)
-    run.call("resume")
-    assert run.after()["result"] == 1
-
-
-def test_resume_moves_a_run_to_the_version_with_the_fix():
-    async def flow(w: troupe.Workflow) -> int:
-        return 1 // (w.version - 1)
-
-    run = Run(flow)
-    run.deploy(flow, 2)
-    run.call("resume")
-    assert run.after()["result"] == 1
-    assert [event["phase"] for event in run.shard.events] == ["running", "stuck", "running",
-                                                              "completed"]
-
-
-def test_a_restart_keeps_signals_and_ignores_earlier_results():
-    async def flow(w: troupe.Workflow, again: bool) -> str:
-        step = w.run("say", lambda: f"again is {again}")
-        if again:
-            w.restart(again=False)
+        pending = {asyncio.create_task(branch(number)) for number in range(6)}
+        while pending:
+            done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
+            trace += [hash(task) for task in (*done, *pending)]
+        with contextlib.suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(w.signal(Approve), 0.001)
+        trace.append(await asyncio.wait_for(w.run("quick", int, 7), 3600))
+        traces.append(trace)
         await w.signal(Approve)
-        return await step
 
-    run = Run(flow, drain=False, again=True)
-    run.call("approve", ok=True)
-    assert run.after()["result"] == "again is False"
-
-
-async def awaits_asyncio(w: troupe.Workflow) -> None:
-    await asyncio.sleep(1)
-
-
-async def yields(w: troupe.Workflow) -> None:
-    await asyncio.sleep(0)
+    run = site.deploy(flow)
+    run.start()
+    site.take_over(run, 17)
+    run.signal(Approve(True))
+    run.result()
+    assert traces == [traces[0]] * 2
+    assert ("deadline", "abandoned") in site.steps("name", "state")
 
 
-async def gathers(w: troupe.Workflow) -> None:
-    await asyncio.gather(w.sleep(SECOND), w.sleep(SECOND))
+@needs_groups
+def test_a_signal_that_loses_a_wait_or_a_timeout_stays_queued(site):
+    async def flow(w: troupe.Workflow) -> list[bool]:
+        await asyncio.wait([w.signal(Approve), w.sleep(MS)], return_when=asyncio.FIRST_COMPLETED)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(0.001):
+                await w.signal(Approve)
+        return [each.ok for each in await asyncio.gather(w.signal(Approve), w.signal(Approve))]
+
+    run = site.deploy(flow)
+    run.start()
+    wait_until(lambda: run.status().steps == 6)
+    run.signal(Approve(True))
+    run.signal(Approve(False))
+    assert run.result() == [True, False]
+
+
+def decline() -> None:
+    raise troupe.Reject("declined")
+
+
+@needs_groups
+def test_a_task_group_fails_the_run_but_lets_a_shielded_scope_end(site):
+    done = []
+
+    async def flow(w: troupe.Workflow) -> None:
+        async def careful():
+            with w.shielded():
+                await w.signal(Approve)
+                await w.run("shielded", done.append, 1)
+            await w.run("after", done.append, 2)
+
+        async with asyncio.TaskGroup() as group:
+            group.create_task(careful())
+            group.create_task(asyncio.sleep(3600))
+            group.create_task(w.run("decline", decline))
+
+    run = site.deploy(flow)
+    run.start()
+    wait_until(lambda: ("sleep", "abandoned") in site.steps("kind", "state"))
+    run.signal(Approve(True))
+    status = settled(run)
+    assert (status.phase, status.error, done) == ("failed", "declined", [1])
+
+
+async def uses_a_thread(w: troupe.Workflow) -> None:
+    with contextlib.suppress(BaseException):
+        await asyncio.to_thread(int)
+
+
+async def opens_a_socket(w: troupe.Workflow) -> None:
+    await asyncio.open_connection("127.0.0.1", 1)
+
+
+async def waits_forever(w: troupe.Workflow) -> None:
+    await asyncio.Event().wait()
+
+
+async def awaits_another_loop(w: troupe.Workflow) -> None:
+    with contextlib.closing(asyncio.new_event_loop()) as other:
+        await other.create_future()
+
+
+async def spins(w: troupe.Workflow) -> None:
+    while True:
+        await asyncio.sleep(0)
+
+
+async def has_a_bug_in_a_branch(w: troupe.Workflow) -> None:
+    async def branch():
+        return {}["missing"]
+
+    asyncio.create_task(branch())
+    await w.sleep(HOUR)
 
 
 async def exits(w: troupe.Workflow) -> None:
@@ -241,219 +255,386 @@ async def exits(w: troupe.Workflow) -> None:
 
 
 async def forgets_await(w: troupe.Workflow) -> int:
-    return w.run("one", lambda: 1)
-
-
-async def too_many_steps(w: troupe.Workflow) -> None:
-    while True:
-        w.signal(Approve)
-
-
-async def too_large(w: troupe.Workflow) -> None:
-    for _ in range(2):
-        await w.run("large", lambda: "x" * 600_000)
+    return w.sleep(HOUR)
 
 
 async def unfit_result(w: troupe.Workflow) -> None:
     await w.run("odd", lambda: object())
 
 
+async def too_large(w: troupe.Workflow) -> None:
+    await w.run("large", lambda: "x" * (1 << 20))
+
+
+async def unfit_arguments(w: troupe.Workflow) -> None:
+    await w.run("decline", decline, 1)
+
+
 async def nested_step(w: troupe.Workflow) -> None:
-    await w.run("outer", lambda: w.sleep(SECOND), retries=0)
+    await w.run("outer", lambda: w.sleep(HOUR), retries=0)
 
 
-@pytest.mark.parametrize("flow, text", [
-    (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
-    (gathers, "only its own steps"), (exits, "SystemExit"), (forgets_await, "return await"),
-    (too_many_steps, "1000 steps"), (too_large, "size limit"), (unfit_result, "does not fit"),
-    (nested_step, "cannot use the workflow's steps")])
-def test_a_mistake_makes_the_run_stuck(flow, text):
-    status = Run(flow).after()
-    assert status["phase"] == "stuck" and text in status["error"]
+def test_a_mistake_makes_only_its_run_stuck_and_names_the_line(site):
+    mistakes = {
+        uses_a_thread: "only its own steps", opens_a_socket: "only its own steps",
+        waits_forever: "no step can end", awaits_another_loop: "only its own steps", spins: "spins",
+        has_a_bug_in_a_branch: "KeyError", exits: "SystemExit", forgets_await: "return await",
+        unfit_result: "does not fit", too_large: "1 MiB", unfit_arguments: "too many positional",
+        nested_step: "cannot use the workflow's steps"}
+    declared = {}
+    site.deploy(exits, declare=lambda app: declared.update(
+        {each: app.workflow(each) for each in mistakes}))
+    for function, text in mistakes.items():
+        run = site.cluster.client.workflow(declared[function], "k")
+        run.start()
+        status = settled(run)
+        assert status.phase == "stuck" and text in status.error, function
+        assert "(test_workflows.py:" in status.error or function in (unfit_result, too_large)
 
 
-def test_the_advice_about_asyncio_comes_first():
-    assert Run(awaits_asyncio).after()["error"].startswith("a workflow can await only")
+def test_a_branch_may_raise_what_its_parent_reads_later(site):
+    async def flow(w: troupe.Workflow) -> str:
+        async def branch():
+            raise ValueError("expected")
+
+        return str((await asyncio.gather(branch(), w.sleep(MS), return_exceptions=True))[0])
+
+    assert outcome(site, flow) == "expected"
 
 
-def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix():
-    def double(number: int) -> int:
-        return 2 * number
+def test_every_attempt_sees_the_variables_as_they_were_and_changes_none(site):
+    seen = []
 
-    @functools.wraps(double)
-    def supplied() -> int:
-        return double(1)
+    def note(*values):
+        seen.append(repr(values))
+        values[-1].append("changed")
+        if troupe.attempt().number == 1:
+            raise troupe.Retry(timedelta(0))
+        return values[-1]
 
-    async def wrong(w: troupe.Workflow) -> int:
-        return await w.run("double", double)
+    async def flow(w: troupe.Workflow) -> list[str]:
+        names, steps = [], []
+        for name in "ab":
+            names.append(name)
+            steps += [w.run("closure", lambda: note(name, names)),
+                      w.run("default", lambda given=names: note(name, given)),
+                      w.run("partial", functools.partial(note, name, names)),
+                      w.run("arguments", note, name, names)]
+        for step in steps:
+            (await step).append("read")
+        return names + await steps[0]
 
-    async def fixed(w: troupe.Workflow) -> int:
-        return await w.run("double", supplied) + await w.run("no signature", max, 3, 4)
-
-    run = Run(wrong)
-    status = run.after()
-    assert (status["phase"], status["steps"]) == ("stuck", 0)
-    assert "argument: 'number' (test_workflows.py:" in status["error"]
-    run.deploy(fixed, 2)
-    run.call("resume")
-    assert run.after()["result"] == 6
-
-
-def test_a_deadline_that_is_never_awaited_gives_a_warning():
-    async def flow(w: troupe.Workflow) -> None:
-        w.sleep(SECOND).within(SECOND)
-
-    with pytest.warns(RuntimeWarning, match="within.* was never awaited"):
-        Run(flow)
+    assert outcome(site, flow) == ["a", "b", "a", "changed"]
+    assert sorted(seen) == ["('a', ['a'])"] * 8 + ["('b', ['a', 'b'])"] * 8
 
 
-def test_many_steps_after_a_large_result_start_in_several_handlers():
-    async def flow(w: troupe.Workflow) -> int:
-        large = await w.run("large", lambda: "x" * 300_000)
-        return sum([await each for each in [w.run("part", lambda: len(large)) for _ in range(20)]])
-
-    assert Run(flow).after()["result"] == 6_000_000
-
-
-def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal():
-    async def flow(w: troupe.Workflow, given: Any) -> Any:
-        made = await w.run("make", lambda: [])
-        made.append(1)
-        given.append(2)
-        await w.sleep(SECOND)
-        return made + given
-
-    assert Run(flow, given=[]).after(1)["result"] == [1, 2]
-
-
-def test_a_step_runs_only_with_its_recorded_arguments():
-    names, paid = ["ann", "bob"], []
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+def test_a_dropped_run_starts_nothing_and_continues_by_a_replay(site, monkeypatch):
+    monkeypatch.setattr(runs, "IDLE_RUNS_MAX", 0)
+    unwound, cleaned = [], []
 
     async def flow(w: troupe.Workflow) -> None:
-        for step in [w.run("pay", paid.append, name) for name in names]:
-            await step
-
-    run = Run(flow, drain=False)
-    run.shard.run(*run.shard.inbox.popleft())
-    names.reverse()
-    assert (run.after()["phase"], paid) == ("stuck", ["ann"])
-
-
-def test_a_finally_block_does_not_change_the_arguments_of_a_step():
-    async def flow(w: troupe.Workflow) -> int:
-        names = ["ann"]
         try:
-            return await w.run("count", len, names)
+            while True:
+                with contextlib.suppress(BaseException):
+                    await w.signal(Approve)
+                    break
+                unwound.append(w.key)
+                await w.run("wrong", cleaned.append, "wrong")
         finally:
-            names.clear()
+            await w.run("clean", cleaned.append, w.key)
 
-    assert Run(flow).after()["result"] == 1
-
-
-def shop(*added, **changed):
-    """An app whose run passes an Item to each kind of step. Item also has the `added` fields."""
-    app = troupe.App("a")
-    Item = dataclasses.make_dataclass("Item", [("count", int), *added], frozen=True)
-
-    @app.actor
-    class Stock:
-        @troupe.api
-        def take(self, c: troupe.Context, item: Item) -> Item:
-            return item
-
-    @app.workflow
-    async def child(w: troupe.Workflow, item: Item) -> None:
-        pass
-
-    @app.workflow(name="W")
-    async def flow(w: troupe.Workflow, first: Item) -> None:
-        item = dataclasses.replace(first, **changed)
-        w.send(Stock, "k", Stock.take, item)
-        for step in [w.call(Stock, "k", Stock.take, item), w.child(child, "k", item),
-                     w.run("use", lambda *_: None, item, [{"a": item}], {item})]:
-            await step
-
-    return app
+    site.deploy(flow)
+    for key in map(str, itertools.count()):
+        site.run(key).start()
+        wait_until(lambda: site.run(key).status().steps)
+        if "0" in unwound:
+            break
+    site.run("0").signal(Approve(True))
+    site.run("0").result()
+    assert cleaned == ["0"]
 
 
-@pytest.mark.parametrize("changed, phase", [
-    ({}, "completed"), ({"note": "x"}, "stuck"), ({"count": 2}, "stuck")])
-def test_a_new_field_changes_the_arguments_only_if_it_is_not_at_its_default(changed, phase):
-    shard = Shard(shop())
-    shard.call("W", "k", "start", first={"count": 1})
-    shard.app = shop(("note", str, ""), **changed)
-    shard.drain()
-    assert shard.call("W", "k", "status")["value"]["phase"] == phase
+def test_attempts_count_against_the_concurrency(site):
+    running, peaks = set(), []
+
+    async def part() -> None:
+        running.add(key := troupe.attempt().key)
+        peaks.append(len(running))
+        await asyncio.sleep(0.005)
+        running.remove(key)
+
+    async def flow(w: troupe.Workflow) -> None:
+        await asyncio.gather(*(w.run("part", part) for _ in range(10)))
+
+    site.deploy(flow, serve={"concurrency": 3})
+    for key in "abc":
+        site.run(key).start()
+    for key in "abc":
+        site.run(key).result()
+    assert len(peaks) == 30 and max(peaks) <= 3
 
 
-def test_a_start_is_repeatable_with_its_first_input_after_a_restart_and_a_new_parameter():
-    async def old(w: troupe.Workflow, left: int) -> None:
-        if left:
-            w.restart(left - 1)
-        await w.sleep(SECOND)
+def test_a_stopping_worker_reports_its_attempt_and_starts_no_other(site, caplog):
+    begun, gate = [], threading.Event()
 
-    async def new(w: troupe.Workflow, left: int, seen: list[int] = []) -> list[int]:
-        seen.append(left)
-        await w.sleep(SECOND)
-        return seen
+    async def flow(w: troupe.Workflow) -> None:
+        for name in "ab":
+            await w.run(name, lambda: begun.append(name) or gate.wait())
 
-    run = Run(old, left=2)
-    run.deploy(new, 2)
-    assert run.call("start", left=2) == {"value": None}
-    assert "another input" in run.call("start", left=0)["reject"]
-    run.call("resume")
-    assert run.after(1)["result"] == [0]
-
-
-def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
-    shard = Shard(shop())
-    shard.call("W", "k", "start", first={"count": 1})
-    for _ in range(2):
-        shard.run(*shard.inbox.popleft())
-    shard.inbox[-1][1]["value"] = {}
-    shard.drain()
-    assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]
+    run = site.deploy(flow, serve={"grace": HOUR})
+    run.start()
+    wait_until(lambda: begun)
+    with caplog.at_level(logging.INFO):
+        worker = site.workers.pop()
+        worker.loop.call_soon_threadsafe(worker.task.cancel)
+        wait_until(lambda: "stopping" in caplog.text)
+    gate.set()
+    worker.join()
+    assert (begun, site.steps("state")) == (["a"], [("completed",), ("pending",)])
+    site.serve()
+    run.result()
+    assert begun == ["a", "b"]
 
 
-def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays():
-    @dataclasses.dataclass
-    class Price:
-        cents: int
+def test_more_records_than_one_append_holds_survive_a_takeover(site):
+    async def flow(w: troupe.Workflow) -> int:
+        total = sum(await asyncio.gather(*(w.run("echo", int, number) for number in range(1100))))
+        await w.signal(Approve)
+        return total
 
-        def __post_init__(self):
-            self.cents += 10
-
-    def quote() -> Price:
-        return Price(300)
-
-    async def flow(w: troupe.Workflow, price: Price) -> list[Price]:
-        return [price, await w.signal(Price), await w.run("quote", quote)]
-
-    shard = Shard(troupe.App("a"))
-    shard.app.workflow(name="W", signals=[Price])(flow)
-    for _ in range(2):
-        assert shard.call("W", "k", "start", price={"cents": 100})["value"] is None
-    shard.call("W", "k", "price", cents=200)
-    shard.drain()
-    assert shard.call("W", "k", "status")["value"]["result"] == [
-        {"cents": cents} for cents in (110, 210, 310)]
+    run = site.deploy(flow)
+    run.start()
+    site.take_over(run, 1101)
+    run.signal(Approve(True))
+    assert run.result() == sum(range(1100))
 
 
-def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step():
-    async def flow(w: troupe.Workflow, left: Annotated[int, pydantic.Field(gt=0)]) -> None:
-        await w.child(declared, "child", left - 1)
+def test_an_async_attempt_publishes_and_learns_of_a_cancellation(site):
+    undone = []
 
-    shard = Shard(troupe.App("a"))
-    declared = shard.app.workflow(name="W")(flow)
-    shard.call("W", "k", "start", left=1)
-    shard.drain()
-    status = shard.call("W", "k", "status")["value"]
-    assert (status["phase"], status["error"]) == ("failed", "left: Input should be greater than 0")
+    async def stream() -> str:
+        troupe.attempt().publish({"token": "a"})
+        await troupe.attempt().until_cancelled()
+        return troupe.attempt().key
+
+    def undo() -> None:
+        undone.append(troupe.attempt())
+
+    async def flow(w: troupe.Workflow) -> str:
+        try:
+            await asyncio.gather(w.run("stream", stream).undo(undo),
+                                 *(asyncio.sleep(3600) for _ in range(150)))
+        except troupe.RunCancelled:
+            return "stopped"
+
+    run = site.deploy(flow, cancellation="stop")
+    run.start()
+    event = next(each.value for each in run.watch() if each.value.step)
+    assert (event.attempt, event.data) == (1, {"token": "a"})
+    run.cancel()
+    assert run.result() == "stopped"
+    (attempt,) = undone
+    assert attempt.undone_key == attempt.result != attempt.key and not attempt.cancelled
 
 
-def test_a_decoded_set_has_the_same_order_in_every_process():
-    async def flow(w: troupe.Workflow, names: set[str], fixed: frozenset[str]) -> list[str]:
-        return [*names, *fixed]
+def test_an_undo_step_may_be_a_call(site):
+    def declare(app):
+        @app.actor
+        class Stock:
+            count: int = 0
 
-    letters = list("abcdefghijklmnop")
-    assert Run(flow, names=letters[::-1], fixed=letters).after()["result"] == 2 * letters
+            @troupe.api
+            def add(self, c: troupe.Context, by: int) -> int:
+                self.count += by
+                return self.count
+
+        site.stock = Stock
+
+    async def flow(w: troupe.Workflow) -> None:
+        stock = site.stock
+        await w.call(stock, "k", stock.add, 5).undo(stock, "k", stock.add, by=-4)
+        await asyncio.wait_for(w.signal(Approve), 0.001)
+
+    assert outcome(site, flow, declare=declare).startswith("failed: TimeoutError")
+    assert site.cluster.client.ref(site.stock, "k").call(site.stock.add, 0) == 1
+
+
+def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
+    gate = threading.Event()
+
+    async def flow(w: troupe.Workflow) -> str:
+        made = await w.run("reserve", lambda: gate.wait() and "booking")
+        try:
+            await asyncio.sleep(3600)
+        except troupe.Cancelled:
+            await w.signal(Approve)
+            return f"released {made}"
+
+    run = site.deploy(flow)
+    run.start()
+    run.cancel()
+    gate.set()
+    wait_until(lambda: run.status().steps == 3)
+    site.deploy(flow, cancellation="stop")  # The rule is fixed at a run's start.
+    run.signal(Approve(True))
+    assert run.result() == "released booking"
+
+
+def test_a_restart_waits_for_effects_and_keeps_signals(site):
+    said = []
+
+    async def flow(w: troupe.Workflow, again: bool) -> bool:
+        step = w.run("say", said.append, again)
+        if again:
+            w.restart(again=False)
+        await step
+        return (await w.signal(Approve)).ok and not w.should_restart
+
+    run = site.deploy(flow)
+    run.start(True)
+    run.signal(Approve(True))
+    assert (run.result(), said) == (True, [True, False])
+
+
+def test_a_timeout_and_a_step_s_own_cancelled_error_are_retried_with_one_key(site):
+    attempts = []
+
+    async def flaky() -> int:
+        attempts.append(troupe.attempt())
+        if len(attempts) == 1:
+            await asyncio.Event().wait()
+        if len(attempts) < 4:
+            raise asyncio.CancelledError
+        return 1
+
+    async def flow(w: troupe.Workflow) -> int:
+        return await w.run("flaky", flaky, retries=2, retry_delay_min=MS).within(HOUR)
+
+    assert "unknown outcome" in outcome(site, flow, step_timeout=100 * MS)
+    site.run().resume()
+    assert site.run().result() == 1
+    assert [each.number for each in attempts[:4]] == [1, 2, 3, 1] and attempts[0].cancelled
+    assert len({each.key for each in attempts}) == 1
+
+
+def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them(site):
+    def code(keeps_old):
+        async def flow(w: troupe.Workflow) -> int:
+            await w.run("old" if keeps_old(w) else "new", int)
+            await w.signal(Approve)
+            return w.version
+        return flow
+
+    run = site.deploy(code(lambda w: True))
+    run.start()
+    wait_until(lambda: run.status().steps == 2)
+    site.deploy(code(lambda w: False), 2)
+    run.signal(Approve(True))
+    assert "step 1 (effect old) is now effect new (test_workflows.py:" in settled(run).error
+    site.deploy(code(lambda w: w.version == 1), 3)
+    run.resume()
+    assert run.result() == 1
+
+
+def test_a_worker_with_keep_runs_continues_the_runs_of_its_version(site):
+    def code(name):
+        async def flow(w: troupe.Workflow) -> str:
+            await w.signal(Approve)
+            return name
+        return flow
+
+    site.deploy(code("old"), serve={"keep_runs": True}).start()
+    site.deploy(code("new"), 2, stops=False)
+    site.run("later").start()
+    for key, name in {"later": "new", "k": "old"}.items():
+        site.run(key).signal(Approve(True))
+        assert site.run(key).result() == name
+
+
+def test_a_result_or_an_argument_may_gain_a_field_but_not_lose_or_change_one(site):
+    def code(renamed, narrowed, *added):
+        kinds = {"renamed": [(renamed, int, 0)], "narrowed": [("price", narrowed, 0)],
+                 "added": [("count", int, 0), *added], "argument": [("count", int, 0), *added]}
+
+        async def flow(w: troupe.Workflow, kind: str) -> None:
+            cls = dataclasses.make_dataclass("Item", kinds[kind])
+
+            def make(_) -> cls:
+                return cls(19.99 if kind == "narrowed" else 5)
+
+            await w.run("make", make, [{"a": cls(1)}] if kind == "argument" else None)
+            await w.signal(Approve)
+        return flow
+
+    site.deploy(code("total", float))
+    errors = {"renamed": "total: is no longer a field", "narrowed": "19.99 would be read as 19",
+              "added": "", "argument": ""}
+    for kind in errors:
+        site.run(kind).start(kind)
+        wait_until(lambda: site.run(kind).status().steps == 2)
+    site.deploy(code("amount", int, ("note", str, "")), 2)
+    for kind, error in errors.items():
+        site.run(kind).signal(Approve(True))
+        status = settled(site.run(kind))
+        assert error in status.error and status.phase == ("stuck" if error else "completed")
+
+
+class Ticket(pydantic.BaseModel):
+    id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+    seats: Annotated[int, pydantic.Field(gt=0)] = 1
+
+
+def test_inputs_and_signals_are_validated_and_keep_their_generated_defaults(site):
+    seen: list[Any] = []
+
+    async def flow(w: troupe.Workflow, first: Ticket) -> None:
+        seen.append((first, await w.signal(Ticket)))
+        await w.signal(Approve)
+
+    run = site.deploy(flow, signals=[Ticket, Approve])
+    with pytest.raises(troupe.Error, match="invalid_argument"):
+        run.start(Ticket.model_construct(seats=0))
+    site.post("start", "invalid", first={"seats": 0})
+    assert settled(site.run("invalid")).error == "first.seats: Input should be greater than 0"
+    site.post("start", first={})
+    for seats in (0, 2):
+        site.post("ticket", seats=seats)
+    site.take_over(run, 2)
+    run.signal(Approve(True))
+    run.result()
+    assert seen == [seen[0]] * 2 and (seen[0][1].seats, run.status().queued_signals) == (2, 0)
+
+
+def test_a_released_run_ends_in_a_later_version_and_starts_live_children(site, caplog):
+    async def flow(w: troupe.Workflow, is_parent: bool) -> str:
+        if not is_parent:
+            with contextlib.suppress(troupe.Cancelled):
+                await w.signal(Approve)
+            return f"live {w.should_restart}"
+        await w.signal(Approve)
+        child = w.child(site.flow, "child", False)
+        with contextlib.suppress(troupe.Cancelled):
+            await child
+        return await w.run("echo", str, await child)
+
+    def as_released(app):  # Such a worker does not ask for live runs.
+        app._workflows = {}
+
+    run = site.deploy(flow, declare=as_released)
+    run.start(True)
+    with pytest.raises(troupe.Error, match='cancellation="stop" of W needs live runs'):
+        site.deploy(flow, cancellation="stop")
+    site.deploy(flow)
+    assert caplog.text.count("uses the earlier workflow engine") == 1
+    site.deploy(flow, 2)
+    run.signal(Approve(True))
+    wait_until(lambda: site.run("child").status().steps)
+    run.cancel()
+    assert run.result() == "live False"
+
+
+def test_the_released_engine_is_imported_only_for_its_runs():
+    subprocess.run([sys.executable, "-c", "import sys, conformance_app as c; c.app.schema(); "
+                    "assert 'troupe._released' not in sys.modules"], check=True,
+                   cwd=os.path.dirname(__file__))

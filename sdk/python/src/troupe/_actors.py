@@ -146,8 +146,9 @@ class ActorType:
                          for name, method in vars(base).items() if inspect.isfunction(method)}
         self._names: dict[object, str] = {
             method: name for name, method in self._methods.items()}
-        self.responses = {name: method for name, method in self._methods.items()
-                          if getattr(method, _KIND, "") == "response"}
+        self.responses: dict[str, Callable[..., Any]] = {
+            name: method for name, method in self._methods.items()
+            if getattr(method, _KIND, "") == "response"}
         if inspect.iscoroutinefunction(self.migrate):
             raise misdeclared(self.migrate, "must be a plain function")
 
@@ -231,8 +232,8 @@ class ActorType:
         except Exception as error:
             raise Mismatch(f"the state is invalid: {error}") from error
 
-    def decode_response(self, requested: Handler, value: Any) -> Any:
-        return requested.result.decode(value)
+    def decode_response(self, sender: "ActorType", name: str, value: Any) -> Any:
+        return sender.handlers[name].result.decode(value)
 
     def schema(self) -> dict[str, Any]:
         try:

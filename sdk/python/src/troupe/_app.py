@@ -16,10 +16,10 @@ from ._actors import ActorType
 from ._connection import Access, Connection
 from ._context import Context, checked_key, target_of
 from ._errors import DefinitionError, Error, log, misdeclared
-from ._runs import WorkflowType
 from ._values import Types, check_name, milliseconds, seconds, struct_name
 from ._worker import CONCURRENCY_MAX, Worker
 from ._workflow import Workflow
+from ._workflow_types import Cancellation, WorkflowType
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -81,6 +81,7 @@ class App:
         self._retention_ms = milliseconds(workflow_retention)
         self._known = Types()
         self._types: dict[str, ActorType] = {}
+        self._workflows: dict[str, WorkflowType[..., Any]] = {}
         self._starts: list[Callable[[], dict[str, Any]]] = []
 
     @overload
@@ -107,18 +108,20 @@ class App:
 
     @overload
     def workflow(self, /, *, name: str | None = None, signals: Sequence[type] = (),
-                 step_timeout: timedelta = ...) -> Callable[
+                 step_timeout: timedelta = ..., cancellation: Cancellation = ...) -> Callable[
         [Callable[Concatenate[Workflow, P], Coroutine[Any, Any, R]]], WorkflowType[P, R]]: ...
 
     def workflow(self, function: Callable[..., Any] | None = None, /, *, name: str | None = None,
-                 signals: Sequence[type] = (),
-                 step_timeout: timedelta = timedelta(seconds=60)) -> Any:
-        """Declares a workflow: an `async` function whose parameters after `w` are its input."""
+                 signals: Sequence[type] = (), step_timeout: timedelta = timedelta(seconds=60),
+                 cancellation: Cancellation = "interrupt") -> Any:
+        """Declares a workflow: an `async` function whose parameters after `w` are its input.
+        With `cancellation="stop"`, a cancelled run starts no further step, and undoes its work."""
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
             declared: WorkflowType[Any, Any] = WorkflowType(
-                self, function, name or function.__name__, signals, step_timeout)
+                self, function, name or function.__name__, signals, step_timeout, cancellation)
             self._add(declared._runs, function)
             self._add(declared._steps, function)
+            self._workflows[declared.name] = declared
             return declared
 
         return declare(function) if function else declare
@@ -159,17 +162,20 @@ class App:
                 **({"json_schemas": json_schemas} if json_schemas else {})}
 
     async def serve(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
-                    max_bytes: int | None = None, **access: Unpack[Access]) -> None:
+                    max_bytes: int | None = None, keep_runs: bool = False,
+                    **access: Unpack[Access]) -> None:
         """Runs a worker until its task is cancelled or a newer version replaces it. `async`
         handlers run on the caller's event loop. Raises Error if the cluster rejects the app."""
-        await self._worker(concurrency, grace, max_bytes, access).serve()
+        await self._worker(concurrency, grace, max_bytes, keep_runs, access).serve()
 
     def run(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
-            max_bytes: int | None = None, **access: Unpack[Access]) -> None:
+            max_bytes: int | None = None, keep_runs: bool = False,
+            **access: Unpack[Access]) -> None:
         """Runs a worker until SIGTERM or SIGINT, and gives running handlers `grace` to finish.
-        A second signal ends the process. Exits with a message if the cluster rejects the app."""
+        A second signal ends the process. Exits with a message if the cluster rejects the app.
+        With `keep_runs`, it continues the runs of its version after a newer one is active."""
         async def main() -> None:
-            worker = self._worker(concurrency, grace, max_bytes, access)
+            worker = self._worker(concurrency, grace, max_bytes, keep_runs, access)
             has_returned = threading.Event()
 
             def stop() -> None:
@@ -191,13 +197,14 @@ class App:
             raise SystemExit(f"troupe: {error}") from None
 
     def _worker(self, concurrency: int, grace: timedelta, max_bytes: int | None,
-                access: Access) -> Worker:
+                keep_runs: bool, access: Access) -> Worker:
         if not 1 <= concurrency <= CONCURRENCY_MAX:
             raise ValueError(f"concurrency must be from 1 to {CONCURRENCY_MAX}, not {concurrency}")
         if max_bytes is not None and not (isinstance(max_bytes, int)
                                           and 1 << 10 <= max_bytes <= 1 << 40):
             raise ValueError(f"max_bytes must be an integer from 1 KiB to 1 TiB, not {max_bytes}")
-        return Worker(self, Connection(access), concurrency, seconds(grace, "grace"), max_bytes)
+        return Worker(self, Connection(access), concurrency, seconds(grace, "grace"), max_bytes,
+                      keep_runs)
 
     def _add(self, declared: ActorType, source: object) -> None:
         if self._types.setdefault(declared.name, declared) is not declared:

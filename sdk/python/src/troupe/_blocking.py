@@ -9,10 +9,10 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 from typing_extensions import Self, Unpack
 
 from . import _forks
-from ._client import TIMEOUT, AsyncClient, AsyncRef, AsyncRun, Observed, RunStatus
+from ._client import TIMEOUT, AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent, RunStatus
 from ._connection import Access
 from ._context import Context
-from ._runs import WorkflowType
+from ._workflow_types import WorkflowType
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -192,3 +192,6 @@ class Run(Generic[P, R]):
 
     def result(self, timeout: timedelta | None = None) -> R:
         return self._client._wait(self._run.result(timeout))
+
+    def watch(self, cursor: str | None = None) -> Iterator[Observed[RunEvent]]:
+        return self._client._iterate(self._run.watch(cursor))

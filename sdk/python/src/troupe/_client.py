@@ -19,8 +19,8 @@ from ._actors import ActorType, type_of
 from ._connection import EXACT_JSON, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
-from ._runs import WorkflowType
 from ._values import JSON, encode_untyped, from_time_ms, same, seconds
+from ._workflow_types import WorkflowType
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -59,6 +59,17 @@ class RunStatus(Generic[R]):
     waiting_for: list[dict[str, Any]]
 
 
+@dataclass(frozen=True)
+class RunEvent:
+    """A change of a run's phase or, if `step` is not 0, the `data` that an attempt published."""
+
+    phase: str
+    error: str
+    step: int
+    attempt: int
+    data: Any
+
+
 class _Target(NamedTuple):
     path: str
     declared: ActorType | None
@@ -89,6 +100,7 @@ class AsyncClient:
     def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
         self._connection = Connection(access)
         self._timeout = seconds(timeout, "timeout")
+        self._holds_status = True  # Until a node has ignored `Prefer: wait`.
 
     async def __aenter__(self) -> Self:
         return self
@@ -155,7 +167,7 @@ class AsyncClient:
 
     async def _request(self, method: str, path: str, query: dict[str, Any], body: bytes | None,
                        timeout: float, headers: dict[str, str] | None = None,
-                       is_query: bool = True) -> Reply:
+                       is_query: bool = True, wait: float = 0) -> Reply:
         first = time.monotonic()
         deadline = first + timeout
         uncertain: Error | None = None
@@ -171,7 +183,7 @@ class AsyncClient:
             try:
                 return await self._connection.request(
                     endpoint, method, f"{path}?{parameters}", body,
-                    allowed + 0.5 + query.get("wait_ms", 0) / 1000, headers)
+                    allowed + 0.5 + wait, headers)
             except Error as error:
                 if not is_transient(error):
                     if uncertain and error.code not in _DECISIVE:
@@ -268,7 +280,7 @@ class AsyncRef(Generic[A]):
         query = {"key": self.key, "wait_ms": math.ceil(wait * 1000),
                  **({} if cursor is None else {"cursor": cursor})}
         return (await self._client._request("GET", f"{self._target.path}/-/events", query, None,
-                                            timeout, self._target.headers)).body
+                                            timeout, self._target.headers, wait=wait)).body
 
     async def _call(self, method: Any, args: tuple[Any, ...], kwargs: dict[str, Any],
                     waits: bool = True) -> Observed[Any]:
@@ -286,18 +298,29 @@ class AsyncRef(Generic[A]):
         return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
 
     async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,
-                    waits: bool = True, timeout_min: float = 0,
-                    is_typed: bool = True) -> Observed[Any]:
+                    waits: bool = True, is_typed: bool = True) -> Observed[Any]:
         headers = {"Prefer": "respond-async"} if not waits else {**EXACT_JSON} if is_typed else {}
         if not is_query:
             headers["Idempotency-Key"] = self._idempotency_key or secrets.token_hex(16)
+        reply = await self._send(name, message, headers, is_query, self._timeout)
+        return Observed(reply.body, reply.headers.get("Troupe-Cursor", ""))
+
+    async def _send(self, name: str, message: dict[str, Any], headers: dict[str, str],
+                    is_query: bool, timeout: float, wait: float = 0) -> Reply:
         if self._traceparent:
             headers["traceparent"] = self._traceparent
         # As a parameter, because URL parsers remove the keys "." and ".." from a path.
-        reply = await self._client._request(
+        return await self._client._request(
             "POST", f"{self._target.path}/-/{quote(name, safe='')}", {"key": self.key},
-            to_json(message), max(self._timeout, timeout_min), headers, is_query)
-        return Observed(reply.body, reply.headers.get("Troupe-Cursor", ""))
+            to_json(message), timeout, headers, is_query, wait)
+
+
+def _validate(decode: Callable[[Any], object], message: dict[str, Any]) -> None:
+    """The cluster accepts an input or signal before a worker has validated it."""
+    try:
+        decode(message)
+    except (ValueError, OverflowError) as error:
+        raise Error("invalid_argument", str(error)) from None
 
 
 class AsyncRun(Generic[P, R]):
@@ -310,13 +333,17 @@ class AsyncRun(Generic[P, R]):
 
     async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """A repeat with the same input changes nothing, and another input is rejected."""
-        reply = await self._ref._post("start", self._workflow._input(args, kwargs))
+        given = self._workflow._input(args, kwargs)
+        _validate(self._workflow._start.validate, given)
+        reply = await self._ref._post("start", given)
         self._start_cursor = reply.cursor
 
     async def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         """A repeat with the same `idempotency_key` is not queued again."""
         ref = self._ref.options(idempotency_key=idempotency_key)
-        await ref._post(*self._workflow._signal(signal))
+        name, value = self._workflow._signal(signal)
+        _validate(self._workflow._app._known.validating.struct(type(signal)).decode, value)
+        await ref._post(name, value)
 
     async def cancel(self) -> None:
         await self._ref._post("cancel", {})
@@ -326,16 +353,19 @@ class AsyncRun(Generic[P, R]):
         await self._ref._post("resume", {})
 
     async def status(self) -> RunStatus[R]:
-        return (await self._read()).value
+        return (await self._read())[0].value
 
     async def result(self, timeout: timedelta | None = None) -> R:
         """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""
         deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout, "timeout")
         cursor, self._start_cursor = self._start_cursor, ""
-        if cursor:
+        client = self._ref._client
+        if cursor and not client._holds_status:
             await self._wait_for_event(cursor, _SHORT_RUN_SECONDS, deadline - time.monotonic())
         while True:
-            read = await self._read(deadline - time.monotonic())
+            began = time.monotonic()
+            wait = int(max(min(deadline - began, _WATCH_SECONDS), 0))
+            read, was_held = await self._read(deadline - began, wait)
             status = read.value
             if status.phase == "completed":
                 return cast(R, status.result)
@@ -345,7 +375,23 @@ class AsyncRun(Generic[P, R]):
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
                                    + (f": {status.error}" if status.error else ""))
-            await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
+            if wait and status.phase:
+                client._holds_status = was_held
+            # A node may also end the wait early, and this must not become a busy loop.
+            if not was_held or time.monotonic() - began < wait / 10:
+                await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
+
+    async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[RunEvent], None]:
+        """Every event after `cursor`; by default since this object's `start`, or from now on."""
+        cursor = cursor or self._start_cursor or None
+        while True:
+            page = await self._ref._events(cursor, _WATCH_SECONDS, math.inf)
+            for event in page["events"]:
+                value = event["value"]
+                yield Observed(RunEvent(value.get("phase", ""), value.get("error", ""),
+                                        value.get("step", 0), value.get("attempt", 0),
+                                        value.get("data")), event["cursor"])
+            cursor = page["cursor"]
 
     async def _wait_for_event(self, cursor: str, wait: float, left: float) -> None:
         try:
@@ -355,13 +401,19 @@ class AsyncRun(Generic[P, R]):
             if error.code != "cursor_expired":
                 raise
 
-    async def _read(self, timeout_min: float = 0) -> Observed[RunStatus[Any]]:
-        reply = await self._ref._post("status", {}, is_query=True, timeout_min=timeout_min)
-        body = reply.value
+    async def _read(self, timeout_min: float = 0,
+                    wait: int = 0) -> tuple[Observed[RunStatus[Any]], bool]:
+        """Also returns whether the node has waited for the run's end."""
+        headers = {"Prefer": EXACT_JSON["Prefer"] + (f", wait={wait}" if wait else "")}
+        reply = await self._ref._send("status", {}, headers, True,
+                                      max(self._ref._timeout, timeout_min), wait)
+        body = reply.body
         result = (self._workflow._result.decode(body["result"]) if body["phase"] == "completed"
                   else None)
         started, ended = (None if body[name] is None else from_time_ms(body[name])
                           for name in ("started_ms", "ended_ms"))
-        return Observed(RunStatus(body["phase"], body["version"], result, body["error"],
-                                  body["cancel_requested"], started, ended, body["steps"],
-                                  body["queued_signals"], body["waiting_for"]), reply.cursor)
+        status = RunStatus(body["phase"], body["version"], result, body["error"],
+                           body["cancel_requested"], started, ended, body["steps"],
+                           body["queued_signals"], body["waiting_for"])
+        return (Observed(status, reply.headers.get("Troupe-Cursor", "")),
+                "wait=" in reply.headers.get("Preference-Applied", ""))

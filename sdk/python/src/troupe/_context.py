@@ -12,7 +12,7 @@ from ._values import VOID, Mismatch, from_time_ms, milliseconds, text, time_ms
 
 if TYPE_CHECKING:
     from ._app import App
-    from ._runs import WorkflowType
+    from ._workflow_types import WorkflowType
 
 A = TypeVar("A")
 P = ParamSpec("P")

@@ -74,9 +74,16 @@ class Mismatch(ValueError):
 class StepFailed(Exception):
     """A step of a workflow was rejected. If nothing catches this, the run has failed."""
 
+    _is_bug = False  # The called handler threw, so the run is stuck instead.
+
 
 class Cancelled(StepFailed):
-    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child."""
+    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child, unless the
+    workflow has `cancellation="stop"`."""
+
+
+class RunCancelled(Exception):
+    """A run with `cancellation="stop"` was cancelled. Raised by every step that is not shielded."""
 
 
 class StepTimeout(StepFailed, TimeoutError):
@@ -85,6 +92,11 @@ class StepTimeout(StepFailed, TimeoutError):
 
 class StepUncertain(Exception):
     """A step may or may not have run. If nothing catches this, the run is stuck."""
+
+
+def needs_live_runs(feature: str) -> RuntimeError:
+    return RuntimeError(f"{feature} needs a run that started in an app version with live runs; "
+                        "raise the version, and test w.version for earlier runs")
 
 
 def bounded(text: str) -> str:

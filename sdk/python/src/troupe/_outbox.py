@@ -1,9 +1,21 @@
 """The results that a worker has not delivered yet, and how many of them fit into one request."""
 
 from collections import deque
+from typing import Protocol
 
 from ._errors import log
-from ._turn import Turn
+
+
+class Turn(Protocol):
+    """Of an actor or of a live run."""
+
+    id: str
+    rejections: int
+
+    def encoded(self) -> bytes: ...
+    def keep_first_result(self) -> bool: ...
+    def fail_first_item(self, problem: str) -> None: ...
+
 
 Batch = list[tuple[Turn, bytes]]
 

@@ -1,116 +1,181 @@
-"""Runs the function of a workflow's step. Each step has its own actor, which stores nothing.
+"""A workflow's steps: what the function asks for, and the handle that it awaits."""
 
-The request carries the journal up to the step, so any worker can find the function by a replay.
-"""
-
-from collections.abc import Awaitable
-from contextvars import ContextVar
+import abc
+import functools
+import inspect
+import types
+from collections.abc import Callable, Generator
 from dataclasses import dataclass
-from datetime import datetime, timedelta
-from inspect import isawaitable
-from typing import Any, ClassVar
+from datetime import timedelta
+from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar,
+                    overload)
 
-from pydantic_core import to_json
+from typing_extensions import Self, TypedDict, TypeVarTuple, Unpack
 
-from . import _journal
-from ._actors import internal
-from ._context import Context
-from ._errors import Reject, Retry, bounded, describe, log
-from ._replay import Effect, Outcome, Pass
-from ._values import Mismatch, from_time_ms
+from ._actors import Handler
+from ._context import Context, checked_key, target_of
+from ._errors import DefinitionError, misdeclared
+from ._unhinted import STRICT_UNHINTED, UNHINTED
+from ._values import Codec, codec_of, hints_of, text
 
+if TYPE_CHECKING:
+    from ._app import App
+
+A = TypeVar("A")
+P = ParamSpec("P")
+T = TypeVar("T", covariant=True)
+Ts = TypeVarTuple("Ts")
 # No attempt starts this long after the retry period, so that a receiver may forget its keys.
-_LATENESS_MAX = timedelta(hours=11)
+LATENESS_MAX = timedelta(hours=11)
+_DELAY_MIN, _DELAY_MAX = timedelta(milliseconds=1), timedelta(hours=6)
+_TIMEOUT_MIN, _TIMEOUT_MAX = timedelta(milliseconds=100), timedelta(hours=24)
 
 
 @dataclass(frozen=True)
-class Attempt:
-    """One run of a step's function."""
+class Limit:
+    """At most `max` steps with this name and key run at once, across all workers of the app."""
 
-    key: str  # The same for every attempt of this step. Pass it to external systems.
-    number: int
-    deadline: datetime
-    traceparent: str | None
+    name: str
+    max: int
+    key: str = ""
 
-
-_attempt: ContextVar[Attempt] = ContextVar("troupe.attempt")
-
-
-def attempt() -> Attempt:
-    """The current attempt, inside a function that `Workflow.run` runs."""
-    try:
-        return _attempt.get()
-    except LookupError:
-        raise RuntimeError("troupe.attempt() works only in a function given to w.run") from None
+    def __post_init__(self) -> None:
+        if type(self.max) is not int or not 1 <= self.max <= 1_000_000:
+            raise ValueError(f"a limit's max must be from 1 to 1,000,000, not {self.max!r}")
+        size = len((text(self.name) + text(self.key)).encode())
+        if not self.name or "/" in self.name or size > 255:
+            raise ValueError("a limit needs a name without /, of up to 255 bytes with its key")
 
 
-def _reply(**outcome: Any) -> str:
-    """The members to add to the step's entry in the journal."""
-    return to_json(outcome).decode()
+class StepOptions(TypedDict, total=False):
+    retries: int | None
+    retry_delay_min: timedelta
+    retry_delay_max: timedelta
+    retry_period: timedelta
+    timeout: timedelta | None
+    at_most_once: bool
+    limit: Limit | None
 
 
-class StepActor:
-    workflow: ClassVar[Any]  # A WorkflowType.
+@dataclass
+class Effect:
+    """The arguments of `Workflow.run`."""
 
-    @internal
-    def run(self, c: Context, key: str, version: int, journal: str, number: int) -> str:
-        replay = Pass(self.workflow, key, version, _journal.read(journal), c._turn["now_ms"],
-                      wanted=number).run()
-        name = replay.journal["steps"][number - 1]["name"]
-        if replay.outcome is not Outcome.FOUND:
-            return _reply(uncertain=True, error=replay.value if replay.outcome is Outcome.STUCK
-                          else f"the code no longer starts step {number}, {name}")
-        execution = _Execution(c, replay.value, f"step {name} of {self.workflow.name} {key!r}")
-        # The turn awaits a coroutine, so that an `async` function runs on the event loop.
-        return execution.start()  # type: ignore[return-value]
+    function: Callable[..., Any]
+    args: tuple[Any, ...]
+    retries: int | None = None
+    retry_delay_min: timedelta = timedelta(seconds=1)
+    retry_delay_max: timedelta = timedelta(minutes=10)
+    retry_period: timedelta = timedelta(hours=12)
+    timeout: timedelta | None = None
+    at_most_once: bool = False
+    limit: Limit | None = None
 
+    @staticmethod
+    def of(function: Callable[..., Any], args: tuple[Any, ...], options: StepOptions) -> "Effect":
+        if not callable(function):
+            raise TypeError("pass the function and its arguments, as in w.run(name, f, x)")
+        if not options:
+            return Effect(function, args)
+        if unknown := options.keys() - StepOptions.__optional_keys__:
+            raise TypeError(f"a step has no option {min(unknown)!r}; pass the function's "
+                            "arguments by position")
+        made = Effect(function, args, **options)
+        if not _DELAY_MIN <= made.retry_delay_min <= made.retry_delay_max <= _DELAY_MAX:
+            raise ValueError("the retry delays must be in order, from 1 ms to 6 hours")
+        if made.timeout is not None and not _TIMEOUT_MIN <= made.timeout <= _TIMEOUT_MAX:
+            raise ValueError(f"the timeout must be from 100 ms to 24 hours, not {made.timeout}")
+        if not isinstance(made.limit, Limit | None):
+            raise TypeError(f"the limit must be a troupe.Limit, not {made.limit!r:.60}")
+        if made.at_most_once and made.retries is None:
+            made.retries = 0
+        return made
 
-class _Execution:
-    def __init__(self, c: Context, effect: Effect, label: str) -> None:
-        self._effect = effect
-        self._label = label
-        self._age = timedelta(milliseconds=c._turn["now_ms"] - c._item["time_ms"])
-        self._attempt = Attempt(c.key, c.attempt,
-                                from_time_ms(c._turn["now_ms"] + c._turn["timeout_ms"]),
-                                c.traceparent)
-
-    def start(self) -> str | Awaitable[str]:
-        if self._age > self._effect.period + _LATENESS_MAX:
-            return _reply(uncertain=True, error="the step waited too long for a worker")
-        token = _attempt.set(self._attempt)
+    def result(self, is_strict: bool = False) -> Codec:
+        function = self.function
+        while isinstance(function, functools.partial):
+            function = function.func
+        hint = getattr(function, "__annotations__", {}).get("return", Any)
         try:
-            value = self._effect.function(*self._effect.args)
-        except Exception as error:
-            return self._failed(error)
-        finally:
-            _attempt.reset(token)
-        return self._finish(value) if isawaitable(value) else self._returned(value)
+            hint = _resolved(function) if isinstance(hint, str) else hint
+            if hint is Any:
+                return STRICT_UNHINTED if is_strict else UNHINTED
+            return codec_of(hint, is_strict)
+        except DefinitionError as error:
+            raise misdeclared(function, f"result: {error}") from None
 
-    async def _finish(self, pending: Awaitable[Any]) -> str:
-        _attempt.set(self._attempt)  # The task has its own copy.
+    def mismatch(self) -> str:
+        """Why the function cannot take the arguments; empty if it can, or if that is unknown."""
+        function = self.function
+        if (isinstance(function, types.FunctionType) and not function.__code__.co_kwonlyargcount
+                and function.__code__.co_argcount == len(self.args)):
+            return ""  # A signature would cost more than the rest of the step.
+        try:  # A decorator may supply arguments of the function that it wraps.
+            signature = inspect.signature(function, follow_wrapped=False)
+        except (TypeError, ValueError):  # Many built-in functions have none.
+            return ""
         try:
-            value = await pending
-        except Exception as error:
-            return self._failed(error)
-        return self._returned(value)
+            signature.bind(*self.args)
+        except TypeError as error:
+            return str(error)
+        return ""
 
-    def _returned(self, value: Any) -> str:
-        try:
-            reply = _reply(value=self._effect.result.encode(value))
-            if len(reply.encode()) > _journal.BYTES_MAX:
-                raise Mismatch("it exceeds the size of a run")
-        except Mismatch as error:
-            return _reply(uncertain=True,
-                          error=bounded(f"the result of {self._label} does not fit: {error}"))
-        return reply
+    def has_retry(self, attempts: int, age: timedelta) -> bool:
+        return age < self.retry_period and (self.retries is None or attempts <= self.retries)
 
-    def _failed(self, error: Exception) -> str:
-        if isinstance(error, Reject):
-            return _reply(error=bounded(str(error)))
-        effect, number = self._effect, self._attempt.number
-        log.warning("attempt %d of %s failed", number, self._label, exc_info=error)
-        if self._age >= effect.period or effect.retries is not None and number > effect.retries:
-            return _reply(uncertain=True, error=describe(error))
-        if isinstance(error, Retry):
-            raise error
-        raise Retry(min(effect.delay_max, effect.delay_min * 2 ** min(number - 1, 25)))
+    def delay(self, attempts: int) -> timedelta:
+        return min(self.retry_delay_max, self.retry_delay_min * (1 << min(attempts - 1, 25)))
+
+
+@functools.lru_cache(maxsize=1024)
+def _resolved(function: Callable[..., Any]) -> Any:
+    return hints_of(function)["return"]
+
+
+class Command(NamedTuple):
+    """The arguments of `Workflow.call`, `send` or `child`."""
+
+    kind: str
+    name: str
+    type: str
+    key: str
+    handler: Handler
+    args: tuple[Any, ...]
+    kwargs: dict[str, Any]
+    result: Codec
+
+    @staticmethod
+    def of(kind: str, app: "App", actor: Any, key: str, method: Callable[..., Any], /,
+           *args: Any, **kwargs: Any) -> "Command":
+        target = target_of(app, actor)
+        handler = target.command(method)
+        return Command(kind, handler.name, target.name, checked_key(key), handler, args, kwargs,
+                       handler.result)
+
+
+class Step(abc.ABC, Generic[T]):
+    """Work that has started. Await it for its result."""
+
+    @abc.abstractmethod
+    def __await__(self) -> Generator[Any, None, T]: ...
+
+    @abc.abstractmethod
+    async def within(self, timeout: timedelta) -> T:
+        """Waits for the result, or raises StepTimeout."""
+
+    @overload
+    def undo(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
+             /, *args: P.args, **kwargs: P.kwargs) -> Self: ...
+
+    @overload
+    def undo(self, function: Callable[[Unpack[Ts]], object], /, *args: Unpack[Ts],
+             **options: Unpack[StepOptions]) -> Self: ...
+
+    def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:  # type: ignore[misc]
+        """Registers a step that undoes this one if the run fails or is cancelled, unless this one
+        has failed. It takes the arguments of `w.call`, or those of `w.run` after the name."""
+        self._add_undo(action, args, kwargs)
+        return self
+
+    @abc.abstractmethod
+    def _add_undo(self, action: Any, args: tuple[Any, ...], kwargs: Any) -> None: ...

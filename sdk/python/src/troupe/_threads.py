@@ -37,6 +37,10 @@ class Threads(Generic[T]):
         self.waiting.extend(jobs)
         self._wake()
 
+    def follow(self, jobs: Iterable[T]) -> None:
+        """Like `submit`, at the end of a job. Its thread is free again, so none is woken."""
+        self.waiting.extend(jobs)
+
     def close(self) -> None:
         """Lets every thread end after its job."""
         with self._lock:
@@ -67,7 +71,7 @@ class Threads(Generic[T]):
             self._is_waking = False
             self._run_quick_jobs()
             with self._lock:
-                if self._is_closed:
+                if self._is_closed and not self.waiting:
                     return
                 if self.waiting and not self._is_waking:
                     self._is_waking, self._woken_at = True, time.process_time()

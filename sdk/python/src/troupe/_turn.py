@@ -26,7 +26,7 @@ _RESULT_VALUES_MAX = 500_000
 _RESULT_LEVELS_MAX = 42
 
 
-def _check_size(result: dict[str, Any], encoded: bytes) -> None:
+def check_size(result: dict[str, Any], encoded: bytes) -> None:
     if len(encoded) > _RESULT_BYTES_MAX:
         raise Mismatch(f"the result, state and actions have {len(encoded)} bytes as JSON")
     if (encoded.count(b"{") + encoded.count(b"[") <= _RESULT_LEVELS_MAX
@@ -178,9 +178,9 @@ class Turn:
         method = self._type.responses[name]
         if error := item.get("error"):
             return method, Response(None, Error(error["code"], error["message"]), note)
-        requested = self._app._types[item["sender"]["type"]].handlers[item["name"]]
-        return method, Response(self._type.decode_response(requested, item.get("value")), None,
-                                note)
+        sender = self._app._types[item["sender"]["type"]]
+        value = self._type.decode_response(sender, item["name"], item.get("value"))
+        return method, Response(value, None, note)
 
     def _succeed(self, value: Any) -> None:
         context = self._context
@@ -199,7 +199,7 @@ class Turn:
                 result["actions"] = context._actions
         encoded = to_json(result)
         if len(encoded) > 2 * _RESULT_LEVELS_MAX:
-            _check_size(result, encoded)
+            check_size(result, encoded)
         self._state = state
         self._is_outdated = False
         # The server knows the defaults, so it supplies the state after a destruction.

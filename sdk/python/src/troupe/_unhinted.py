@@ -3,6 +3,7 @@ that holds it. Any other part is stored in the exact form, with the name of its 
 
 import functools
 import importlib
+from collections.abc import Callable
 from typing import Annotated, Any
 
 from ._errors import DefinitionError
@@ -11,11 +12,11 @@ from ._values import JSON, Codec, Exact, Mismatch, codec_of, each_element, each_
 _CLASS = "$troupe.class"
 
 
-def _codec_of(name: str) -> tuple[Any, Codec]:
+def _codec_of(name: str, is_strict: bool = False) -> tuple[Any, Codec]:
     module, _, path = name.partition(":")
     cls = functools.reduce(getattr, path.split("."), importlib.import_module(module))
     hint: Any = Annotated[cls, Exact]
-    return cls, codec_of(hint)
+    return cls, codec_of(hint, is_strict)
 
 
 def _encode(value: Any) -> Any:
@@ -38,14 +39,18 @@ def _encode(value: Any) -> Any:
         return {_CLASS: name, "value": codec.encode(value)}
 
 
-def _decode(encoded: Any) -> Any:
-    if isinstance(encoded, list):
-        return each_element(_decode, encoded)
-    if not isinstance(encoded, dict):
-        return encoded
-    if _CLASS in encoded:
-        return _codec_of(encoded[_CLASS])[1].decode(encoded["value"])
-    return each_member(_decode, encoded)
+def _decoder(is_strict: bool) -> Callable[[Any], Any]:
+    def decode(encoded: Any) -> Any:
+        if isinstance(encoded, list):
+            return each_element(decode, encoded)
+        if not isinstance(encoded, dict):
+            return encoded
+        if _CLASS in encoded:
+            return _codec_of(encoded[_CLASS], is_strict)[1].decode(encoded["value"])
+        return each_member(decode, encoded)
+
+    return decode
 
 
-UNHINTED = Codec("json", _encode, _decode)
+UNHINTED = Codec("json", _encode, _decoder(is_strict=False))
+STRICT_UNHINTED = Codec("json", _encode, _decoder(is_strict=True))

@@ -230,6 +230,17 @@ _SIMPLE: dict[Any, Codec] = {
 }
 
 
+def _strict(usual: Codec) -> Codec:
+    """Decodes only what `usual` would write, so that 19.99 does not become the int 19."""
+    def decode(encoded: Any) -> Any:
+        value = usual.decode(encoded)
+        if usual.encode(value) != encoded or isinstance(value, bool) != isinstance(encoded, bool):
+            raise Mismatch(f"{encoded!r:.60} would be read as {value!r:.60}")
+        return value
+
+    return usual._replace(decode=decode)
+
+
 def _warning_once(usual: Codec, kind: str, place: str) -> Codec:
     """For a time or a duration, whose usual form is milliseconds."""
     has_warned = False
@@ -282,8 +293,12 @@ def _sequence(kind: type, element: Codec) -> Codec:
         encoded = each_element(element.encode, values)
         return sorted(encoded, key=repr) if is_set else encoded
 
-    return Codec({"list": element.type}, encode,
-                 lambda values: made(each_element(element.decode, values)), element.json_schema)
+    def decode(values: Any) -> Any:
+        if not isinstance(values, list):
+            raise _expected("a list", values)
+        return made(each_element(element.decode, values))
+
+    return Codec({"list": element.type}, encode, decode, element.json_schema)
 
 
 def _optional(element: Codec) -> Codec:
@@ -531,9 +546,10 @@ class Types:
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
                  is_registered: bool = True, has_exact_forms: bool = True,
                  mark_unset: _unset.Marker = _unset.omit_defaults,
-                 is_message: bool = False) -> None:
+                 is_message: bool = False, is_strict: bool = False) -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
-        `is_registered`: the types are part of an app's schema, with their constant defaults."""
+        `is_registered`: the types are part of an app's schema, with their constant defaults.
+        `is_strict`: decoding fails where it would drop a field or change a value."""
         self.is_registered = is_registered
         self.structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
@@ -541,7 +557,9 @@ class Types:
         self._is_one_way = is_one_way
         self._has_exact_forms = has_exact_forms
         self._mark_unset = mark_unset
-        self._exact = functools.partial(_exact, verifies=not is_one_way, is_message=is_message)
+        self._is_strict = is_strict
+        self._exact = functools.partial(_exact, verifies=not is_one_way,
+                                        is_message=is_message or is_strict)
 
     @functools.cached_property
     def validating(self) -> "Types":
@@ -626,10 +644,11 @@ class Types:
         return {"bool": False, "string": "", "bytes": ""}.get(described, 0)
 
     def _named(self, hint: Any, place: str) -> Codec | None:
-        if hint in (datetime, timedelta) and not self._is_one_way:
-            return _warning_once(_SIMPLE[hint], hint.__name__, place)
         if hint in _SIMPLE:
-            return _SIMPLE[hint]
+            codec = _SIMPLE[hint]
+            if hint in (datetime, timedelta) and not self._is_one_way:
+                codec = _warning_once(codec, hint.__name__, place)
+            return _strict(codec) if self._is_strict and codec not in (JSON, VOID) else codec
         if hint in (UUID, Decimal, date):
             return _as_text(hint)
         if isinstance(hint, typing.NewType):
@@ -679,6 +698,8 @@ class Types:
             return encoded
 
         def decode(encoded: dict[str, Any]) -> Any:
+            if self._is_strict and (lost := encoded.keys() - {*record.schema, _unset.LISTED}):
+                raise Mismatch(f"is no longer a field of {cls.__name__}", min(lost))
             whole = record.with_defaults(encoded) if self.is_registered else encoded
             value = construct(record.decode(whole))
             if is_model and (len(whole) > len(encoded) or _unset.LISTED in encoded):
@@ -698,9 +719,9 @@ class Types:
 
 
 @functools.lru_cache(maxsize=1024)
-def codec_of(hint: Any) -> Codec:
+def codec_of(hint: Any, is_strict: bool = False) -> Codec:
     """For a value that is no part of an app's schema."""
-    return Types(is_registered=False, mark_unset=_unset.list_names).codec(hint)
+    return Types(is_registered=False, mark_unset=_unset.list_names, is_strict=is_strict).codec(hint)
 
 
 @functools.lru_cache(maxsize=1024)
@@ -712,6 +733,8 @@ def _codec_of_class(cls: type, is_sent: bool = False) -> Codec:
 def encode_untyped(value: Any, is_sent: bool = False) -> Any:
     """Encodes a value that has no hint by its type at run time. Unless it `is_sent` to a handler,
     it is only compared, as a step's arguments are."""
+    if type(value) is str:
+        return text(value)
     if isinstance(value, (list, tuple)):
         return [encode_untyped(each, is_sent) for each in value]
     if isinstance(value, (set, frozenset)):

@@ -2,7 +2,8 @@
 
 The exchanges have their own thread and event loop, so that leases are renewed whatever a handler
 does. Plain handlers run on a pool of threads, and `async` ones on the loop that called `serve`.
-Other threads only change `_ended` and `_queued`; the rest belongs to the exchanges' loop.
+Other threads only change `_ended` and `_queued`; the rest belongs to the exchanges' loop. The
+turns of live runs pass through `_runs` instead of `_running`.
 """
 
 import asyncio
@@ -16,6 +17,7 @@ import socket
 import threading
 import time
 from collections import deque
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
 
@@ -23,6 +25,8 @@ from pydantic_core import to_json
 
 from ._connection import EXACT_JSON, Connection, is_transient
 from ._errors import Error, log
+from ._live.run import RunTurn
+from ._live.runs import Job, LiveRuns
 from ._loop_watch import LoopWatch
 from ._outbox import Batch, Outbox
 from ._threads import Threads
@@ -77,12 +81,14 @@ class _Request:
 
 class Worker:
     def __init__(self, app: "App", connection: Connection, concurrency: int,
-                 grace_seconds: float, max_bytes: int | None) -> None:
+                 grace_seconds: float, max_bytes: int | None, keep_runs: bool) -> None:
         self._app = app
         self._connection = connection
         self._concurrency = concurrency
         self._grace_seconds = grace_seconds
         self._schema = app.schema()
+        self._keep_runs = keep_runs
+        self._has_live_runs = False
         self._path = f"/workers/v1/{quote(app.name, safe='')}"
         self._name = f"{socket.gethostname()[:64]}.{os.getpid()}.{secrets.token_hex(4)}"
         self._registration = ""
@@ -90,16 +96,17 @@ class Worker:
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
         self._hints: dict[str, Any] = {"bytes_max": max_bytes} if max_bytes else {}
         self._watch = LoopWatch()
-        self._handler_loop = self._watch.loop
+        self.handler_loop = self._watch.loop
         self._queued: set[Turn] = set()  # For the handlers' loop. Removing a turn claims it.
         self._is_blocked = False
-        self._loop = asyncio.new_event_loop()
-        self._threads = Threads(self._run_plain)
+        self.loop = asyncio.new_event_loop()
+        self._threads: Threads[Turn | Job] = Threads(self._run_job)
+        self._runs = LiveRuns(app, self)
         self._changed = asyncio.Event()
         self._running: dict[str, Turn] = {}
-        self._alone: dict[str, Turn] = {}  # Those of `_running` that wait to run alone.
+        self._alone: dict[str, Turn | RunTurn] = {}  # They wait to run alone.
         self._solo = ""  # The ID of the last turn that ran alone.
-        self._ended: deque[Turn] = deque()
+        self._ended: deque[Turn | RunTurn] = deque()
         self._is_announced = False
         self._outbox = Outbox()
         self._requests: set[_Request] = set()
@@ -124,8 +131,8 @@ class Worker:
 
         def exchange() -> None:
             try:
-                with contextlib.closing(self._loop):
-                    self._loop.run_until_complete(self._work())
+                with contextlib.closing(self.loop):
+                    self.loop.run_until_complete(self._work())
                 outcome.set_result(None)
             except BaseException as error:
                 outcome.set_exception(error)
@@ -142,19 +149,20 @@ class Worker:
     def stop(self) -> None:
         """Thread-safe."""
         with contextlib.suppress(RuntimeError):  # It has already stopped.
-            self._loop.call_soon_threadsafe(self._begin_stop)
+            self.loop.call_soon_threadsafe(self._begin_stop)
 
     def _begin_stop(self) -> None:
         if self._stop_at is not None:
             return
-        log.info("stopping; running turns: %d", len(self._running))
         self._stop_at = time.monotonic() + self._grace_seconds
         self._take_no_more()
+        log.info("stopping; running turns: %d", len(self._running) + len(self._runs.turns))
 
     def _take_no_more(self) -> None:
         self._takes_work = False
         for request in self._requests:
-            if "capacity" in request.message and not request.is_receiving:
+            # That request may be about to return a turn of a live run.
+            if "capacity" in request.message and not request.is_receiving and not self._runs:
                 request.task.cancel()
         self._changed.set()
 
@@ -164,7 +172,7 @@ class Worker:
             while self._fatal is None and not self._may_leave():
                 self._send_what_is_due()
                 pause = max(self._renew_at, self._pause_until) - time.monotonic()
-                timer = self._loop.call_later(
+                timer = self.loop.call_later(
                     pause if 0 < pause < _RENEWAL_SECONDS else _RENEWAL_SECONDS, self._changed.set)
                 await self._changed.wait()
                 self._changed.clear()
@@ -197,6 +205,7 @@ class Worker:
                 request.seconds_left -= _RENEWAL_SECONDS
             self._watch.tick(_RENEWAL_SECONDS)
             self._check_handler_loop()
+            self._runs.tick(not self._failures and not self._is_blocked, set(self._unsent_ids()))
 
     def _scale_allowance(self, request: _Request, factor: float) -> None:
         scaled = factor * self._allowances[request.is_large]
@@ -206,8 +215,10 @@ class Worker:
     def _check_handler_loop(self) -> None:
         """While it is blocked, other workers get the turns that have not begun."""
         self._is_blocked = self._watch.blocked_seconds >= _BLOCKED_SECONDS and (
-            self._is_blocked or bool(self._queued)
+            self._is_blocked or bool(self._queued) or self._runs.needs_loop()
             or any(turn.task and not turn.task.done() for turn in self._running.values()))
+        if self._is_blocked:
+            self._runs.give_back_queued()
         with contextlib.suppress(KeyError):
             while self._is_blocked:
                 self._ended.append(self._queued.pop())
@@ -215,8 +226,9 @@ class Worker:
     def _query(self) -> str:
         hints = self._hints
         if self._is_blocked:
-            cause = [turn.id for turn in self._running.values()
-                     if turn.task and turn.task is self._watch.task and len(turn.id) <= _HINT_MAX]
+            task = self._watch.task
+            ids = [turn.id for turn in self._running.values() if task and turn.task is task]
+            cause = [each for each in ids + self._runs.turn_of(task) if len(each) <= _HINT_MAX]
             hints = {**hints, "blocked_ms": max(1, int(1000 * self._watch.blocked_seconds)),
                      "blocked_at": self._watch.place[:200], "blocked_turn": "".join(cause)}
         return f"?{urlencode(hints, errors='replace')}" if hints else ""
@@ -225,7 +237,7 @@ class Worker:
         """Only `stop` starts the grace period. A superseded worker waits for its handlers."""
         if self._stop_at is not None and time.monotonic() >= self._stop_at:
             return True
-        return not self._takes_work and len(self._running) == len(self._alone)
+        return not self._takes_work and not self._running and not self._runs.is_busy
 
     def _send_what_is_due(self) -> None:
         now = time.monotonic()
@@ -238,8 +250,9 @@ class Worker:
         if len(current) < _REQUESTS_MAX:
             message = self._next_wish()
             batch = self._outbox.take()
-            if (batch or "alone" in message
-                    or "capacity" in message and not (self._poll and self._poll in current)):
+            asked = self._poll.message if self._poll and self._poll in current else {}
+            if (batch or "alone" in message or "capacity" in message and "capacity" not in asked
+                    or "own_runs" in message and not asked):
                 current.append(self._start(_Request(endpoint, message, batch)))
             if self._outbox.waiting:
                 self._changed.set()
@@ -251,29 +264,35 @@ class Worker:
                 self._start(_Request(endpoint, {"running": held}, []))
 
     def _start(self, request: _Request) -> _Request:
-        request.task = self._loop.create_task(self._exchange(request))
+        request.task = self.loop.create_task(self._exchange(request))
         request.task.add_done_callback(lambda _: self._after_exchange(request))
         self._requests.add(request)
-        if "capacity" in request.message:
+        if "wait_ms" in request.message:
             self._poll = request
         return request
 
+    def _is_solo(self) -> bool:
+        return self._solo in self._running or self._runs.is_solo
+
     def _next_wish(self) -> dict[str, Any]:
-        if self._takes_work and not self._alone and self._solo not in self._running:
+        if self._takes_work and not self._alone and not self._is_solo():
             # A request that still waits may also return turns.
-            free = self._concurrency - len(self._running)
+            free = self.room() - self._runs.load
             if free > 0 and not self._is_blocked:
                 return {"capacity": min(_CAPACITY_MAX, (free + 1) // 2),
                         "wait_ms": 0 if self._ready_file else _WAIT_MS}
-        elif self._alone and len(self._running) == len(self._alone) and not self._requests:
-            return {"alone": next(iter(self._alone))}
-        return {}
+        elif self._alone and not self._running and not self._runs.is_busy:
+            return {} if self._requests else {"alone": next(iter(self._alone))}
+        return {"own_runs": True, "wait_ms": _WAIT_MS} if self._runs else {}
+
+    def _unsent_ids(self) -> list[str]:
+        batches = (self._outbox.waiting, *(each.batch for each in self._requests))
+        return [turn.id for batch in batches for turn, _ in batch]
 
     def _held_ids(self) -> list[str]:
         """Also those of results, which may take long to arrive. A list that might be too large for
         a proxy is sent in parts, one after another."""
-        batches = (self._outbox.waiting, *(each.batch for each in self._requests))
-        held = [*self._running, *(turn.id for one in batches for turn, _ in one)]
+        held = [*self._running, *self._alone, *self._runs.turns, *self._unsent_ids()]
         parts = min(_LIST_PARTS_MAX, 1 + sum(map(len, held)) // _LIST_BYTES_MAX)
         self._renewals += 1
         return [each for each in held if (hash(each) + self._renewals) % parts == 0][:_LISTED_MAX]
@@ -294,25 +313,29 @@ class Worker:
         self._on_success(request)
         for identifier in response.get("cancel", ()):
             self._cancel(identifier)
-        turns = []
-        for each in response["turns"]:
-            turn = self._running[each["id"]] = Turn(self._app, each)
-            if each.get("alone"):
+        turns = [self._turn_of(each) for each in response["turns"]]
+        for turn, each in zip(turns, response["turns"]):
+            # A run that is live here has been alone since its first turn.
+            if each.get("alone") and not each.get("run", {}).get("appends"):
                 self._alone[turn.id] = turn
-            else:
-                turns.append(turn)
+        self._dispatch([turn for turn in turns if turn.id not in self._alone])
         if request.message.get("alone") in self._alone:
             self._solo = request.message["alone"]
-            turns.append(self._alone.pop(self._solo))
-        self._dispatch(turns)
+            self._dispatch([self._alone.pop(self._solo)], is_solo=True)
         active = response.get("active_version")
         if active not in (None, self._active_version):
             log.info("version %d of %s stands by, because version %d is active", self._app.version,
                      self._app.name, active)
         if active or turns:
             self._active_version = active
-        if "superseded_by" in response:
+        if "superseded_by" in response and not self._keep_runs:
             self._on_superseded(f"version {response['superseded_by']} is active")
+
+    def _turn_of(self, given: dict[str, Any]) -> Turn | RunTurn:
+        if "run" in given:
+            return RunTurn(given)
+        given["has_live_runs"] = self._has_live_runs
+        return Turn(self._app, given)
 
     def _after_exchange(self, request: _Request) -> None:
         self._requests.discard(request)
@@ -324,11 +347,11 @@ class Worker:
         if self._outbox.waiting or self._fatal:
             self._changed.set()
         if self._gathering is None:
-            self._gathering = self._loop.call_later(_GATHER_SECONDS, self._gathered)
+            self._gathering = self.loop.call_later(_GATHER_SECONDS, self._gathered)
 
     def _gathered(self) -> None:
         # Threads announce no results while turns wait for one of them.
-        self._gathering = (self._loop.call_later(_GATHER_SECONDS, self._gathered)
+        self._gathering = (self.loop.call_later(_GATHER_SECONDS, self._gathered)
                            if self._threads.waiting else None)
         self._changed.set()
 
@@ -346,7 +369,7 @@ class Worker:
 
         async def post() -> Any:
             head = to_json({"worker": self._name, "registration": self._registration,
-                            **request.message})
+                            **({"keep_runs": True} if self._keep_runs else {}), **request.message})
             body = b'%b,"finished":[%b]}' % (head[:-1], b",".join(one for _, one in request.batch))
             wait = request.message.get("wait_ms", 0) / 1000 if is_watched else 5
             response = await send("POST", f"/turns{self._query()}", body, wait, "turns")
@@ -362,15 +385,23 @@ class Worker:
                     raise
         is_first = not self._registration
         schema = {**self._schema, "previous": self._registration or None}
+        if self._app._workflows:
+            schema["live_runs"] = True
+        query = urlencode({"worker": self._name}) + ("&keep_runs=true" if self._keep_runs else "")
         while True:
             try:
-                response = await send("PUT", f"?{urlencode({'worker': self._name})}",
-                                      to_json(schema), 14 if is_first else 1, "registration")
+                response = await send("PUT", f"?{query}", to_json(schema), 14 if is_first else 1,
+                                      "registration")
                 break
             except Error as error:
-                # They only serve OpenAPI, and a node of an earlier release rejects them.
-                if error._status not in (400, 413) or not schema.pop("json_schemas", None):
+                # A node of an earlier release rejects both. The first only serves OpenAPI.
+                if not (error._status in (400, 413) and schema.pop("json_schemas", None)
+                        or error._status == 400 and error._is_from_node
+                        and schema.pop("live_runs", None)):
                     raise
+        self._has_live_runs = bool(response.get("live_runs"))
+        if is_first and not self._has_live_runs:
+            self._check_released_engine()
         self._registration = response["registration"]
         if "warning" in response:
             log.warning("%s", response["warning"])
@@ -381,6 +412,19 @@ class Worker:
             log.info("serving version %d of %s through %s", self._app.version, self._app.name,
                      request.endpoint)
         return await post()
+
+    def _check_released_engine(self) -> None:
+        workflows = self._app._workflows.values()
+        cause = (f"version {self._app.version} of {self._app.name} uses the earlier workflow "
+                 "engine; at feature level 4, raising the version changes that")
+        options = [f'cancellation="stop" of {each.name}' for each in workflows
+                   if each._cancellation == "stop"] + ["keep_runs"] * self._keep_runs
+        if options:
+            error = Error("refused", f"{options[0]} needs live runs, but {cause}")
+            error._is_from_node = True
+            raise error
+        if workflows:
+            log.warning("%s", cause)
 
     def _on_error(self, request: _Request, error: Error) -> None:
         """Raises it only if it is the cluster's final verdict. A proxy may say anything."""
@@ -436,13 +480,15 @@ class Worker:
     def _on_superseded(self, why: str) -> None:
         if self._takes_work:
             log.warning("version %d of %s gets no more work: %s; running turns: %d",
-                        self._app.version, self._app.name, why, len(self._running))
+                        self._app.version, self._app.name, why,
+                        len(self._running) + len(self._runs.turns))
             self._take_no_more()
 
     async def _leave(self) -> None:
         self._collect()
-        for turn in list(self._running.values()):
-            self._outbox.waiting.append((turn, to_json({"id": turn.id, "results": []})))
+        for turn in [*self._running.values(), *self._alone.values(), *self._runs.close()]:
+            self._outbox.waiting.append((turn, turn.encoded() if isinstance(turn, RunTurn)
+                                         else to_json({"id": turn.id, "results": []})))
             self._cancel(turn.id)
         if self._is_removed or not self._registration:
             return
@@ -466,24 +512,32 @@ class Worker:
                     log.warning("%d turns will run again: %s", len(self._outbox.waiting), error)
 
     def _cancel(self, identifier: str) -> None:
+        self._alone.pop(identifier, None)
+        self._runs.cancel(identifier)
         turn = self._running.pop(identifier, None)
-        has_not_started = self._alone.pop(identifier, None) is not None
-        if turn is None or has_not_started or turn.is_done:
+        if turn is None or turn.is_done:
             return
         log.warning("%s was abandoned: it took too long, or another worker has finished it", turn)
         turn.is_done = True
         self._queued.discard(turn)
         with contextlib.suppress(RuntimeError):  # The program has closed its loop.
-            self._handler_loop.call_soon_threadsafe(lambda: turn.task and turn.task.cancel())
+            self.handler_loop.call_soon_threadsafe(lambda: turn.task and turn.task.cancel())
 
-    def _dispatch(self, turns: list[Turn]) -> None:
+    def _dispatch(self, turns: list[Turn | RunTurn], is_solo: bool = False) -> None:
         plain: list[Turn] = []
         others: list[Turn] = []
+        runs: list[RunTurn] = []
         for turn in turns:
-            (others if turn.needs_loop() else plain).append(turn)
+            if isinstance(turn, RunTurn):
+                runs.append(turn)
+            else:
+                self._running[turn.id] = turn
+                (others if turn.needs_loop() else plain).append(turn)
+        if runs:
+            self._runs.take(runs, is_solo)
         if others:
             self._queued.update(others)
-            self._handler_loop.call_soon_threadsafe(self._start_tasks, others)
+            self.handler_loop.call_soon_threadsafe(self._start_tasks, others)
         if plain:
             self._threads.submit(plain)
 
@@ -491,26 +545,47 @@ class Worker:
         self._is_announced = False
         while self._ended:
             turn = self._ended.popleft()
-            if self._running.pop(turn.id, None):
+            if self._running.pop(turn.id, None) or self._runs.turns.pop(turn.id, None):
                 self._outbox.add(turn)
 
     # These run on the pool's threads and on the handlers' loop.
+
+    def submit(self, jobs: Iterable[Job]) -> None:
+        self._threads.submit(jobs)
+
+    def finish(self, turn: RunTurn) -> None:
+        self._ended.append(turn)
+
+    def room(self) -> int:
+        return self._concurrency - len(self._running)
+
+    def starts_attempts(self) -> bool:
+        return self._takes_work and not (self._alone or self._is_blocked or self._is_solo())
+
+    def _run_job(self, job: Turn | Job) -> None:
+        following = []
+        if isinstance(job, Turn):
+            self._run_plain(job)
+        else:
+            following = job()
+        if self._ended and not self._threads.waiting and not self._is_announced:
+            self._is_announced = True
+            self._announce()
+        if following:
+            self._threads.follow(following)
 
     def _run_plain(self, turn: Turn) -> None:
         turn.run_plain()
         if not turn.is_done:
             self._queued.add(turn)
             with contextlib.suppress(RuntimeError):
-                self._handler_loop.call_soon_threadsafe(self._start_tasks, [turn])
+                self.handler_loop.call_soon_threadsafe(self._start_tasks, [turn])
         else:
             self._ended.append(turn)
-        if self._ended and not self._threads.waiting and not self._is_announced:
-            self._is_announced = True
-            self._announce()
 
     def _start_tasks(self, turns: list[Turn]) -> None:
         for turn in turns:
-            turn.task = self._handler_loop.create_task(self._run_async(turn))
+            turn.task = self.handler_loop.create_task(self._run_async(turn))
 
     async def _run_async(self, turn: Turn) -> None:
         try:
@@ -524,8 +599,8 @@ class Worker:
         self._ended.append(turn)
         if not self._is_announced:
             self._is_announced = True
-            self._handler_loop.call_soon(self._announce)  # After the other tasks that are ready.
+            self.handler_loop.call_soon(self._announce)  # After the other tasks that are ready.
 
     def _announce(self) -> None:
         with contextlib.suppress(RuntimeError):  # The worker has stopped.
-            self._loop.call_soon_threadsafe(self._changed.set)
+            self.loop.call_soon_threadsafe(self._changed.set)

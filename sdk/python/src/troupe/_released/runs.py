@@ -1,146 +1,38 @@
 """A workflow run as an actor: records what arrives, runs a pass, and starts the new steps."""
 
-import dataclasses
-import inspect
 import math
-import re
-from collections.abc import Callable, Coroutine, Sequence
-from datetime import timedelta
-from functools import cached_property
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic, ParamSpec, TypeVar
+from collections.abc import Callable
+from typing import Any
 
 from pydantic_core import from_json, to_json
 
-from . import _journal, _run_views
-from ._actors import ActorType, Handler, internal, response, signature_of
-from ._context import Context, Response
-from ._errors import CodedReject, Reject, bounded, log, misdeclared
-from ._journal import BYTES_MAX, Entry, Journal, arrive, digest, tag_of
-from ._replay import Outcome, Pass
-from ._steps import StepActor
-from ._values import VOID, Codec, Field, fields_of, is_struct, same
-from ._workflow import Workflow
+from .._context import Context, Response
+from .._errors import CodedReject, Reject, bounded, log
+from .._workflow_types import RunFields, WorkflowEvent, WorkflowSteps, WorkflowType
+from . import journal as _journal
+from . import views
+from .journal import BYTES_MAX, Entry, Journal, arrive, digest, tag_of
+from .replay import Outcome, Pass
 
-if TYPE_CHECKING:
-    from ._app import App
-
-P = ParamSpec("P")
-R = TypeVar("R", covariant=True)
 _SIGNALS_MAX = 1000
 _SIGNAL_BYTES_MAX = 512 << 10
 # One handler starts steps up to this size, and a timer starts the rest.
 _STARTED_BYTES_MAX = 1 << 20
-_ROUTES = ("start", "cancel", "resume", "status", "steps")
 
 
-@dataclasses.dataclass
-class WorkflowEvent:
-    phase: str = ""
-    error: str = ""
-
-
-class WorkflowType(Generic[P, R]):
-    """What `@app.workflow` makes of a function. Pass it to `Client.workflow`, `Workflow.child`
-    or `Context.start`."""
-
-    def __init__(self, app: "App", function: Callable[..., Any], name: str,
-                 signals: Sequence[type], step_timeout: timedelta) -> None:
-        if not inspect.iscoroutinefunction(function):
-            raise misdeclared(function, "a workflow must be an async function")
-        self.name = name
-        self.__doc__ = function.__doc__
-        self._app = app
-        self._function = function
-        self._signals: dict[type, str] = {}
-        for kind in signals:
-            route = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", kind.__name__).lower()
-            if not is_struct(kind):
-                raise misdeclared(function, f"the signal {kind.__name__} must be a dataclass or "
-                                            "a Pydantic model")
-            if route in (*_ROUTES, *self._signals.values()) or route.startswith("troupe_"):
-                raise misdeclared(function, f"the name of the signal {route} is taken")
-            self._signals[kind] = route
-        self._runs = _RunType(self)
-        self._steps = ActorType(app.name, app._known, type(name, (StepActor,), {"workflow": self}),
-                                f"{name}_step", timeout=step_timeout)
-
-    @cached_property
-    def _signature(self) -> tuple[list[Field], Codec]:
-        return signature_of(self._function, self._app._known, ("w: troupe.Workflow",))
-
-    @property
-    def _result(self) -> Codec:
-        return self._signature[1]
-
-    @property
-    def _start(self) -> Handler:
-        return self._runs.handlers["start"]
-
-    def _input(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
-        return self._start.message(args, kwargs)
-
-    def _call(self, current: Pass) -> Coroutine[Any, Any, Any]:
-        function: Callable[..., Coroutine[Any, Any, Any]] = self._function
-        params = self._start.params
-        return function(Workflow(current),
-                        **params.decode(params.with_defaults(current.journal["input"])))
-
-    def _signal_name(self, kind: type) -> str:
-        if kind not in self._signals:
-            raise TypeError(f"{kind.__name__} is not a signal of {self.name}; list it in "
-                            "@app.workflow(signals=[...])")
-        return self._signals[kind]
-
-    def _signal(self, signal: object) -> tuple[str, dict[str, Any]]:
-        name = self._signal_name(type(signal))
-        return name, self._app._known.struct(type(signal)).encode(signal)
-
-
-class _RunType(ActorType):
-    def __init__(self, workflow: WorkflowType[Any, Any]) -> None:
-        app = workflow._app
-        super().__init__(app.name, app._known,
-                         type(workflow.name, (RunActor,), {"workflow": workflow}), workflow.name,
-                         event=WorkflowEvent, indexes=["phase"])
-        self._options["is_workflow"] = True
+class RunActor(RunFields):
+    def __init__(self, workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> None:
         self._workflow = workflow
+        self.__dict__.update(fields)
 
-    def decode_response(self, requested: Handler, value: Any) -> Any:
-        """The journal takes it as it is, and awaiting the step reports what does not fit."""
-        return value
+    def status(self, c: Context) -> Any:
+        return views.read_status(self, self._workflow._status)
 
-    def _declare_handlers(self) -> list[Handler]:
-        known, workflow = self._known, self._workflow
-
-        def signal(kind: type, name: str) -> Handler:
-            def queue(run: RunActor, c: Context, /, **_: Any) -> None:
-                codec = known.validating.struct(kind)
-                try:
-                    value = codec.decode(c._item["params"])
-                except ValueError as error:
-                    raise CodedReject("invalid_argument", str(error)) from None
-                run.queue(c, name, codec.encode(value))
-            return Handler(name, "api", queue, known, fields_of(kind), VOID)
-
-        return [
-            *super()._declare_handlers(),
-            Handler("start", "api", RunActor.start, known, workflow._signature[0], VOID),
-            Handler("cancel", "api", RunActor.cancel, known, [], VOID),
-            Handler("resume", "api", RunActor.resume, known, [], VOID),
-            *_run_views.queries(known, workflow.name, workflow._result),
-            *(signal(kind, name) for kind, name in workflow._signals.items()),
-        ]
-
-
-class RunActor:
-    workflow: ClassVar[WorkflowType[..., Any]]
-    phase: str = ""
-    version: Annotated[int, Codec("uint32", same, int)] = 0
-    error: str = ""
-    journal: str = ""
+    def steps(self, c: Context, **page: int) -> WorkflowSteps:
+        return views.read_steps(self, page["from"], page["limit"])
 
     def start(self, c: Context, /, **values: Any) -> None:
-        start = self.workflow._start
+        start = self._workflow._start
         given = start.params.encode(values)
         if not self.phase:
             self._begin(c, given, {})
@@ -150,7 +42,13 @@ class RunActor:
         if digest(start.upgrade(first)) != digest(start.upgrade(given)):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
-    def queue(self, c: Context, name: str, value: Any) -> None:
+    def signal(self, c: Context, kind: type, /, **_: Any) -> None:
+        codec = self._workflow._app._known.validating.struct(kind)
+        try:
+            decoded = codec.decode(c._item["params"])
+        except ValueError as error:
+            raise CodedReject("invalid_argument", str(error)) from None
+        name, value = self._workflow._signals[kind], codec.encode(decoded)
         journal = self._unfinished(c)
         signals = journal["signals"]
         signals.append({"name": name, "value": value, "arrived": arrive(journal, _now(c))})
@@ -169,14 +67,14 @@ class RunActor:
             if child.get("unsent"):
                 child["cancelled"] = True
             else:
-                _send(c, child, "troupe_cancel_child", {"tag": tag})
+                _cancel_child(c, child, tag)
         self._continue(c, journal, lambda _: True)
 
     def resume(self, c: Context) -> None:
         journal = self._unfinished(c)
         journal.pop("wake", None)  # An operator may have cancelled the timer,
         for tag, child in _pending_children(journal):  # deleted a child or purged its result.
-            if not child.get("unsent"):
+            if not child.get("unsent") and not child.get("live"):
                 _send(c, child, "troupe_check_child", {"tag": tag})
         if self.phase == "running":
             self._continue(c, journal)
@@ -191,7 +89,6 @@ class RunActor:
             current = self._pass(c, current.journal)
         self._conclude(c, current)
 
-    @response
     def troupe_response(self, c: Context, outcome: Response[Any]) -> None:
         journal, entry = self._pending(outcome.note)
         if entry is None:
@@ -202,7 +99,7 @@ class RunActor:
             # The actor of an effect rejects nothing, so its attempts were lost.
             if entry["kind"] == "effect" or outcome.error.code == "outcome_unknown":
                 result["uncertain"] = True
-        elif entry["kind"] == "child":
+        elif entry["kind"] == "child" and not entry.get("live"):
             return  # It has started, and reports its end later.
         elif entry["kind"] == "effect":
             result = from_json(outcome.result())
@@ -210,29 +107,25 @@ class RunActor:
             result = {"value": outcome.result()}
         self._record(c, journal, entry, result)
 
-    @internal
     def troupe_child_ended(self, c: Context, tag: str, result: str) -> None:
         journal, entry = self._pending(tag)
         if entry is not None:
             self._record(c, journal, entry, from_json(result))
 
-    @internal
     def troupe_start_child(self, c: Context, tag: str, input: str) -> None:
         if self.phase:
             raise Reject(f"{self._name(c)} already exists; give the child another key")
-        start = self.workflow._start
+        start = self._workflow._start
         try:
             values = start.validate(from_json(input))
         except ValueError as error:
             raise Reject(str(error)) from None
         self._begin(c, start.params.encode(values), {"parent": _parent(c, tag)})
 
-    @internal
     def troupe_cancel_child(self, c: Context, tag: str) -> None:
         if self._is_unfinished and _journal.read(self.journal).get("parent") == _parent(c, tag):
             self.cancel(c)
 
-    @internal
     def troupe_check_child(self, c: Context, tag: str) -> None:
         journal = _journal.read(self.journal)
         if journal.get("parent") != _parent(c, tag):
@@ -240,7 +133,6 @@ class RunActor:
         elif not self._is_unfinished:
             self._report_end(c, journal)
 
-    @internal
     def troupe_wake(self, c: Context) -> None:
         """For the earliest sleep, the first pass after a restart, unsent steps or the deletion."""
         journal = _journal.read(self.journal)
@@ -259,7 +151,7 @@ class RunActor:
         return self.phase in ("running", "stuck")
 
     def _name(self, c: Context) -> str:
-        return f"run {self.workflow.name}/{c.key}"
+        return f"run {self._workflow.name}/{c.key}"
 
     def _unfinished(self, c: Context) -> Journal:
         if not self._is_unfinished:
@@ -308,7 +200,7 @@ class RunActor:
     def _pass(self, c: Context, journal: Journal) -> Pass:
         """Continue with its `journal`, which is as before if the pass must have no effect."""
         before = to_json(journal)
-        current = Pass(self.workflow, c.key, self.version, journal, _now(c)).run()
+        current = Pass(self._workflow, c.key, self.version, journal, _now(c)).run()
         # A restart replaces the journal, so it is the way out of a full one.
         is_restarted = current.outcome is Outcome.RESTARTED
         kept = ([journal["signals"], journal.get("first", journal["input"])] if is_restarted
@@ -333,7 +225,7 @@ class RunActor:
                 journal.pop("cancel", None)
             journal.setdefault("first", journal["input"])
             journal.update({"id": digest(journal["id"]), "began": _now(c), "steps": [], "logged": 0,
-                            "input": self.workflow._start.params.with_defaults(current.value)})
+                            "input": self._workflow._start.params.with_defaults(current.value)})
             self.version = c.version
         elif current.outcome is not Outcome.WAITING and has_started_all:
             journal["ended"] = _now(c)
@@ -393,14 +285,18 @@ class RunActor:
                 replayed["cancel"] = journal["cancel"]
             # With the arguments, because a run that is restored may take another path.
             key = digest(tag, entry["name"], entry.get("args"))
-            action = c._send(self.workflow._steps.name, key, "run", {
+            action = c._send(self._workflow._steps.name, key, "run", {
                 "key": c.key, "version": self.version, "journal": to_json(replayed).decode(),
                 "number": number})
         elif entry["kind"] == "child":
-            action = _send(c, entry, "troupe_start_child",
-                           {"tag": tag, "input": to_json(entry["args"]).decode()})
+            if c._turn.get("has_live_runs"):
+                entry["live"] = True
+                action = _send(c, entry, "troupe_run_child", entry["args"])
+            else:
+                action = _send(c, entry, "troupe_start_child",
+                               {"tag": tag, "input": to_json(entry["args"]).decode()})
             if entry.pop("cancelled", False):
-                _send(c, entry, "troupe_cancel_child", {"tag": tag})
+                _cancel_child(c, entry, tag)
         else:
             action = _send(c, entry, entry["name"], entry["args"])
         if entry["kind"] != "send":
@@ -424,6 +320,13 @@ def _sleeping(journal: Journal) -> list[Entry]:
 def _pending_children(journal: Journal) -> list[tuple[str, Entry]]:
     return [(tag_of(journal, number), entry) for number, entry in enumerate(journal["steps"], 1)
             if entry["kind"] == "child" and "ended" not in entry]
+
+
+def _cancel_child(c: Context, child: Entry, tag: str) -> None:
+    if child.get("live"):
+        _send(c, child, "troupe_run_cancel", {"tag": f"troupe_response:{tag}"})
+    else:
+        _send(c, child, "troupe_cancel_child", {"tag": tag})
 
 
 def _parent(c: Context, tag: str) -> list[str]:

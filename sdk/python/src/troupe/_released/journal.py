@@ -29,6 +29,7 @@ class Entry(TypedDict, total=False):
     error: str
     uncertain: bool
     abandoned: bool  # A deadline that is no longer needed.
+    live: bool  # A child that is a live run.
     unsent: bool  # Its message does not exist yet.
     cancelled: bool  # A child that is cancelled as soon as it has started.
 

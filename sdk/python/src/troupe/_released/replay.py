@@ -7,22 +7,25 @@ higher numbers, so every later pass decides the same.
 
 import copy
 import enum
+import functools
 import inspect
 import math
+import random
 import traceback
 import types
-from collections.abc import Callable, Coroutine, Generator
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar
 
-from ._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded, describe,
-                      locate, log)
-from ._journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
-from ._values import LOST, VOID, Codec, Mismatch, is_replaying, milliseconds, same, time_ms
-
-if TYPE_CHECKING:
-    from ._runs import WorkflowType
+from .. import _steps
+from .._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded, describe,
+                       locate, log, needs_live_runs)
+from .._steps import Command, Effect
+from .._values import (LOST, VOID, Codec, Mismatch, encode_untyped, is_replaying, milliseconds,
+                       same, time_ms, upgrade_untyped)
+from .._workflow import Workflow
+from .._workflow_types import WorkflowType
+from .journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
 
 S = TypeVar("S", bound="Step[Any]")
 T = TypeVar("T", covariant=True)
@@ -45,34 +48,7 @@ class _PassEnded(BaseException):
     """Unwinds the function. Not an Exception, so that `except Exception` lets it through."""
 
 
-@dataclass
-class Effect:
-    """The arguments of `Workflow.run`."""
-
-    function: Callable[..., Any]
-    args: tuple[Any, ...]
-    result: Codec
-    retries: int | None
-    delay_min: timedelta
-    delay_max: timedelta
-    period: timedelta
-
-    def mismatch(self) -> str:
-        """Why the function cannot take the arguments; empty if it can, or if that is unknown."""
-        try:  # A decorator may supply arguments of the function that it wraps.
-            signature = inspect.signature(self.function, follow_wrapped=False)
-        except (TypeError, ValueError):  # Many built-in functions have none.
-            return ""
-        try:
-            signature.bind(*self.args)
-        except TypeError as error:
-            return str(error)
-        return ""
-
-
-class Step(Generic[T]):
-    """Work that has started. Await it for its result."""
-
+class Step(_steps.Step[T]):
     def __init__(self, current: "Pass", entry: Entry, result: Codec) -> None:
         self._pass = current
         self._entry = entry
@@ -104,7 +80,6 @@ class Step(Generic[T]):
         return value
 
     async def within(self, timeout: timedelta) -> T:
-        """Waits for the result, or raises StepTimeout."""
         deadline = self._pass.sleep("deadline", timeout)
         try:
             if await self._pass.wait([self, deadline]) is deadline:
@@ -113,11 +88,14 @@ class Step(Generic[T]):
             self._pass.abandon(deadline._entry)
         return await self
 
+    def _add_undo(self, action: Any, args: tuple[Any, ...], kwargs: Any) -> None:
+        raise needs_live_runs("undo")
+
 
 class Pass:
     """Changes `journal`. With `wanted`, it only finds the Effect of that step."""
 
-    def __init__(self, workflow: "WorkflowType[..., Any]", key: str, version: int,
+    def __init__(self, workflow: WorkflowType[..., Any], key: str, version: int,
                  journal: Journal, now_ms: int, wanted: int = 0) -> None:
         self.workflow = workflow
         self.key = key
@@ -135,6 +113,7 @@ class Pass:
         self._wanted = wanted
         self._last_consumed = 0
         self._logged = 0
+        self._random: random.Random | None = None
         self._has_returned = False
 
     def run(self) -> "Pass":
@@ -142,7 +121,9 @@ class Pass:
         self.journal["waiting"] = []
         token = is_replaying.set(True)
         try:
-            self._drive(self.workflow._call(self))
+            params = self.workflow._start.params
+            given = params.decode(params.with_defaults(self.journal["input"]))
+            self._drive(self.workflow._function(Workflow(self), **given))
         except (StepFailed, Reject) as error:
             self._decide(Outcome.FAILED, str(error))
         except BaseException as error:  # Even sys.exit(): a failed handler would lose its item.
@@ -239,6 +220,44 @@ class Pass:
             effect.args = copy.deepcopy(effect.args)
             self.end(Outcome.FOUND, effect)
         return step
+
+    def now_ms(self) -> int:
+        return self.time_ms
+
+    def generator(self) -> random.Random:
+        self._random = self._random or random.Random(self.journal["id"])
+        return self._random
+
+    def is_near_limit(self) -> NoReturn:
+        raise needs_live_runs("w.should_restart")
+
+    def shielded(self) -> NoReturn:
+        raise needs_live_runs("w.shielded")
+
+    def effect(self, name: str, effect: Effect) -> Step[Any]:
+        for option in ("timeout", "at_most_once", "limit"):
+            if getattr(effect, option):
+                raise needs_live_runs(f"the option {option}")
+        entry: Entry = {"kind": "effect", "name": name}
+        if effect.args:
+            entry["args"] = encode_untyped(effect.args)
+        return self.start(entry, effect.result(), functools.partial(upgrade_untyped, effect.args),
+                          effect)
+
+    def command(self, command: Command) -> Step[Any]:
+        given = self.arguments(lambda: command.handler.message(command.args, command.kwargs))
+        return self.start({"kind": command.kind, "name": command.name,
+                           "to": f"{command.type}/{command.key}", "args": given},
+                          command.result, command.handler.upgrade)
+
+    def signal(self, name: str, codec: Codec) -> Step[Any]:
+        return self.start({"kind": "signal", "name": name}, codec)
+
+    def race(self, steps: Sequence[Step[Any]]) -> Awaitable[Step[Any]]:
+        return self.wait(list(steps))
+
+    def restart(self, given: dict[str, Any]) -> NoReturn:
+        self.end(Outcome.RESTARTED, given)
 
     def sleep(self, name: str, until: timedelta | datetime) -> Step[None]:
         due = time_ms(until) if isinstance(until, datetime) else self._now_ms + milliseconds(until)

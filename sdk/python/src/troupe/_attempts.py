@@ -1,0 +1,85 @@
+"""What a step's function knows about the attempt that runs it."""
+
+import asyncio
+import contextlib
+import threading
+from collections.abc import Callable, Iterator
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from typing import Any
+
+from ._errors import needs_live_runs
+from ._values import seconds
+
+
+class Link:
+    """Connects an attempt with its run. Any thread may use it."""
+
+    def __init__(self) -> None:
+        self.is_cancelled = False
+        self._listeners: list[Callable[[], object]] = []
+
+    def cancel(self) -> None:
+        self.is_cancelled = True
+        for listener in self._listeners[:]:
+            with contextlib.suppress(RuntimeError):  # Its event loop has closed.
+                listener()
+
+    @contextlib.contextmanager
+    def listening(self, listener: Callable[[], object]) -> Iterator[None]:
+        self._listeners.append(listener)
+        try:
+            if self.is_cancelled:
+                listener()
+            yield
+        finally:
+            self._listeners.remove(listener)
+
+    def publish(self, value: object) -> None:
+        raise needs_live_runs("publish")
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """One run of a step's function."""
+
+    key: str  # The same for every attempt of this step. Pass it to external systems.
+    number: int
+    deadline: datetime
+    traceparent: str | None
+    undone_key: str = ""  # In an undo step: the key of the `w.run` step that it undoes.
+    result: Any = None  # In an undo step: the undone step's result, or None if that is unknown.
+    _link: Link = field(default_factory=Link, repr=False, compare=False)
+
+    @property
+    def cancelled(self) -> bool:
+        """Whether it should stop, after a cancellation, a termination or its timeout."""
+        return self._link.is_cancelled
+
+    def wait_cancelled(self, timeout: timedelta | None = None) -> bool:
+        """Blocks a plain function until `cancelled` is true or the timeout ends, and returns it."""
+        event = threading.Event()
+        with self._link.listening(event.set):
+            return event.wait(None if timeout is None else seconds(timeout, "timeout"))
+
+    async def until_cancelled(self) -> None:
+        """Returns once `cancelled` is true."""
+        event, loop = asyncio.Event(), asyncio.get_running_loop()
+        with self._link.listening(lambda: loop.call_soon_threadsafe(event.set)):
+            await event.wait()
+
+    def publish(self, value: object) -> None:
+        """Sends a value, such as progress, to the run's watchers. It is not stored."""
+        self._link.publish(value)
+
+
+current: ContextVar[Attempt] = ContextVar("troupe.attempt")
+
+
+def attempt() -> Attempt:
+    """The current attempt, inside a function that `Workflow.run` runs."""
+    try:
+        return current.get()
+    except LookupError:
+        raise RuntimeError("troupe.attempt() works only in a function given to w.run") from None

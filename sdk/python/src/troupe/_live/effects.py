@@ -1,0 +1,190 @@
+"""Runs the attempts of effects, and decides what follows each."""
+
+import asyncio
+import contextlib
+import contextvars
+import random
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from datetime import timedelta
+from functools import cached_property
+from inspect import isawaitable, iscoroutinefunction
+from typing import TYPE_CHECKING, Any
+
+from pydantic_core import to_json
+
+from .._attempts import Attempt, Link
+from .._attempts import current as current_attempt
+from .._errors import Reject, Retry, bounded, describe, log
+from .._steps import LATENESS_MAX, Effect
+from .._values import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
+from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
+from .snapshots import Scopes
+
+if TYPE_CHECKING:
+    from .run import LiveRun
+
+_RESULT_BYTES_MAX = 1 << 20
+_EVENT_BYTES_MAX = 1 << 16
+_TIMEOUTS_MAX = 5
+
+
+@dataclass
+class Plan:
+    """Everything that an attempt needs, as it was when the function started the effect."""
+
+    effect: Effect
+    result: Codec
+    scopes: Scopes
+    now_ms: int
+    key: str = ""
+    undone_key: str = ""
+    undone_result: Callable[[], Any] | None = None
+
+
+def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
+    """Why an effect that is not running gets no further attempt; empty if it does."""
+    if entry.is_stopped:
+        return f"its retries were ended{entry.error and ' after: '}{entry.error}"
+    if entry.is_lost and plan.effect.at_most_once:
+        return "its worker was lost, and the step has at_most_once"
+    if now_ms - entry.began_ms > milliseconds(plan.effect.retry_period + LATENESS_MAX):
+        return "the step waited too long for a worker"
+    return ""
+
+
+class Execution(Link):
+    """One attempt. It runs on a pool thread or on the handlers' loop, and reports to its run."""
+
+    def __init__(self, run: "LiveRun", entry: Entry, plan: Plan, timeout_ms: int,
+                 place: int) -> None:
+        super().__init__()
+        self.run = run
+        self.entry = entry
+        self.plan = plan
+        self.timeout_ms = timeout_ms
+        self.place = place  # It may begin once this many records of its owner have committed.
+        self.number = entry.attempts + 1
+        self.deadline: float | None = None  # Once it has begun.
+        self.is_async = iscoroutinefunction(plan.effect.function)
+        self.is_over = False  # Its outcome no longer counts.
+        self.task: asyncio.Task[None] | None = None
+        self.variables = contextvars.Context()
+        self._pending: Awaitable[Any] | None = None
+
+    def __str__(self) -> str:
+        return f"step {self.entry.record['name']} of {self.run}"
+
+    @cached_property
+    def generator(self) -> random.Random:
+        return random.Random(self.plan.key)
+
+    @property
+    def has_run_code(self) -> bool:
+        return self._pending is not None
+
+    def begin(self) -> None:
+        self.deadline = time.monotonic() + self.timeout_ms / 1000
+
+    def abort(self) -> None:
+        """Thread-safe. A plain function cannot be stopped, but can ask whether it should."""
+        self.is_over = True
+        self.cancel()
+        if task := self.task:
+            with contextlib.suppress(RuntimeError):  # The program has closed its loop.
+                task.get_loop().call_soon_threadsafe(task.cancel)
+
+    def publish(self, value: object) -> None:
+        text = to_json(encode_untyped(value, is_sent=True))
+        if len(text) > _EVENT_BYTES_MAX:
+            raise ValueError(f"an event has up to {_EVENT_BYTES_MAX} bytes, not {len(text)}")
+        self.run.publish(self, text.decode())
+
+    def run_plain(self) -> bool:
+        """Returns whether it has ended. Otherwise it continues in `run_async`."""
+        if self.is_over:
+            return True
+        try:
+            value = self.variables.run(self._call)
+        except BaseException as error:
+            self._failed(error)
+            return True
+        if isawaitable(value):
+            self._pending = value
+            return False
+        self._returned(value)
+        return True
+
+    async def run_async(self) -> None:
+        if self.is_over:
+            return
+        try:
+            value = await (self._pending or self._call())
+        except BaseException as error:  # Also a CancelledError of its own.
+            self._failed(error)
+        else:
+            self._returned(value)
+
+    def _call(self) -> Any:
+        plan = self.plan
+        function, args = plan.scopes.snapshot(plan.effect.function, plan.effect.args)
+        current_attempt.set(Attempt(
+            plan.key, self.number, from_time_ms(self.run.now_ms() + self.timeout_ms),
+            self.run.traceparent, plan.undone_key,
+            plan.undone_result() if plan.undone_result else None, self))
+        return function(*args)
+
+    def _returned(self, value: Any) -> None:
+        try:
+            text = to_json(self.plan.result.encode(value))
+            if len(text) > _RESULT_BYTES_MAX:
+                raise Mismatch(f"it has {len(text)} bytes as JSON, and the limit is 1 MiB")
+        except Exception as error:
+            self._end("uncertain", error=bounded(f"the result of {self} does not fit: {error}"))
+        else:
+            self._end("completed", text=text.decode())
+
+    def _failed(self, error: BaseException) -> None:
+        if isinstance(error, Reject):
+            self._end("failed", error=bounded(str(error)))
+            return
+        if not self.is_over:
+            log.warning("attempt %d of %s failed", self.number, self, exc_info=error)
+        effect = self.plan.effect
+        age = timedelta(milliseconds=self.run.now_ms() - self.entry.began_ms)
+        is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
+        if is_ordinary and effect.has_retry(self.number, age):
+            self._retry(describe(error),
+                        error.after if isinstance(error, Retry) else effect.delay(self.number))
+        else:
+            self._end("uncertain", error=describe(error))
+
+    def time_out(self) -> None:
+        error = f"{TIMED_OUT} after {timedelta(milliseconds=self.timeout_ms)}"
+        log.warning("attempt %d of %s was abandoned: %s", self.number, self, error)
+        if self.plan.effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
+            self._end("uncertain", error=error)
+        else:
+            self._retry(error, timedelta(0))
+        self.abort()
+
+    def give_back(self) -> None:
+        self._retry(f"{NOT_BEGUN}, because the worker's event loop was blocked", timedelta(0))
+
+    def _end(self, state: str, **members: str) -> None:
+        self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))
+
+    def _retry(self, error: str, pause: timedelta) -> None:
+        def record(journal: Journal) -> None:
+            if self.entry.is_stopped and not error.startswith(NOT_BEGUN):
+                journal.end(self.entry, "uncertain", self.run.now_ms(), error=error)
+            else:
+                journal.fail(self.entry, error, milliseconds(pause))
+
+        self._report(record)
+
+    def _report(self, record: Callable[[Journal], None]) -> None:
+        if not self.is_over:
+            self.is_over = True
+            self.run.report(self, record)

@@ -1,0 +1,27 @@
+"""Decides what an exception that leaves a workflow's function means for its run."""
+
+import asyncio
+
+from .._errors import Reject, RunCancelled, StepFailed, StepUncertain
+
+
+def leaves(error: BaseException) -> list[BaseException]:
+    """Of the exception group that a task group raises. Python 3.10 has no class for it."""
+    if any(base.__name__ == "BaseExceptionGroup" for base in type(error).__mro__):
+        return [leaf for each in getattr(error, "exceptions") for leaf in leaves(each)]
+    return [error]
+
+
+def fails_run(error: BaseException) -> bool:
+    """Any other exception makes it stuck."""
+    if isinstance(error, StepFailed):
+        return not error._is_bug
+    # As `within` does, `asyncio.timeout` and `wait_for` fail the run.
+    return isinstance(error, (Reject, RunCancelled)) or (
+        isinstance(error, asyncio.TimeoutError)
+        and isinstance(error.__cause__, asyncio.CancelledError))
+
+
+def is_outcome(error: BaseException) -> bool:
+    """Whether it comes from a step, rather than from a bug in the function."""
+    return fails_run(error) or isinstance(error, (StepFailed, StepUncertain))

@@ -1,0 +1,677 @@
+"""Runs a workflow's function against its journal. Does no I/O, and one thread uses it at a time.
+
+The function's state depends only on the deliveries that it has had, and on their order. So nothing
+here that the function can observe may depend on a result before its delivery.
+"""
+
+import asyncio
+import contextvars
+import copy
+import inspect
+import itertools
+import random
+import traceback
+import types
+from collections.abc import Callable, Coroutine, Generator, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from datetime import datetime, timedelta
+from typing import Any, NoReturn
+
+from pydantic_core import to_json
+
+from .._attempts import current as current_attempt
+from .._errors import Cancelled, RunCancelled, StepFailed, bounded, describe, locate, log
+from .._steps import Command, Effect, Step
+from .._turn import check_size
+from .._values import VOID, Codec, Mismatch, encode_untyped, is_replaying, milliseconds, time_ms
+from .._workflow import Workflow
+from .._workflow_types import WorkflowType
+from . import endings
+from .arrivals import Arrivals
+from .checks import canonical, digest
+from .effects import Execution, Plan
+from .journal import Entry, Journal, Record, label
+from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
+from .snapshots import Scopes
+from .steps import CANCELLED, LiveStep, Watcher
+
+_SHOWN_BYTES_MAX = 4096
+_CANCELLED_ERRORS_MAX = 100
+_DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
+_IDENTITY = ("do", "name", "type", "key", "check")
+_REPLAYING = contextvars.Context()
+_REPLAYING.run(is_replaying.set, True)
+
+
+class Function:
+    """The `Engine` of a live run, and the `Owner` of its loop."""
+
+    def __init__(self, workflow: WorkflowType[..., Any], key: str, version: int, seed: str,
+                 journal: Journal, clock: Callable[[], int]) -> None:
+        self.workflow = workflow
+        self.key = key
+        self.version = version
+        self.end: Record | None = None  # `end` or `restart`. Nothing starts after it.
+        self.cause: BaseException | None = None
+        self.has_diverged = False
+        self.effects = 0  # That are pending.
+        self._seed = seed
+        self._journal = journal
+        self._clock = clock
+        self._loop = RunLoop(self)
+        self._arrivals = Arrivals(journal)
+        self._scopes = Scopes()
+        self._time_ms: int = journal.start["time_ms"]
+        self._steps = 0
+        self._orders = itertools.count(1)
+        self._is_repeating = not journal.is_new
+        self._random: random.Random | None = None
+        self._is_near_limit = False
+        self._undos: list[tuple[LiveStep[Any], Callable[[], LiveStep[Any]]]] = []
+        self._unread: list[Task] = []
+        self._interruptible: dict[asyncio.Future[Any], None] = {}
+        self._stops = False  # The rule for cancellation.
+        self._is_cancelled = False  # Only with that rule, as are the following.
+        self._in_flight: set[LiveStep[Any]] = set()
+        self._held: list[Callable[[], object]] = []  # Until no step is in flight.
+        self._has_raised_cancelled = False
+        self._cancelled_errors = 0
+
+    # The run calls these.
+
+    def replay(self) -> None:
+        journal = self._journal
+        if journal.is_new and self.workflow._cancellation == "stop":
+            self._set_options(cancellation="stop")
+        self._stops = journal.options.get("cancellation") == "stop"
+        if self._read_input():
+            self._spawn(self._main())
+        while journal.deliveries and not self.end:
+            delivery = journal.deliveries.popleft()
+            if "is_void" not in delivery:
+                self._deliver(delivery, delivery.get("taken"))
+        self._is_repeating = False
+        if self._steps < journal.recorded_steps:
+            missed = journal.entries[self._steps + 1]
+            self._diverge(f"it did not reach {missed}")
+
+    def deliver_next(self) -> bool:
+        """Returns whether there was an arrival for the function."""
+        if self.end:
+            return False
+        arrival = self._arrivals.choose(self._stops, bool(self._interruptible))
+        if arrival is None:
+            if not self._arrivals.watched:
+                self._stick(f"{ONLY_STEPS}; no step can end this wait{self._loop.place()}")
+            return False
+        _, step, record = arrival
+        delivery: Record = {"kind": "deliver"}
+        if record:
+            delivery["record"] = record["number"]
+            self._journal.take(record["number"])
+            if step and not self._validate_signal(step, record):
+                step = None
+        if step:
+            delivery["step"] = step._entry.number
+        arrived = record or step and step._entry.result or {}
+        delivery["time_ms"] = max(self._time_ms, arrived["time_ms"])
+        written = len(self._journal.unconfirmed)
+        self._journal.write(delivery)
+        self._deliver(delivery, record)
+        if self.is_stuck:
+            self._keep_sleeps(written)
+        return True
+
+    def offer(self, step: LiveStep[Any]) -> None:
+        self._arrivals.offer(step)
+
+    @property
+    def is_stuck(self) -> bool:
+        return self.end is not None and self.end.get("phase") == "stuck"
+
+    def drop(self) -> None:
+        self._loop.unwind()
+
+    # Deliveries.
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
+        _REPLAYING.copy().run(self._loop.create_task, work)
+        self._run()
+
+    def _deliver(self, delivery: Record, taken: Record | None) -> None:
+        self._time_ms = delivery["time_ms"]
+        if "step" in delivery:
+            entry = self._journal.entries.get(delivery["step"])
+            if entry is None or entry.step is None:
+                self._diverge(f"it did not reach {entry or 'a recorded step'}")
+                return
+            if taken:
+                entry.position = taken["position"]
+                entry.result = {**taken, "state": "completed"}
+                if taken["number"] in self._journal.validated:
+                    entry.result["value"] = self._journal.validated.pop(taken["number"])
+            self._wake(entry.step)
+        elif taken and taken["kind"] == "near_limit":
+            self._is_near_limit = True
+        elif taken and taken["kind"] == "cancel":
+            if self._stops:
+                self._stop()
+            else:
+                self._interrupt()
+        self._run()
+
+    def _wake(self, step: LiveStep[Any]) -> None:
+        step._order = next(self._orders)
+        self._journal.entries.pop(step._entry.number, None)
+        self._in_flight.discard(step)
+        self._arrivals.wake(step)
+
+    def _run(self) -> None:
+        """Until all branches wait."""
+        loop = self._loop
+        loop.run_until_idle()
+        while self._held and not self._in_flight:
+            held, self._held = self._held, []
+            for release in held:
+                release()
+            loop.run_until_idle()
+        while loop.failed:
+            task = loop.failed.pop(0)
+            if not task.is_awaited:
+                self._check_branch(task)
+            elif task._log_traceback:  # `gather` and `wait` may read its exception later.
+                self._unread.append(task)
+        if not loop.is_open:
+            loop.unwind()
+            if not self.end:  # It has ignored the cancellation for too long.
+                self._loop = RunLoop(self)
+                self._spawn(self._conclude(_failure(CANCELLED)))
+
+    def _check_branch(self, task: Task) -> None:
+        if not task._log_traceback:  # Something has read its exception.
+            return
+        for error in endings.leaves(getattr(task, "_exception")):
+            if not endings.is_outcome(error):
+                self.crash(error)
+            elif not isinstance(error, RunCancelled):
+                self.log("a task has ended with %s", (describe(error),))
+
+    def _keep_sleeps(self, first: int) -> None:
+        """The exception has cancelled the sleeps of other branches. They count after `resume`."""
+        def is_kept(record: Record) -> bool:
+            entry = self._journal.entries.get(record.get("step", 0))
+            return not (record.get("state") == "abandoned" and entry
+                        and label(entry.record) == "sleep")
+
+        self._journal.unconfirmed[first:] = filter(is_kept, self._journal.unconfirmed[first:])
+
+    # Inputs and signals are validated once. The outcome is recorded if it differs from them.
+
+    def _set_options(self, **options: Any) -> None:
+        self._journal.options |= options
+        self._journal.write({"kind": "options", "text": to_json(options).decode()})
+
+    def _read_input(self) -> bool:
+        start, handler = self._journal.start, self.workflow._start
+        if "unreadable" in start:
+            self._stick(f"the input does not fit: {start['unreadable']}")
+        elif self._journal.is_new:
+            try:
+                valid = handler.params.encode(handler.validate(start["input"]))
+                if _differs(valid, start["input"], handler.params.upgrade):
+                    self._set_options(input=valid)
+            except (ValueError, OverflowError) as error:
+                self._decide(_failure(str(error)))
+            except BaseException as error:
+                self.crash(error)
+        return not self.end
+
+    def _validate_signal(self, step: LiveStep[Any], signal: Record) -> bool:
+        if "unreadable" in signal:
+            return True  # Reading it makes the run stuck.
+        kind = next(each for each, name in self.workflow._signals.items() if name == signal["name"])
+        codec, plain = self.workflow._app._known.validating.struct(kind), step._codec
+        try:
+            valid = codec.encode(codec.decode(signal["value"]))
+        except Exception as error:
+            log.error("%s %r ignores an invalid signal %s: %s", self.workflow.name, self.key,
+                      signal["name"], error)
+            return False
+        if _differs(valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
+            text = to_json({"signal": signal["number"], "value": valid}).decode()
+            self._journal.write({"kind": "options", "text": text})
+            signal["value"] = valid
+        return True
+
+    # The end.
+
+    async def _main(self) -> None:
+        try:
+            params = self.workflow._start.params
+            given: Any = self._journal.options.get("input", self._journal.start["input"])
+            value = await self.workflow._function(Workflow(self),
+                                                  **params.decode(params.with_defaults(given)))
+            end = self._completion(value)
+        except BaseException as error:  # Even sys.exit().
+            if not self._is_open():
+                return
+            errors = endings.leaves(error)
+            if bugs := [each for each in errors if not endings.fails_run(each)]:
+                self.crash(bugs[0])
+                return
+            self._has_raised_cancelled |= isinstance(errors[0], RunCancelled)
+            end = _failure(str(errors[0]) or describe(errors[0]))
+        if self._is_open():
+            await self._conclude(end)
+
+    def _completion(self, value: Any) -> Record:
+        try:
+            return _checked({"kind": "end", "phase": "completed",
+                             "value": self.workflow._result.encode(value)})
+        except Mismatch as error:
+            advice = ("write `return await …`" if isinstance(value, Step)
+                      else "check the workflow's return type hint")
+            raise Mismatch(f"{error}; {advice}", "result") from None
+
+    async def _conclude(self, end: Record) -> None:
+        """Ends the other branches as `asyncio.run` does, and runs the undo steps."""
+        try:
+            while len(self._loop.tasks) > 1:
+                others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
+                for task in others:
+                    task.cancel()
+                await asyncio.wait(others)
+            for task in self._unread + self._loop.failed:
+                self._check_branch(task)
+            if self._undos and self._is_open() and (
+                    end["phase"] == "failed" or self._has_raised_cancelled):
+                with self._loop.shielded():
+                    end = await self._undo(end)
+        except BaseException as error:
+            if self._is_open():
+                self.crash(error)
+        if self._is_open():
+            self._decide(end)
+
+    async def _undo(self, end: Record) -> Record:
+        for step, _ in self._undos:
+            self._end_retries(step._entry)
+        for step, start in reversed(self._undos):
+            await self.wait([step])
+            if step._state in ("failed", "abandoned"):
+                continue
+            undo = start()
+            await self.wait([undo])
+            error = undo.exception()
+            if isinstance(error, StepFailed) and not error._is_bug:
+                end = _failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
+            elif error:
+                raise error
+        return end
+
+    def add_undo(self, step: LiveStep[Any], action: Any, args: tuple[Any, ...],
+                 kwargs: Any) -> None:
+        record = step._entry.record
+        if record["do"] not in ("effect", "call", "child"):
+            raise TypeError("only the steps of w.run, w.call and w.child can have an undo step")
+        if not self._is_running():
+            return
+        if isinstance(action, type) and hasattr(action, "__troupe_type__"):
+            command = Command.of("call", self.workflow._app, action, *args, **kwargs)
+            call = self._describe(command)
+            self._undos.append((step, lambda: self._start(call, command.result)))
+            return
+        effect = Effect.of(action, args, kwargs)
+        undo = self._describe_effect(f"undo {record['name']}", effect)
+        plan = self._plan(undo, effect)
+
+        def start() -> LiveStep[Any]:
+            if record["do"] == "effect":
+                plan.undone_key = self._key(step._entry)
+            if step._state == "completed":
+                plan.undone_result = step._read
+            return self._start_effect(undo, plan.result, lambda: plan)
+
+        self._undos.append((step, start))
+
+    def restart(self, given: dict[str, Any]) -> NoReturn:
+        if self._is_running():
+            self._refuse_if_cancelled()
+            if self._is_open():
+                self._decide(_checked({"kind": "restart", "input": given}))
+        raise Ended
+
+    def _decide(self, end: Record) -> None:
+        """Whatever the function does after the first decision is ignored."""
+        if self.end is None:
+            self.end = end
+        self._loop.is_open = False
+
+    def _stick(self, problem: str) -> None:
+        self._decide({"kind": "end", "phase": "stuck", "error": bounded(problem)})
+
+    def stick(self, problem: str, place: str = "") -> None:
+        """The place is the calling line of the user's code, unless it is given."""
+        if self._is_open():
+            self._stick(problem + (place or locate(traceback.walk_stack(inspect.currentframe()))))
+
+    def end_stuck(self, problem: str) -> NoReturn:
+        self.stick(problem)
+        raise Ended
+
+    def crash(self, error: BaseException) -> None:
+        if self._is_open():
+            self.cause = error
+            is_foreign = isinstance(error, RuntimeError) and any(
+                text in str(error) for text in ("different loop", "event loop", "bad yield"))
+            advice = f"{ONLY_STEPS}; " if is_foreign else ""
+            self._stick(advice + describe(error, self.workflow._function))
+
+    def _diverge(self, difference: str) -> None:
+        self.has_diverged = True
+        if not self.is_stuck:
+            self.end = None
+            self._stick(f"the code differs from the journal: {difference}; it must be "
+                        "deterministic, and test w.version before it changes a step")
+
+    # Cancellation.
+
+    def _interrupt(self) -> None:
+        if not self._interruptible:
+            self._diverge("it no longer waits where it was cancelled")
+            return
+        next(iter(self._interruptible)).set_exception(Cancelled(CANCELLED))
+
+    def _stop(self) -> None:
+        self._is_cancelled = True
+        for entry in list(self._journal.entries.values()):
+            step = entry.step
+            if step is None or step._is_shielded or label(entry.record) == "sleep deadline":
+                continue
+            step._is_cancelled = True
+            if entry.record["do"] in ("sleep", "signal"):
+                self.abandon(step)
+                self._wake(step)
+                continue
+            self._in_flight.add(step)
+            self._arrivals.watch(step, lambda _: None)
+            self._end_retries(entry)
+            if entry.execution:
+                entry.execution.cancel()
+
+    def _end_retries(self, entry: Entry) -> None:
+        entry.is_stopped = True
+        self._journal.changed.append(entry)
+
+    def _is_refused(self) -> bool:
+        return self._is_cancelled and not is_shielded.get()
+
+    def _refuse_if_cancelled(self) -> None:
+        if self._is_refused() and (error := self._cancelled_error(None)):
+            raise error
+
+    def _cancelled_error(self, step: LiveStep[Any] | None) -> RunCancelled | None:
+        """None once the function must stop. Any number of steps may have been pending."""
+        self._has_raised_cancelled = True
+        if step and step._entry.number and not step._has_raised:
+            step._has_raised = True
+        elif self._cancelled_errors < _CANCELLED_ERRORS_MAX:
+            self._cancelled_errors += 1
+        else:
+            self._loop.is_open = False
+            return None
+        return RunCancelled(CANCELLED)
+
+    def _cancel_later(self, step: LiveStep[Any], future: "asyncio.Future[Any]") -> None:
+        def cancel() -> None:
+            if not future.done() and (error := self._cancelled_error(step)):
+                future.set_exception(error)
+
+        self._held.append(cancel)
+
+    def raise_cancelled(self, step: LiveStep[Any]) -> Generator[Any, None, None]:
+        """Once the other branches have seen the outcomes of all steps in flight."""
+        future = self._loop.create_future()
+        self._cancel_later(step, future)
+        yield from future
+
+    def shielded(self) -> AbstractContextManager[None]:
+        return self._loop.shielded() if self._is_running() else nullcontext()
+
+    # Waits.
+
+    def _is_open(self) -> bool:
+        return self._loop.is_open and asyncio._get_running_loop() in (self._loop, None)
+
+    def _is_running(self) -> bool:
+        """Whether the caller may start a step. What an unwinding function starts is ignored."""
+        if self._loop.is_open and asyncio._get_running_loop() is self._loop:
+            return True
+        if current_attempt.get(None):
+            raise RuntimeError("the function of a step cannot use the workflow's steps")
+        return False
+
+    def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
+        self._arrivals.watch(step, watcher)
+
+    def unwatch(self, step: LiveStep[Any], watcher: Watcher) -> None:
+        self._arrivals.unwatch(step, watcher)
+
+    @types.coroutine
+    def wait(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
+        """Returns the step that is delivered first."""
+        while not self._is_running():
+            yield
+        if delivered := [step for step in steps if step._order]:
+            return min(delivered, key=lambda step: step._order)
+        future = self._loop.create_future()
+
+        def wake(step: LiveStep[Any]) -> None:
+            if not future.done():
+                future.set_result(step)
+
+        for step in steps:
+            self._arrivals.watch(step, wake)
+        if not any(step._entry.record["do"] in ("call", "effect") for step in steps):
+            self._allow_interruption(future)
+        try:
+            winner: LiveStep[Any] = yield from future
+            return winner
+        finally:
+            for step in steps:
+                self._arrivals.unwatch(step, wake)
+
+    def _allow_interruption(self, future: "asyncio.Future[Any]") -> None:
+        if not self._stops and not is_shielded.get():
+            self._interruptible[future] = None
+            future.add_done_callback(self._interruptible.pop)
+
+    @types.coroutine
+    def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
+        winner = yield from self.wait(steps)
+        if winner._ends_with_cancellation():
+            yield from self.raise_cancelled(winner)
+        return winner
+
+    def start_timer(self, delay_ms: int, ring: Callable[[], None],
+                    sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
+        step = self.sleep("deadline" if sleeper is None else "", timedelta(milliseconds=delay_ms))
+
+        def wake(_: object) -> None:
+            if sleeper is not None and step._is_cancelled:
+                self._cancel_later(step, sleeper)
+            else:
+                ring()
+
+        def stop() -> None:
+            self._arrivals.unwatch(step, wake)
+            self.abandon(step)
+
+        if step._order:
+            wake(step)
+        else:
+            self._arrivals.watch(step, wake)
+        if sleeper is not None:
+            self._allow_interruption(sleeper)
+        return stop
+
+    def abandon(self, step: LiveStep[Any]) -> None:
+        entry = step._entry
+        if self._is_open() and entry.number and not entry.result:
+            self._journal.end(entry, "abandoned", self._time_ms)
+
+    # Steps.
+
+    def _start(self, record: Record, result: Codec) -> LiveStep[Any]:
+        is_running = self._is_running()
+        if not is_running or self._is_refused() and label(record) != "sleep deadline":
+            step: LiveStep[Any] = LiveStep(self, Entry({**record, "step": 0}, 0), result)
+            step._is_cancelled, step._order = True, next(self._orders)
+            return step
+        journal = self._journal
+        number = record["step"] = self._steps + 1
+        if number <= journal.recorded_steps:
+            entry = journal.entries[number]
+            self._compare(entry, record)
+        else:
+            self._is_repeating = False
+            if is_shielded.get():
+                record["shielded"] = True
+            journal.write(record)
+            kept = {name: record[name] for name in (*_IDENTITY, "step", "limit") if name in record}
+            entry = journal.entries[number] = Entry(kept, self._clock())
+        self._steps = number
+        step = entry.step = LiveStep(self, entry, result)
+        step._is_shielded = is_shielded.get()
+        if record["do"] == "send":
+            del journal.entries[number]
+        return step
+
+    def _compare(self, entry: Entry, record: Record) -> None:
+        for name in _IDENTITY:
+            if entry.record.get(name, "") != record.get(name, ""):
+                change = "now has other arguments" if name == "check" else f"is now {label(record)}"
+                place = locate(traceback.walk_stack(inspect.currentframe()))
+                self._diverge(f"{entry} {change}{place}")
+                raise Ended
+
+    def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
+        record = self._describe_effect(name, effect)
+        return self._start_effect(record, effect.result(is_strict=True),
+                                  lambda: self._plan(record, effect))
+
+    def _describe_effect(self, name: str, effect: Effect) -> Record:
+        record: Record = {"kind": "step", "do": "effect", "name": name}
+        if effect.args:
+            encoded = encode_untyped(effect.args)
+            record["check"] = digest(canonical(effect.args, encoded))
+            if len(shown := to_json(encoded)) <= _SHOWN_BYTES_MAX:
+                record["shown"] = shown.decode()
+            else:
+                record["truncated"] = True
+        if limit := effect.limit:
+            record["limit"] = {"name": limit.name, "key": limit.key, "max": limit.max}
+        return record
+
+    def _plan(self, record: Record, effect: Effect) -> Plan:
+        if mismatch := effect.mismatch():
+            self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
+                           f"fit: {mismatch}")
+        result = effect.result(is_strict=True)
+        function = effect.function
+        if (not isinstance(function, types.FunctionType) or function.__closure__
+                or function.__defaults__ or function.__kwdefaults__):
+            self.note_callers()
+        effect = copy.copy(effect)
+        effect.function, effect.args = self._scopes.snapshot(function, effect.args)
+        return Plan(effect, result, self._scopes, self._time_ms)
+
+    def _start_effect(self, record: Record, result: Codec,
+                      make_plan: Callable[[], Plan]) -> LiveStep[Any]:
+        recorded = self._journal.entries.get(self._steps + 1)
+        plan = None if recorded and recorded.result or not self._is_running() else make_plan()
+        step = self._start(record, result)
+        entry = step._entry
+        if plan and entry.number:
+            plan.key = self._key(entry)
+            entry.plan = plan
+            self.effects += 1
+            self._journal.changed.append(entry)
+        return step
+
+    def _key(self, entry: Entry) -> str:
+        record = entry.record
+        return digest([self._seed, entry.number, record["name"], record.get("check", ""),
+                       entry.new_keys])
+
+    def command(self, command: Command) -> LiveStep[Any]:
+        record = self._describe(command)
+        if command.kind == "send" and self._is_running():
+            self._refuse_if_cancelled()
+        return self._start(record, command.result)
+
+    def _describe(self, command: Command) -> Record:
+        handler = command.handler
+        params = handler.message(command.args, command.kwargs)
+        given = dict(zip(handler._order, command.args)) | command.kwargs
+        defaults = handler.params.with_defaults({})
+        changed = {name: each for name, each in params.items()
+                   if name not in defaults or each != defaults[name]}
+        return _checked({"kind": "step", "do": command.kind, "name": command.name,
+                         "type": command.type, "key": command.key, "params": params,
+                         "check": digest(canonical(given, changed))})
+
+    def sleep(self, name: str, until: timedelta | datetime) -> LiveStep[None]:
+        record: Record = {"kind": "step", "do": "sleep", "name": name}
+        if isinstance(until, datetime):
+            record["at_ms"] = min(max(time_ms(until), 0), _DUE_MAX_MS)
+        else:
+            record["after_ms"] = max(min(milliseconds(until), _DUE_MAX_MS - self._clock()), 0)
+        return self._start(record, VOID)
+
+    def signal(self, name: str, codec: Codec) -> LiveStep[Any]:
+        return self._start({"kind": "step", "do": "signal", "name": name}, codec)
+
+    # What the function reads. Inside an attempt, it gets that attempt's own.
+
+    def note_callers(self) -> None:
+        self._scopes.note_callers()
+
+    def now_ms(self) -> int:
+        execution = _current_execution()
+        return execution.plan.now_ms if execution else self._time_ms
+
+    def generator(self) -> random.Random:
+        if execution := _current_execution():
+            return execution.generator
+        self._random = self._random or random.Random(self._seed)
+        return self._random
+
+    def is_near_limit(self) -> bool:
+        return self._is_near_limit
+
+    def log(self, message: str, args: tuple[object, ...]) -> None:
+        if self._is_open() and not self._is_repeating:
+            log.info("%s %r: %s", self.workflow.name, self.key, message % args if args else message)
+
+
+def _current_execution() -> Execution | None:
+    attempt = current_attempt.get(None)
+    return attempt._link if attempt and isinstance(attempt._link, Execution) else None
+
+
+def _failure(error: str) -> Record:
+    return {"kind": "end", "phase": "failed", "error": bounded(error)}
+
+
+def _checked(record: Record) -> Record:
+    check_size(record, to_json(record))
+    return record
+
+
+def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
+    """Whether a replay, which runs no validator and generates no default, would miss `valid`."""
+    try:
+        return bool(valid != given and valid != _REPLAYING.copy().run(reread, given))
+    except Mismatch:
+        return True

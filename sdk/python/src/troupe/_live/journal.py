@@ -1,0 +1,164 @@
+"""What a live run knows from its records, and the records that it has not had confirmed yet."""
+
+from collections import defaultdict, deque
+from typing import TYPE_CHECKING, Any
+
+from pydantic_core import from_json
+
+if TYPE_CHECKING:
+    from .effects import Execution, Plan
+    from .steps import LiveStep
+
+Record = dict[str, Any]
+# These start the errors of `failure` records, so a new owner can count them.
+TIMED_OUT = "the attempt timed out"
+NOT_BEGUN = "the attempt did not begin"
+
+
+class Entry:
+    """The facts about one step."""
+
+    __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
+                 "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
+                 "new_keys", "is_stopped")
+
+    def __init__(self, record: Record, time_ms: int) -> None:
+        self.number: int = record["step"]
+        self.record = record
+        self.position = 0  # Of its result, among the arrivals.
+        self.delivery: Record | None = None  # As recorded by an earlier owner.
+        self.step: LiveStep[Any] | None = None  # Once the function has started it.
+        self.plan: Plan | None = None  # Of a pending effect.
+        self.execution: Execution | None = None  # Its attempt, from the moment it is recorded.
+        self.ran_before = False  # Before a `repeat`, and with the same key.
+        self.new_keys = 0
+        self.is_stopped = False  # It gets no further attempt.
+        self.begin(time_ms)
+
+    def begin(self, time_ms: int) -> None:
+        self.began_ms = time_ms
+        self.result: Record | None = None
+        self.is_ready = not self.record.get("limit")
+        self.attempts = self.timeouts = 0
+        self.is_lost = False  # Its last attempt, by an earlier owner.
+        self.error = ""
+
+    @property
+    def may_have_run(self) -> bool:
+        return self.attempts > 0 or self.ran_before
+
+    def __str__(self) -> str:
+        return f"step {self.number} ({label(self.record)})"
+
+
+def label(step: Record) -> str:
+    """Such as "effect reserve" or "call hold to Seat/a1"."""
+    target = f"{step['type']}/{step['key']}" if step.get("type") else ""
+    if step["do"] == "child":
+        return f"child {target}"
+    return f"{step['do']} {step['name']}{target and ' to '}{target}".strip()
+
+
+class Journal:
+    def __init__(self, history: list[Record]) -> None:
+        self.start = history[0]
+        self.options: dict[str, Any] = {}
+        self.validated: dict[int, Any] = {}  # Signals that validation has changed, by number.
+        self.entries: dict[int, Entry] = {}  # Until their delivery.
+        self.recorded_steps = 0
+        self.is_new = True  # No function has run on it yet.
+        self.deliveries: deque[Record] = deque()
+        self.notices: dict[int, Record] = {}  # Undelivered, and so are the signals.
+        self.signals: defaultdict[str, dict[int, Record]] = defaultdict(dict)
+        self.changed: deque[Entry] = deque()  # Steps with a new result, and effects to decide on.
+        self.unconfirmed: list[Record] = []
+        self._arrivals = 0
+        self._last = 0
+        for record in history:
+            self.read(record)
+
+    def read(self, record: Record) -> None:
+        if record["number"] <= self._last:
+            return
+        number = self._last = record["number"]
+        match record["kind"]:
+            case "signal":
+                record["position"] = self._arrive()
+                self.signals[record["name"]][number] = record
+            case "cancel" | "near_limit" | "resume":
+                record["position"] = self._arrive()
+                self.notices[number] = record
+            case "options":
+                self.is_new = False
+                options = from_json(record["text"])
+                if "signal" in options:
+                    self.validated[options["signal"]] = options["value"]
+                else:
+                    self.options |= options
+            case "step":
+                self.is_new = False
+                self.recorded_steps = record["step"]
+                self.entries[record["step"]] = Entry(record, record["time_ms"])
+            case "deliver":
+                self.deliveries.append(record)
+                if "record" in record:
+                    record["taken"] = self.take(record["record"])
+                elif entry := self.entries.get(record["step"]):
+                    entry.delivery = record
+            case _:
+                if entry := self.entries.get(record.get("step", 0)):
+                    self._update(entry, record)
+
+    def _update(self, entry: Entry, record: Record) -> None:
+        kind = record["kind"]
+        if kind == "repeat":
+            if entry.delivery:
+                entry.delivery["is_void"] = True
+            entry.new_keys += bool(record.get("new_key"))
+            entry.ran_before = entry.may_have_run and not record.get("new_key")
+            entry.begin(record["time_ms"])
+        elif entry.result:
+            return
+        elif kind == "result":
+            entry.result, entry.position = record, self._arrive()
+        elif kind == "attempt":
+            entry.attempts += 1
+            entry.is_lost = True
+        elif kind == "failure":
+            entry.is_ready = entry.is_lost = False
+            if record["error"].startswith(NOT_BEGUN):
+                entry.attempts -= 1
+            else:
+                entry.error = record["error"]
+                entry.timeouts += entry.error.startswith(TIMED_OUT)
+        elif kind in ("ready", "wait"):
+            entry.is_ready = kind == "ready"
+        if entry.step:
+            self.changed.append(entry)
+
+    def take(self, number: int) -> Record | None:
+        """Removes a signal or notice from those that await delivery."""
+        for queue in (self.notices, *self.signals.values()):
+            if number in queue:
+                return queue.pop(number)
+        return None
+
+    def write(self, record: Record) -> None:
+        self.unconfirmed.append(record)
+
+    def end(self, entry: Entry, state: str, time_ms: int, **members: str) -> None:
+        """Records a step's result."""
+        record = {"kind": "result", "step": entry.number, "state": state, **members}
+        self.write(record)
+        entry.result, entry.position = {**record, "time_ms": time_ms}, self._arrive()
+        self.changed.append(entry)
+
+    def fail(self, entry: Entry, error: str, retry_ms: int) -> None:
+        """Records the end of an attempt that is followed by another."""
+        record = {"kind": "failure", "step": entry.number, "error": error, "retry_ms": retry_ms}
+        self.write(record)
+        self._update(entry, record)
+
+    def _arrive(self) -> int:
+        self._arrivals += 1
+        return self._arrivals

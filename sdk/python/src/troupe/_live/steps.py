@@ -1,0 +1,111 @@
+"""The handle of a live run's step: waiting for its result, and reading that."""
+
+import asyncio
+from collections.abc import Callable, Generator
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from pydantic_core import from_json
+
+from .._errors import RunCancelled, StepFailed, StepTimeout, StepUncertain
+from .._steps import Step
+from .._values import Codec
+from .journal import Entry
+
+if TYPE_CHECKING:
+    from .function import Function
+
+T = TypeVar("T", covariant=True)
+CANCELLED = "the run was cancelled"
+Watcher = Callable[[Any], object]
+
+
+class LiveStep(Step[T]):
+    def __init__(self, function: "Function", entry: Entry, result: Codec) -> None:
+        self._function = function
+        self._entry = entry
+        self._codec = result
+        self._is_shielded = False
+        self._order = 0  # Among the deliveries, once it is delivered.
+        self._is_cancelled = False  # The run was cancelled before the delivery.
+        self._has_raised = False
+        self._watchers: list[Watcher] = []
+
+    def __repr__(self) -> str:
+        return str(self._entry)
+
+    def __hash__(self) -> int:
+        return self._entry.number
+
+    def __await__(self) -> Generator[Any, None, T]:
+        yield from self._function.wait([self])
+        if self._ends_with_cancellation():
+            yield from self._function.raise_cancelled(self)
+        return self.result()
+
+    async def within(self, timeout: timedelta) -> T:
+        deadline = self._function.sleep("deadline", timeout)
+        try:
+            if await self._function.wait([self, deadline]) is deadline:
+                raise StepTimeout(f"{self} took longer than {timeout}")
+        finally:
+            self._function.abandon(deadline)
+        return await self
+
+    def _add_undo(self, action: Any, args: tuple[Any, ...], kwargs: Any) -> None:
+        self._function.add_undo(self, action, args, kwargs)
+
+    @property
+    def _state(self) -> str:
+        return str(self._entry.result["state"]) if self._entry.result else "abandoned"
+
+    def _ends_with_cancellation(self) -> bool:
+        return self._is_cancelled and (self._entry.record["do"] in ("sleep", "signal")
+                                       or self._state in ("uncertain", "abandoned"))
+
+    def _read(self) -> Any:
+        result = self._entry.result or {}
+        if "unreadable" in result:
+            raise ValueError(result["unreadable"])
+        return self._codec.decode(from_json(result["text"]) if "text" in result
+                                  else result.get("value"))
+
+    # `asyncio.wait` uses these, as it does those of a future.
+
+    def done(self) -> bool:
+        return self._order > 0
+
+    def cancelled(self) -> bool:
+        return False
+
+    def add_done_callback(self, callback: Watcher) -> None:
+        if self.done():
+            asyncio.get_running_loop().call_soon(callback, self)
+        else:
+            self._function.watch(self, callback)
+
+    def remove_done_callback(self, callback: Watcher) -> None:
+        self._function.unwatch(self, callback)
+
+    def exception(self) -> Exception | None:
+        if not self.done():
+            raise asyncio.InvalidStateError(f"{self} has no result yet; await it")
+        if self._ends_with_cancellation():
+            return RunCancelled(CANCELLED)
+        result = self._entry.result or {}
+        if self._state == "uncertain":
+            return StepUncertain(f"{self} has an unknown outcome: {result['error']}")
+        if self._state != "failed":
+            return None
+        error = StepFailed(result["error"])
+        error._is_bug = bool(result.get("threw"))
+        return error
+
+    def result(self) -> T:
+        if error := self.exception():
+            raise error
+        try:
+            value: T = self._read()
+        except Exception as mismatch:
+            self._function.end_stuck(f"the result of {self} does not fit: {mismatch}")
+        return value

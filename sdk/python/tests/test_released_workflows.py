@@ -1,0 +1,470 @@
+"""The released workflow engine, on the in-memory shard."""
+
+import asyncio
+import dataclasses
+import functools
+import gc
+import logging
+import sys
+from datetime import timedelta
+from typing import Annotated, Any
+
+import pydantic
+import pytest
+
+import conformance_app
+import troupe
+from conformance_app import Approve
+from in_memory import Shard
+
+SECOND = timedelta(seconds=1)
+
+
+class Run:
+    def __init__(self, function, drain=True, **given):
+        self.shard = Shard(None)
+        self.deploy(function, 1)
+        self.call("start", **given)
+        if drain:
+            self.shard.drain()
+
+    def deploy(self, function, version):
+        self.shard.app = troupe.App("a", version=version)
+        self.shard.app.workflow(name="W", signals=[Approve])(function)
+        self.shard.app.schema()
+
+    def call(self, name, **params):
+        return self.shard.call("W", "k", name, **params)
+
+    def after(self, seconds=0):
+        self.shard.drain(seconds * 1000)
+        return self.call("status")["value"]
+
+
+@pytest.mark.parametrize("workflow, given, result", [
+    ("Sum", {"count": 3}, 12), ("Fan", {"count": 3, "ms": 0}, 3), ("Parent", {"count": 2}, 8),
+    ("Approval", {"timeout_ms": 5}, "timed out"), ("Loop", {"left": 2}, "done")])
+def test_a_run_completes_and_is_deleted_after_its_retention(workflow, given, result):
+    shard = Shard(conformance_app.app)
+    shard.call(workflow, "k", "start", **given)
+    shard.drain(1000)
+    assert shard.call(workflow, "k", "status")["value"]["result"] == result
+    assert {name for _, name in shard.timers} == {"wake"}
+    shard.drain(7 * 86_400_000)
+    assert shard.call(workflow, "k", "status")["value"]["phase"] == ""
+
+
+def test_a_race_has_the_same_winner_in_every_replay():
+    async def flow(w: troupe.Workflow) -> list[bool]:
+        signal, sleep = w.signal(Approve), w.sleep(SECOND)
+        winner = await w.race(signal, sleep)
+        await w.sleep(5 * SECOND)
+        return [winner is sleep, (await w.signal(Approve)).ok]
+
+    run = Run(flow)
+    run.after(2)
+    run.call("approve", ok=True)
+    assert run.after()["queued_signals"] == 1
+    assert run.after(9)["result"] == [True, True]
+
+
+def test_a_cancellation_waits_for_a_step_and_interrupts_once():
+    async def flow(w: troupe.Workflow) -> str:
+        made = await w.run("reserve", lambda: "booking")
+        try:
+            await w.sleep(SECOND)
+        except troupe.Cancelled:
+            await w.sleep(SECOND)
+            return f"released {made}"
+        return "kept"
+
+    run = Run(flow, drain=False)
+    run.call("cancel")
+    run.call("cancel")
+    assert run.after(5)["result"] == "released booking"
+
+
+def test_handlers_for_any_exception_cannot_disturb_a_wait():
+    async def flow(w: troupe.Workflow) -> str:
+        try:
+            await w.sleep(SECOND)
+        except BaseException:
+            return "wrong"
+        finally:
+            await w.run("cleanup", lambda: None)
+        return "right"
+
+    run = Run(flow)
+    assert (run.after()["phase"], run.after()["steps"]) == ("running", 1)
+    assert run.after(1)["result"] == "right"
+
+
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+def test_a_loop_around_a_bare_except_does_not_hang():
+    async def flow(w: troupe.Workflow) -> int:
+        while True:
+            try:
+                return await w.run("one", lambda: 1)
+            except:  # noqa: E722
+                pass
+
+    assert Run(flow).after()["result"] == 1
+    gc.collect()
+
+
+def test_a_restart_forgets_a_cancellation_that_was_raised():
+    async def flow(w: troupe.Workflow, left: int) -> None:
+        try:
+            await w.signal(Approve)
+        except troupe.Cancelled:
+            if left:
+                w.restart(left - 1)
+            raise
+
+    run = Run(flow, left=1)
+    run.call("cancel")
+    assert (run.after()["phase"], run.after()["cancel_requested"]) == ("running", False)
+    run.call("cancel")
+    assert run.after()["phase"] == "failed"
+
+
+def test_resume_sets_a_timer_again_that_an_operator_has_cancelled():
+    async def flow(w: troupe.Workflow) -> None:
+        await w.sleep(SECOND)
+
+    run = Run(flow)
+    run.shard.timers.clear()
+    run.call("resume")
+    assert run.after(1)["phase"] == "completed"
+
+
+def test_time_randomness_and_logs_are_safe_under_replay(caplog):
+    async def flow(w: troupe.Workflow) -> float:
+        began = w.now
+        w.log("hello %s", "there")
+        await w.run("echo", lambda *_: None, w.random.random(), began)
+        await w.sleep(3 * SECOND)
+        return (w.now - began).total_seconds()
+
+    with caplog.at_level(logging.INFO):
+        assert Run(flow).after(9)["result"] == 3
+    assert caplog.text.count("hello there") == 1
+
+
+def test_retries_double_their_delay_and_resume_keeps_the_key():
+    attempts = []
+
+    async def flaky() -> int:
+        attempts.append((troupe.attempt().key, run.shard.now_ms))
+        return 1 // (len(attempts) > 3)
+
+    async def flow(w: troupe.Workflow) -> int:
+        return await w.run("flaky", flaky, retries=2)
+
+    run = Run(flow, drain=False)
+    status = run.after(10)
+    assert status["phase"] == "stuck" and "(test_released_workflows.py:" in status["error"]
+    run.call("resume")
+    assert run.after()["result"] == 1
+    assert attempts == [(attempts[0][0], ms) for ms in (1000, 2000, 4000, 11_000)]
+
+
+def test_resume_does_not_retry_a_step_that_later_steps_depend_on():
+    attempts = []
+
+    async def flow(w: troupe.Workflow) -> None:
+        try:
+            await w.run("flaky", lambda: attempts.append(1) + 1, retries=0)
+        finally:
+            await w.run("undo", lambda: None)
+
+    run = Run(flow)
+    run.call("resume")
+    assert (run.after()["phase"], attempts) == ("stuck", [1])
+
+
+def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them():
+    def code(keeps_old):
+        async def flow(w: troupe.Workflow) -> int:
+            await w.run("old" if keeps_old(w) else "new", lambda: None)
+            await w.sleep(SECOND)
+            return w.version
+        return flow
+
+    run = Run(code(lambda w: True))
+    run.deploy(code(lambda w: False), 2)
+    assert "step 1 (effect old) is now effect new (test_released_" in run.after(1)["error"]
+    run.deploy(code(lambda w: w.version == 1), 3)
+    run.call("resume")
+    assert run.after()["result"] == 1
+
+
+def test_resume_moves_a_run_to_the_version_with_the_fix():
+    async def flow(w: troupe.Workflow) -> int:
+        return 1 // (w.version - 1)
+
+    run = Run(flow)
+    run.deploy(flow, 2)
+    run.call("resume")
+    assert run.after()["result"] == 1
+    assert [event["phase"] for event in run.shard.events] == ["running", "stuck", "running",
+                                                              "completed"]
+
+
+def test_a_restart_keeps_signals_and_ignores_earlier_results():
+    async def flow(w: troupe.Workflow, again: bool) -> str:
+        step = w.run("say", lambda: f"again is {again}")
+        if again:
+            w.restart(again=False)
+        await w.signal(Approve)
+        return await step
+
+    run = Run(flow, drain=False, again=True)
+    run.call("approve", ok=True)
+    assert run.after()["result"] == "again is False"
+
+
+async def awaits_asyncio(w: troupe.Workflow) -> None:
+    await asyncio.sleep(1)
+
+
+async def yields(w: troupe.Workflow) -> None:
+    await asyncio.sleep(0)
+
+
+async def gathers(w: troupe.Workflow) -> None:
+    await asyncio.gather(w.sleep(SECOND), w.sleep(SECOND))
+
+
+async def exits(w: troupe.Workflow) -> None:
+    sys.exit()
+
+
+async def forgets_await(w: troupe.Workflow) -> int:
+    return w.run("one", lambda: 1)
+
+
+async def too_many_steps(w: troupe.Workflow) -> None:
+    while True:
+        w.signal(Approve)
+
+
+async def too_large(w: troupe.Workflow) -> None:
+    for _ in range(2):
+        await w.run("large", lambda: "x" * 600_000)
+
+
+async def unfit_result(w: troupe.Workflow) -> None:
+    await w.run("odd", lambda: object())
+
+
+async def nested_step(w: troupe.Workflow) -> None:
+    await w.run("outer", lambda: w.sleep(SECOND), retries=0)
+
+
+@pytest.mark.parametrize("flow, text", [
+    (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
+    (gathers, "only its own steps"), (exits, "SystemExit"), (forgets_await, "return await"),
+    (too_many_steps, "1000 steps"), (too_large, "size limit"), (unfit_result, "does not fit"),
+    (nested_step, "cannot use the workflow's steps")])
+def test_a_mistake_makes_the_run_stuck(flow, text):
+    status = Run(flow).after()
+    assert status["phase"] == "stuck" and text in status["error"]
+
+
+@pytest.mark.parametrize("use", [
+    lambda w: w.shielded(), lambda w: w.should_restart, lambda w: w.run("a", int).undo(int),
+    lambda w: w.run("a", int, at_most_once=True), lambda w: w.run("a", int, timeout=SECOND),
+    lambda w: w.run("a", int, limit=troupe.Limit("a", 1))])
+def test_a_feature_of_live_runs_makes_the_run_stuck_with_that_cause(use):
+    async def flow(w: troupe.Workflow) -> None:
+        use(w)
+
+    assert "needs a run that started in an app version with live runs" in Run(flow).after()["error"]
+
+
+def test_the_advice_about_asyncio_comes_first():
+    assert Run(awaits_asyncio).after()["error"].startswith("a workflow can await only")
+
+
+def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix():
+    def double(number: int) -> int:
+        return 2 * number
+
+    @functools.wraps(double)
+    def supplied() -> int:
+        return double(1)
+
+    async def wrong(w: troupe.Workflow) -> int:
+        return await w.run("double", double)
+
+    async def fixed(w: troupe.Workflow) -> int:
+        return await w.run("double", supplied) + await w.run("no signature", max, 3, 4)
+
+    run = Run(wrong)
+    status = run.after()
+    assert (status["phase"], status["steps"]) == ("stuck", 0)
+    assert "argument: 'number' (test_released_workflows.py:" in status["error"]
+    run.deploy(fixed, 2)
+    run.call("resume")
+    assert run.after()["result"] == 6
+
+
+def test_a_deadline_that_is_never_awaited_gives_a_warning():
+    async def flow(w: troupe.Workflow) -> None:
+        w.sleep(SECOND).within(SECOND)
+
+    with pytest.warns(RuntimeWarning, match="within.* was never awaited"):
+        Run(flow)
+
+
+def test_many_steps_after_a_large_result_start_in_several_handlers():
+    async def flow(w: troupe.Workflow) -> int:
+        large = await w.run("large", lambda: "x" * 300_000)
+        return sum([await each for each in [w.run("part", lambda: len(large)) for _ in range(20)]])
+
+    assert Run(flow).after()["result"] == 6_000_000
+
+
+def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal():
+    async def flow(w: troupe.Workflow, given: Any) -> Any:
+        made = await w.run("make", lambda: [])
+        made.append(1)
+        given.append(2)
+        await w.sleep(SECOND)
+        return made + given
+
+    assert Run(flow, given=[]).after(1)["result"] == [1, 2]
+
+
+def test_a_step_runs_only_with_its_recorded_arguments():
+    names, paid = ["ann", "bob"], []
+
+    async def flow(w: troupe.Workflow) -> None:
+        for step in [w.run("pay", paid.append, name) for name in names]:
+            await step
+
+    run = Run(flow, drain=False)
+    run.shard.run(*run.shard.inbox.popleft())
+    names.reverse()
+    assert (run.after()["phase"], paid) == ("stuck", ["ann"])
+
+
+def test_a_finally_block_does_not_change_the_arguments_of_a_step():
+    async def flow(w: troupe.Workflow) -> int:
+        names = ["ann"]
+        try:
+            return await w.run("count", len, names)
+        finally:
+            names.clear()
+
+    assert Run(flow).after()["result"] == 1
+
+
+def shop(*added, **changed):
+    """An app whose run passes an Item to each kind of step. Item also has the `added` fields."""
+    app = troupe.App("a")
+    Item = dataclasses.make_dataclass("Item", [("count", int), *added], frozen=True)
+
+    @app.actor
+    class Stock:
+        @troupe.api
+        def take(self, c: troupe.Context, item: Item) -> Item:
+            return item
+
+    @app.workflow
+    async def child(w: troupe.Workflow, item: Item) -> None:
+        pass
+
+    @app.workflow(name="W")
+    async def flow(w: troupe.Workflow, first: Item) -> None:
+        item = dataclasses.replace(first, **changed)
+        w.send(Stock, "k", Stock.take, item)
+        for step in [w.call(Stock, "k", Stock.take, item), w.child(child, "k", item),
+                     w.run("use", lambda *_: None, item, [{"a": item}], {item})]:
+            await step
+
+    return app
+
+
+@pytest.mark.parametrize("changed, phase", [
+    ({}, "completed"), ({"note": "x"}, "stuck"), ({"count": 2}, "stuck")])
+def test_a_new_field_changes_the_arguments_only_if_it_is_not_at_its_default(changed, phase):
+    shard = Shard(shop())
+    shard.call("W", "k", "start", first={"count": 1})
+    shard.app = shop(("note", str, ""), **changed)
+    shard.drain()
+    assert shard.call("W", "k", "status")["value"]["phase"] == phase
+
+
+def test_a_start_is_repeatable_with_its_first_input_after_a_restart_and_a_new_parameter():
+    async def old(w: troupe.Workflow, left: int) -> None:
+        if left:
+            w.restart(left - 1)
+        await w.sleep(SECOND)
+
+    async def new(w: troupe.Workflow, left: int, seen: list[int] = []) -> list[int]:
+        seen.append(left)
+        await w.sleep(SECOND)
+        return seen
+
+    run = Run(old, left=2)
+    run.deploy(new, 2)
+    assert run.call("start", left=2) == {"value": None}
+    assert "another input" in run.call("start", left=0)["reject"]
+    run.call("resume")
+    assert run.after(1)["result"] == [0]
+
+
+def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
+    shard = Shard(shop())
+    shard.call("W", "k", "start", first={"count": 1})
+    for _ in range(2):
+        shard.run(*shard.inbox.popleft())
+    shard.inbox[-1][1]["value"] = {}
+    shard.drain()
+    assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]
+
+
+def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays():
+    @dataclasses.dataclass
+    class Price:
+        cents: int
+
+        def __post_init__(self):
+            self.cents += 10
+
+    def quote() -> Price:
+        return Price(300)
+
+    async def flow(w: troupe.Workflow, price: Price) -> list[Price]:
+        return [price, await w.signal(Price), await w.run("quote", quote)]
+
+    shard = Shard(troupe.App("a"))
+    shard.app.workflow(name="W", signals=[Price])(flow)
+    for _ in range(2):
+        assert shard.call("W", "k", "start", price={"cents": 100})["value"] is None
+    shard.call("W", "k", "price", cents=200)
+    shard.drain()
+    assert shard.call("W", "k", "status")["value"]["result"] == [
+        {"cents": cents} for cents in (110, 210, 310)]
+
+
+def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step():
+    async def flow(w: troupe.Workflow, left: Annotated[int, pydantic.Field(gt=0)]) -> None:
+        await w.child(declared, "child", left - 1)
+
+    shard = Shard(troupe.App("a"))
+    declared = shard.app.workflow(name="W")(flow)
+    shard.call("W", "k", "start", left=1)
+    shard.drain()
+    status = shard.call("W", "k", "status")["value"]
+    assert (status["phase"], status["error"]) == ("failed", "left: Input should be greater than 0")
+
+
+def test_a_decoded_set_has_the_same_order_in_every_process():
+    async def flow(w: troupe.Workflow, names: set[str], fixed: frozenset[str]) -> list[str]:
+        return [*names, *fixed]
+
+    letters = list("abcdefghijklmnop")
+    assert Run(flow, names=letters[::-1], fixed=letters).after()["result"] == 2 * letters
