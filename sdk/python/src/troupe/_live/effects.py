@@ -5,7 +5,7 @@ import contextlib
 import contextvars
 import random
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
@@ -70,7 +70,7 @@ class Execution(Link):
         self.is_async = iscoroutinefunction(plan.effect.function)
         self.is_over = False  # Its outcome no longer counts.
         self.task: asyncio.Task[None] | None = None
-        self.variables = contextvars.Context()
+        self._variables: contextvars.Context | None = None
         self._pending: Awaitable[Any] | None = None
 
     def __str__(self) -> str:
@@ -105,16 +105,20 @@ class Execution(Link):
         """Returns whether it has ended. Otherwise it continues in `run_async`."""
         if self.is_over:
             return True
+        variables = contextvars.Context()
         try:
-            value = self.variables.run(self._call)
+            value = variables.run(self._call)
         except BaseException as error:
             self._failed(error)
             return True
         if isawaitable(value):
-            self._pending = value
+            self._pending, self._variables = value, variables
             return False
         self._returned(value)
         return True
+
+    def start_task(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, None]) -> None:
+        self.task = (self._variables or contextvars.Context()).run(loop.create_task, work)
 
     async def run_async(self) -> None:
         if self.is_over:

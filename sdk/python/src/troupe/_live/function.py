@@ -5,8 +5,6 @@ here that the function can observe may depend on a result before its delivery.
 """
 
 import asyncio
-import contextvars
-import copy
 import inspect
 import itertools
 import random
@@ -17,30 +15,22 @@ from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
 from typing import Any, NoReturn
 
-from pydantic_core import to_json
-
 from .._attempts import current as current_attempt
-from .._errors import Cancelled, RunCancelled, StepFailed, bounded, describe, locate, log
+from .._errors import Cancelled, RunCancelled, bounded, describe, locate, log
 from .._steps import Command, Effect, Step
-from .._turn import check_size
-from .._values import VOID, Codec, Mismatch, encode_untyped, is_replaying, milliseconds, time_ms
+from .._values import VOID, Codec, Mismatch
 from .._workflow import Workflow
 from .._workflow_types import WorkflowType
-from . import endings
+from . import endings, records, undo, validation
 from .arrivals import Arrivals
-from .checks import canonical, digest
 from .effects import Execution, Plan
 from .journal import Entry, Journal, Record, label
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
 from .snapshots import Scopes
 from .steps import CANCELLED, LiveStep, Watcher
 
-_SHOWN_BYTES_MAX = 4096
 _CANCELLED_ERRORS_MAX = 100
-_DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
 _IDENTITY = ("do", "name", "type", "key", "check")
-_REPLAYING = contextvars.Context()
-_REPLAYING.run(is_replaying.set, True)
 
 
 class Function:
@@ -67,7 +57,7 @@ class Function:
         self._is_repeating = not journal.is_new
         self._random: random.Random | None = None
         self._is_near_limit = False
-        self._undos: list[tuple[LiveStep[Any], Callable[[], LiveStep[Any]]]] = []
+        self._undos: list[undo.Undo] = []
         self._unread: list[Task] = []
         self._interruptible: dict[asyncio.Future[Any], None] = {}
         self._stops = False  # The rule for cancellation.
@@ -82,7 +72,7 @@ class Function:
     def replay(self) -> None:
         journal = self._journal
         if journal.is_new and self.workflow._cancellation == "stop":
-            self._set_options(cancellation="stop")
+            journal.set_options(cancellation="stop")
         self._stops = journal.options.get("cancellation") == "stop"
         if self._read_input():
             self._spawn(self._main())
@@ -109,7 +99,8 @@ class Function:
         if record:
             delivery["record"] = record["number"]
             self._journal.take(record["number"])
-            if step and not self._validate_signal(step, record):
+            if step and not validation.accepts_signal(self.workflow, self.key, self._journal,
+                                                      record):
                 step = None
         if step:
             delivery["step"] = step._entry.number
@@ -131,11 +122,12 @@ class Function:
 
     def drop(self) -> None:
         self._loop.unwind()
+        self._undos.clear()
 
     # Deliveries.
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        _REPLAYING.copy().run(self._loop.create_task, work)
+        validation.REPLAYING.copy().run(self._loop.create_task, work)
         self._run()
 
     def _deliver(self, delivery: Record, taken: Record | None) -> None:
@@ -162,6 +154,7 @@ class Function:
 
     def _wake(self, step: LiveStep[Any]) -> None:
         step._order = next(self._orders)
+        step._entry.step = None
         self._journal.entries.pop(step._entry.number, None)
         self._in_flight.discard(step)
         self._arrivals.wake(step)
@@ -185,7 +178,7 @@ class Function:
             loop.unwind()
             if not self.end:  # It has ignored the cancellation for too long.
                 self._loop = RunLoop(self)
-                self._spawn(self._conclude(_failure(CANCELLED)))
+                self._spawn(self._conclude(records.failure(CANCELLED)))
 
     def _check_branch(self, task: Task) -> None:
         if not task._log_traceback:  # Something has read its exception.
@@ -205,43 +198,17 @@ class Function:
 
         self._journal.unconfirmed[first:] = filter(is_kept, self._journal.unconfirmed[first:])
 
-    # Inputs and signals are validated once. The outcome is recorded if it differs from them.
-
-    def _set_options(self, **options: Any) -> None:
-        self._journal.options |= options
-        self._journal.write({"kind": "options", "text": to_json(options).decode()})
-
     def _read_input(self) -> bool:
-        start, handler = self._journal.start, self.workflow._start
-        if "unreadable" in start:
-            self._stick(f"the input does not fit: {start['unreadable']}")
+        if "unreadable" in self._journal.start:
+            self._stick(f"the input does not fit: {self._journal.start['unreadable']}")
         elif self._journal.is_new:
             try:
-                valid = handler.params.encode(handler.validate(start["input"]))
-                if _differs(valid, start["input"], handler.params.upgrade):
-                    self._set_options(input=valid)
+                validation.validate_input(self.workflow, self._journal)
             except (ValueError, OverflowError) as error:
-                self._decide(_failure(str(error)))
+                self._decide(records.failure(str(error)))
             except BaseException as error:
                 self.crash(error)
         return not self.end
-
-    def _validate_signal(self, step: LiveStep[Any], signal: Record) -> bool:
-        if "unreadable" in signal:
-            return True  # Reading it makes the run stuck.
-        kind = next(each for each, name in self.workflow._signals.items() if name == signal["name"])
-        codec, plain = self.workflow._app._known.validating.struct(kind), step._codec
-        try:
-            valid = codec.encode(codec.decode(signal["value"]))
-        except Exception as error:
-            log.error("%s %r ignores an invalid signal %s: %s", self.workflow.name, self.key,
-                      signal["name"], error)
-            return False
-        if _differs(valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
-            text = to_json({"signal": signal["number"], "value": valid}).decode()
-            self._journal.write({"kind": "options", "text": text})
-            signal["value"] = valid
-        return True
 
     # The end.
 
@@ -260,14 +227,14 @@ class Function:
                 self.crash(bugs[0])
                 return
             self._has_raised_cancelled |= isinstance(errors[0], RunCancelled)
-            end = _failure(str(errors[0]) or describe(errors[0]))
+            end = records.failure(str(errors[0]) or describe(errors[0]))
         if self._is_open():
             await self._conclude(end)
 
     def _completion(self, value: Any) -> Record:
         try:
-            return _checked({"kind": "end", "phase": "completed",
-                             "value": self.workflow._result.encode(value)})
+            return records.checked({"kind": "end", "phase": "completed",
+                                    "value": self.workflow._result.encode(value)})
         except Mismatch as error:
             advice = ("write `return await …`" if isinstance(value, Step)
                       else "check the workflow's return type hint")
@@ -283,62 +250,26 @@ class Function:
                 await asyncio.wait(others)
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
-            if self._undos and self._is_open() and (
-                    end["phase"] == "failed" or self._has_raised_cancelled):
+            undoes = end["phase"] == "failed" or self._has_raised_cancelled
+            if undoes and self._undos and self._is_open():
                 with self._loop.shielded():
-                    end = await self._undo(end)
+                    end = await undo.run_all(self, self._undos, end)
         except BaseException as error:
             if self._is_open():
                 self.crash(error)
         if self._is_open():
             self._decide(end)
 
-    async def _undo(self, end: Record) -> Record:
-        for step, _ in self._undos:
-            self._end_retries(step._entry)
-        for step, start in reversed(self._undos):
-            await self.wait([step])
-            if step._state in ("failed", "abandoned"):
-                continue
-            undo = start()
-            await self.wait([undo])
-            error = undo.exception()
-            if isinstance(error, StepFailed) and not error._is_bug:
-                end = _failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
-            elif error:
-                raise error
-        return end
-
     def add_undo(self, step: LiveStep[Any], action: Any, args: tuple[Any, ...],
                  kwargs: Any) -> None:
-        record = step._entry.record
-        if record["do"] not in ("effect", "call", "child"):
-            raise TypeError("only the steps of w.run, w.call and w.child can have an undo step")
-        if not self._is_running():
-            return
-        if isinstance(action, type) and hasattr(action, "__troupe_type__"):
-            command = Command.of("call", self.workflow._app, action, *args, **kwargs)
-            call = self._describe(command)
-            self._undos.append((step, lambda: self._start(call, command.result)))
-            return
-        effect = Effect.of(action, args, kwargs)
-        undo = self._describe_effect(f"undo {record['name']}", effect)
-        plan = self._plan(undo, effect)
-
-        def start() -> LiveStep[Any]:
-            if record["do"] == "effect":
-                plan.undone_key = self._key(step._entry)
-            if step._state == "completed":
-                plan.undone_result = step._read
-            return self._start_effect(undo, plan.result, lambda: plan)
-
-        self._undos.append((step, start))
+        if self._is_running():
+            self._undos.append(undo.prepare(self, step, action, args, kwargs))
 
     def restart(self, given: dict[str, Any]) -> NoReturn:
         if self._is_running():
             self._refuse_if_cancelled()
             if self._is_open():
-                self._decide(_checked({"kind": "restart", "input": given}))
+                self._decide(records.checked({"kind": "restart", "input": given}))
         raise Ended
 
     def _decide(self, end: Record) -> None:
@@ -395,11 +326,11 @@ class Function:
                 continue
             self._in_flight.add(step)
             self._arrivals.watch(step, lambda _: None)
-            self._end_retries(entry)
+            self.end_retries(entry)
             if entry.execution:
                 entry.execution.cancel()
 
-    def _end_retries(self, entry: Entry) -> None:
+    def end_retries(self, entry: Entry) -> None:
         entry.is_stopped = True
         self._journal.changed.append(entry)
 
@@ -522,7 +453,7 @@ class Function:
 
     # Steps.
 
-    def _start(self, record: Record, result: Codec) -> LiveStep[Any]:
+    def start(self, record: Record, result: Codec) -> LiveStep[Any]:
         is_running = self._is_running()
         if not is_running or self._is_refused() and label(record) != "sleep deadline":
             step: LiveStep[Any] = LiveStep(self, Entry({**record, "step": 0}, 0), result)
@@ -556,24 +487,11 @@ class Function:
                 raise Ended
 
     def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
-        record = self._describe_effect(name, effect)
-        return self._start_effect(record, effect.result(is_strict=True),
-                                  lambda: self._plan(record, effect))
+        record = records.effect(name, effect)
+        return self.start_effect(record, effect.result(is_strict=True),
+                                 lambda: self.plan(record, effect))
 
-    def _describe_effect(self, name: str, effect: Effect) -> Record:
-        record: Record = {"kind": "step", "do": "effect", "name": name}
-        if effect.args:
-            encoded = encode_untyped(effect.args)
-            record["check"] = digest(canonical(effect.args, encoded))
-            if len(shown := to_json(encoded)) <= _SHOWN_BYTES_MAX:
-                record["shown"] = shown.decode()
-            else:
-                record["truncated"] = True
-        if limit := effect.limit:
-            record["limit"] = {"name": limit.name, "key": limit.key, "max": limit.max}
-        return record
-
-    def _plan(self, record: Record, effect: Effect) -> Plan:
+    def plan(self, record: Record, effect: Effect) -> Plan:
         if mismatch := effect.mismatch():
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
@@ -582,55 +500,38 @@ class Function:
         if (not isinstance(function, types.FunctionType) or function.__closure__
                 or function.__defaults__ or function.__kwdefaults__):
             self.note_callers()
-        effect = copy.copy(effect)
         effect.function, effect.args = self._scopes.snapshot(function, effect.args)
         return Plan(effect, result, self._scopes, self._time_ms)
 
-    def _start_effect(self, record: Record, result: Codec,
-                      make_plan: Callable[[], Plan]) -> LiveStep[Any]:
+    def start_effect(self, record: Record, result: Codec,
+                     make_plan: Callable[[], Plan]) -> LiveStep[Any]:
         recorded = self._journal.entries.get(self._steps + 1)
         plan = None if recorded and recorded.result or not self._is_running() else make_plan()
-        step = self._start(record, result)
+        step = self.start(record, result)
         entry = step._entry
         if plan and entry.number:
-            plan.key = self._key(entry)
+            plan.key = self.key_of(entry)
             entry.plan = plan
             self.effects += 1
             self._journal.changed.append(entry)
         return step
 
-    def _key(self, entry: Entry) -> str:
+    def key_of(self, entry: Entry) -> str:
         record = entry.record
-        return digest([self._seed, entry.number, record["name"], record.get("check", ""),
-                       entry.new_keys])
+        return records.digest([self._seed, entry.number, record["name"], record.get("check", ""),
+                               entry.new_keys])
 
     def command(self, command: Command) -> LiveStep[Any]:
-        record = self._describe(command)
+        record = records.command(command)
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
-        return self._start(record, command.result)
-
-    def _describe(self, command: Command) -> Record:
-        handler = command.handler
-        params = handler.message(command.args, command.kwargs)
-        given = dict(zip(handler._order, command.args)) | command.kwargs
-        defaults = handler.params.with_defaults({})
-        changed = {name: each for name, each in params.items()
-                   if name not in defaults or each != defaults[name]}
-        return _checked({"kind": "step", "do": command.kind, "name": command.name,
-                         "type": command.type, "key": command.key, "params": params,
-                         "check": digest(canonical(given, changed))})
+        return self.start(record, command.result)
 
     def sleep(self, name: str, until: timedelta | datetime) -> LiveStep[None]:
-        record: Record = {"kind": "step", "do": "sleep", "name": name}
-        if isinstance(until, datetime):
-            record["at_ms"] = min(max(time_ms(until), 0), _DUE_MAX_MS)
-        else:
-            record["after_ms"] = max(min(milliseconds(until), _DUE_MAX_MS - self._clock()), 0)
-        return self._start(record, VOID)
+        return self.start(records.sleep(name, until, self._clock()), VOID)
 
     def signal(self, name: str, codec: Codec) -> LiveStep[Any]:
-        return self._start({"kind": "step", "do": "signal", "name": name}, codec)
+        return self.start({"kind": "step", "do": "signal", "name": name}, codec)
 
     # What the function reads. Inside an attempt, it gets that attempt's own.
 
@@ -658,20 +559,3 @@ class Function:
 def _current_execution() -> Execution | None:
     attempt = current_attempt.get(None)
     return attempt._link if attempt and isinstance(attempt._link, Execution) else None
-
-
-def _failure(error: str) -> Record:
-    return {"kind": "end", "phase": "failed", "error": bounded(error)}
-
-
-def _checked(record: Record) -> Record:
-    check_size(record, to_json(record))
-    return record
-
-
-def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
-    """Whether a replay, which runs no validator and generates no default, would miss `valid`."""
-    try:
-        return bool(valid != given and valid != _REPLAYING.copy().run(reread, given))
-    except Mismatch:
-        return True

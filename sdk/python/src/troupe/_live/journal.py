@@ -3,7 +3,7 @@
 from collections import defaultdict, deque
 from typing import TYPE_CHECKING, Any
 
-from pydantic_core import from_json
+from pydantic_core import from_json, to_json
 
 if TYPE_CHECKING:
     from .effects import Execution, Plan
@@ -27,7 +27,7 @@ class Entry:
         self.record = record
         self.position = 0  # Of its result, among the arrivals.
         self.delivery: Record | None = None  # As recorded by an earlier owner.
-        self.step: LiveStep[Any] | None = None  # Once the function has started it.
+        self.step: LiveStep[Any] | None = None  # From its start to its delivery.
         self.plan: Plan | None = None  # Of a pending effect.
         self.execution: Execution | None = None  # Its attempt, from the moment it is recorded.
         self.ran_before = False  # Before a `repeat`, and with the same key.
@@ -90,11 +90,7 @@ class Journal:
                 self.notices[number] = record
             case "options":
                 self.is_new = False
-                options = from_json(record["text"])
-                if "signal" in options:
-                    self.validated[options["signal"]] = options["value"]
-                else:
-                    self.options |= options
+                self._note_options(from_json(record["text"]))
             case "step":
                 self.is_new = False
                 self.recorded_steps = record["step"]
@@ -135,6 +131,16 @@ class Journal:
             entry.is_ready = kind == "ready"
         if entry.step:
             self.changed.append(entry)
+
+    def _note_options(self, options: dict[str, Any]) -> None:
+        if "signal" in options:
+            self.validated[options["signal"]] = options["value"]
+        else:
+            self.options |= options
+
+    def set_options(self, **options: Any) -> None:
+        self._note_options(options)
+        self.write({"kind": "options", "text": to_json(options).decode()})
 
     def take(self, number: int) -> Record | None:
         """Removes a signal or notice from those that await delivery."""

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import weakref
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
@@ -98,7 +99,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self.is_open = True
         self.tasks: dict[Task, None] = {}  # The unfinished ones, in order.
         self.failed: list[Task] = []
-        self._owner = owner
+        self._owner: Owner = weakref.proxy(owner)  # A cycle would burden the garbage collector.
         self._ready: deque[asyncio.Handle] = deque()
         self._numbers = 0
 

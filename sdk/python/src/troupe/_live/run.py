@@ -43,18 +43,21 @@ def _stuck(problem: str) -> bytes:
 class RunTurn:
     """It gives its run up, unless it is finished with another append."""
 
-    __slots__ = ("id", "data", "run", "append", "rejections", "received_at")
+    __slots__ = ("id", "data", "append", "rejections", "received_at")
 
     def __init__(self, turn: dict[str, Any]) -> None:
         self.id: str = turn["id"]
         self.data = turn
-        self.run: LiveRun | None = None
         self.append = Append([], release=True)
         self.rejections = 0
         self.received_at = time.monotonic()
 
+    @property
+    def address(self) -> tuple[str, str]:
+        return self.data["type"], self.data["key"]
+
     def __str__(self) -> str:
-        return f"run {self.data['type']}/{self.data['key']}"
+        return f"run {'/'.join(self.address)}"
 
     def encoded(self) -> bytes:
         return b'{"id":%b,"append":%b,"records":[%b]}}' % (
@@ -78,7 +81,7 @@ class RunTurn:
 
 class LiveRun:
     def __init__(self, host: "LiveRuns", workflow: WorkflowType[..., Any], turn: RunTurn) -> None:
-        self.address: tuple[str, str] = turn.data["type"], turn.data["key"]
+        self.address = turn.address
         self.owner: str = turn.data["run"]["owner"]
         self.traceparent: str | None = turn.data["run"].get("traceparent")
         self.latest = turn  # This and `idle_ticks` belong to the exchanges' loop.

@@ -79,7 +79,7 @@ class LiveRuns:
         if not self.is_solo:
             self.solo = None
         for turn in turns:
-            given, address = turn.data["run"], (turn.data["type"], turn.data["key"])
+            given, address = turn.data["run"], turn.address
             self.turns[turn.id] = turn
             run = self._runs.get(address)
             if run:
@@ -95,7 +95,7 @@ class LiveRuns:
             if is_solo:
                 self.solo = run
             self._runs.move_to_end(address)
-            run.latest, run.idle_ticks, turn.run = turn, 0, run
+            run.latest, run.idle_ticks = turn, 0
             run.post_turn(turn)
             jobs.append(partial(self._drain, run))
         self._worker.submit(jobs + self._evict())
@@ -126,10 +126,10 @@ class LiveRuns:
 
     def cancel(self, identifier: str) -> None:
         turn = self.turns.pop(identifier, None)
-        if turn and turn.run and self._runs.get(turn.run.address) is turn.run:
-            if turn.run.executions:
+        if turn and (run := self._runs.get(turn.address)) and run.latest is turn:
+            if run.executions:
                 log.warning("%s was terminated or taken over; its attempts are abandoned", turn)
-            self._worker.submit([self._drop(turn.run)])
+            self._worker.submit([self._drop(run)])
 
     def tick(self, is_connected: bool, unsent: set[str]) -> None:
         """`unsent` has the finished turns that no node has received yet."""
@@ -254,12 +254,12 @@ class LiveRuns:
         self._is_starting = False
         while self._unstarted:
             execution = self._unstarted.popleft()
-            execution.task = execution.variables.run(self._worker.handler_loop.create_task,
-                                                     self._run_async(execution))
+            execution.start_task(self._worker.handler_loop, self._run_async(execution))
 
     async def _run_async(self, execution: Execution) -> None:
         if self._claim(execution):
             await execution.run_async()
+            execution.task = None
             self.schedule(execution.run)
 
     def _check_timeouts(self) -> None:

@@ -1,0 +1,56 @@
+"""The undo steps that a function has registered, and the order in which they run."""
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from .._errors import StepFailed
+from .._steps import Command, Effect
+from . import records
+from .journal import Record
+from .steps import CANCELLED, LiveStep
+
+if TYPE_CHECKING:
+    from .function import Function
+
+Undo = tuple[LiveStep[Any], Callable[[], LiveStep[Any]]]  # A step, and what starts its undo step.
+
+
+def prepare(function: "Function", step: LiveStep[Any], action: Any, args: tuple[Any, ...],
+            kwargs: Any) -> Undo:
+    """Takes the arguments and variables as they are now."""
+    undone = step._entry.record
+    if undone["do"] not in ("effect", "call", "child"):
+        raise TypeError("only the steps of w.run, w.call and w.child can have an undo step")
+    if isinstance(action, type) and hasattr(action, "__troupe_type__"):
+        command = Command.of("call", function.workflow._app, action, *args, **kwargs)
+        call = records.command(command)
+        return step, lambda: function.start(call, command.result)
+    effect = Effect.of(action, args, kwargs)
+    record = records.effect(f"undo {undone['name']}", effect)
+    plan = function.plan(record, effect)
+
+    def start() -> LiveStep[Any]:
+        if undone["do"] == "effect":
+            plan.undone_key = function.key_of(step._entry)
+        if step._state == "completed":
+            plan.undone_result = step._read
+        return function.start_effect(record, plan.result, lambda: plan)
+
+    return step, start
+
+
+async def run_all(function: "Function", undos: list[Undo], end: Record) -> Record:
+    """Returns the run's end, with the errors of rejected undo steps."""
+    for step, _ in undos:
+        function.end_retries(step._entry)
+    for step, start in reversed(undos):
+        await function.wait([step])
+        if step._state in ("failed", "abandoned"):
+            continue
+        undo = await function.wait([start()])
+        error = undo.exception()
+        if isinstance(error, StepFailed) and not error._is_bug:
+            end = records.failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
+        elif error:
+            raise error
+    return end

@@ -1,0 +1,47 @@
+"""Validates a run's input and signals, which the cluster accepts without a worker.
+
+That happens once. If it changes a value or generates a default, an `options` record keeps the
+outcome for replays.
+"""
+
+import contextvars
+from collections.abc import Callable
+from typing import Any
+
+from .._errors import log
+from .._values import Mismatch, is_replaying
+from .._workflow_types import WorkflowType
+from .journal import Journal, Record
+
+REPLAYING = contextvars.Context()
+REPLAYING.run(is_replaying.set, True)
+
+
+def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
+    try:
+        return bool(valid != given and valid != REPLAYING.copy().run(reread, given))
+    except Mismatch:
+        return True
+
+
+def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
+    handler, given = workflow._start, journal.start["input"]
+    valid = handler.params.encode(handler.validate(given))
+    if _differs(valid, given, handler.params.upgrade):
+        journal.set_options(input=valid)
+
+
+def accepts_signal(workflow: WorkflowType[..., Any], key: str, journal: Journal,
+                   signal: Record) -> bool:
+    if "unreadable" in signal:
+        return True  # Reading it makes the run stuck.
+    kind = next(each for each, name in workflow._signals.items() if name == signal["name"])
+    codec, plain = workflow._app._known.validating.struct(kind), workflow._app._known.struct(kind)
+    try:
+        valid = codec.encode(codec.decode(signal["value"]))
+    except Exception as error:
+        log.error("%s %r drops an invalid signal %s: %s", workflow.name, key, signal["name"], error)
+        return False
+    if _differs(valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
+        journal.set_options(signal=signal["number"], value=valid)
+    return True
