@@ -151,7 +151,7 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
 
         async def branch(number):
             async with two:
-                await asyncio.sleep(0.001 * (5 - number))
+                await asyncio.sleep(0.001 * (6 - number))
                 trace.append(await w.run("echo", int, number))
             return number
 

@@ -572,6 +572,11 @@ class Types:
         return Types(validates=True, is_message=True)
 
     @functools.cached_property
+    def signals(self) -> "Types":
+        """A signal's class is no struct of the schema, and using it must not make it one."""
+        return Types()
+
+    @functools.cached_property
     def comparing(self) -> "Types":
         """Its encoders give equal JSON for equal values, whichever fields were set."""
         return Types(is_one_way=True)

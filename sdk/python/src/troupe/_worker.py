@@ -396,7 +396,7 @@ class Worker:
             except Error as error:
                 # A node of an earlier release rejects both. The first only serves OpenAPI.
                 if not (error._status in (400, 413) and schema.pop("json_schemas", None)
-                        or error._status == 400 and error._is_from_node
+                        or error.message.startswith("live_runs: is unknown")
                         and schema.pop("live_runs", None)):
                     raise
         self._has_live_runs = bool(response.get("live_runs"))

@@ -117,7 +117,8 @@ class Workflow:
     def signal(self, kind: type[R]) -> Step[R]:
         """The oldest queued signal of this type. Only a wait that returns it consumes it."""
         workflow = self._engine.workflow
-        return self._engine.signal(workflow._signal_name(kind), workflow._app._known.struct(kind))
+        name = workflow._signal_name(kind)
+        return self._engine.signal(name, workflow._app._known.signals.struct(kind))
 
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:

@@ -134,7 +134,7 @@ class WorkflowType(Generic[P, R]):
 
     def _signal(self, signal: object) -> tuple[str, dict[str, Any]]:
         name = self._signal_name(type(signal))
-        return name, self._app._known.struct(type(signal)).encode(signal)
+        return name, self._app._known.signals.struct(type(signal)).encode(signal)
 
 
 def _forward(method: str, *leading: object) -> Callable[..., Any]:

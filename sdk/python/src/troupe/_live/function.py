@@ -99,9 +99,11 @@ class Function:
         if record:
             delivery["record"] = record["number"]
             self._journal.take(record["number"])
-            if step and not validation.accepts_signal(self.workflow, self.key, self._journal,
-                                                      record):
-                step = None
+            if step and (problem := validation.check_signal(self.workflow, self._journal, record)):
+                log.error("%s %r drops a signal: %s", self.workflow.name, self.key, problem)
+                step, delivery["error"] = None, problem
+        elif step and step._needs_only_peek():
+            delivery["peek"] = True
         if step:
             delivery["step"] = step._entry.number
         arrived = record or step and step._entry.result or {}
@@ -142,7 +144,7 @@ class Function:
                 entry.result = {**taken, "state": "completed"}
                 if taken["number"] in self._journal.validated:
                     entry.result["value"] = self._journal.validated.pop(taken["number"])
-            self._wake(entry.step)
+            self._wake(entry.step, is_peek=bool(delivery.get("peek")))
         elif taken and taken["kind"] == "near_limit":
             self._is_near_limit = True
         elif taken and taken["kind"] == "cancel":
@@ -152,11 +154,12 @@ class Function:
                 self._interrupt()
         self._run()
 
-    def _wake(self, step: LiveStep[Any]) -> None:
-        step._order = next(self._orders)
-        step._entry.step = None
-        self._journal.entries.pop(step._entry.number, None)
-        self._in_flight.discard(step)
+    def _wake(self, step: LiveStep[Any], is_peek: bool = False) -> None:
+        step._order = step._order or next(self._orders)
+        if not is_peek:
+            step._is_delivered, step._entry.step = True, None
+            self._journal.entries.pop(step._entry.number, None)
+            self._in_flight.discard(step)
         self._arrivals.wake(step)
 
     def _run(self) -> None:
@@ -389,12 +392,13 @@ class Function:
         self._arrivals.unwatch(step, watcher)
 
     @types.coroutine
-    def wait(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
+    def wait(self, steps: Sequence[LiveStep[Any]],
+             is_race: bool = False) -> Generator[Any, None, LiveStep[Any]]:
         """Returns the step that is delivered first."""
         while not self._is_running():
             yield
-        if delivered := [step for step in steps if step._order]:
-            return min(delivered, key=lambda step: step._order)
+        if ended := [step for step in steps if step._is_delivered or is_race and step._order]:
+            return min(ended, key=lambda step: step._order)
         future = self._loop.create_future()
 
         def wake(step: LiveStep[Any]) -> None:
@@ -402,14 +406,16 @@ class Function:
                 future.set_result(step)
 
         for step in steps:
+            step._races += is_race
             self._arrivals.watch(step, wake)
-        if not any(step._entry.record["do"] in ("call", "effect") for step in steps):
+        if not any(step._entry.record["do"] in ("call", "effect") or step._order for step in steps):
             self._allow_interruption(future)
         try:
             winner: LiveStep[Any] = yield from future
             return winner
         finally:
             for step in steps:
+                step._races -= is_race
                 self._arrivals.unwatch(step, wake)
 
     def _allow_interruption(self, future: "asyncio.Future[Any]") -> None:
@@ -419,7 +425,7 @@ class Function:
 
     @types.coroutine
     def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
-        winner = yield from self.wait(steps)
+        winner = yield from self.wait(steps, is_race=True)
         if winner._ends_with_cancellation():
             yield from self.raise_cancelled(winner)
         return winner
@@ -457,7 +463,8 @@ class Function:
         is_running = self._is_running()
         if not is_running or self._is_refused() and label(record) != "sleep deadline":
             step: LiveStep[Any] = LiveStep(self, Entry({**record, "step": 0}, 0), result)
-            step._is_cancelled, step._order = True, next(self._orders)
+            step._is_cancelled = step._is_delivered = True
+            step._order = next(self._orders)
             return step
         journal = self._journal
         number = record["step"] = self._steps + 1

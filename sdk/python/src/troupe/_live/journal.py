@@ -99,7 +99,7 @@ class Journal:
                 self.deliveries.append(record)
                 if "record" in record:
                     record["taken"] = self.take(record["record"])
-                elif entry := self.entries.get(record["step"]):
+                elif not record.get("peek") and (entry := self.entries.get(record["step"])):
                     entry.delivery = record
             case _:
                 if entry := self.entries.get(record.get("step", 0)):

@@ -26,7 +26,9 @@ class LiveStep(Step[T]):
         self._entry = entry
         self._codec = result
         self._is_shielded = False
-        self._order = 0  # Among the deliveries, once it is delivered.
+        self._order = 0  # Among the steps that the function has seen end.
+        self._is_delivered = False  # The function may also see how it has ended.
+        self._races = 0  # The watchers that need not see that.
         self._is_cancelled = False  # The run was cancelled before the delivery.
         self._has_raised = False
         self._watchers: list[Watcher] = []
@@ -60,8 +62,14 @@ class LiveStep(Step[T]):
         return str(self._entry.result["state"]) if self._entry.result else "abandoned"
 
     def _ends_with_cancellation(self) -> bool:
-        return self._is_cancelled and (self._entry.record["do"] in ("sleep", "signal")
-                                       or self._state in ("uncertain", "abandoned"))
+        return self._is_cancelled and self._is_delivered and (
+            self._entry.record["do"] in ("sleep", "signal")
+            or self._state in ("uncertain", "abandoned"))
+
+    def _needs_only_peek(self) -> bool:
+        """A failure that a race has only returned is still unread, and `resume` may repeat it."""
+        return (self._races == len(self._watchers) and not self._is_cancelled
+                and self._state in ("failed", "uncertain"))
 
     def _read(self) -> Any:
         result = self._entry.result or {}
@@ -73,7 +81,7 @@ class LiveStep(Step[T]):
     # `asyncio.wait` uses these, as it does those of a future.
 
     def done(self) -> bool:
-        return self._order > 0
+        return self._is_delivered
 
     def cancelled(self) -> bool:
         return False

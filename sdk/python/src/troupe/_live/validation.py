@@ -8,7 +8,7 @@ import contextvars
 from collections.abc import Callable
 from typing import Any
 
-from .._errors import log
+from .._errors import bounded
 from .._values import Mismatch, is_replaying
 from .._workflow_types import WorkflowType
 from .journal import Journal, Record
@@ -31,17 +31,17 @@ def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
         journal.set_options(input=valid)
 
 
-def accepts_signal(workflow: WorkflowType[..., Any], key: str, journal: Journal,
-                   signal: Record) -> bool:
+def check_signal(workflow: WorkflowType[..., Any], journal: Journal, signal: Record) -> str:
+    """Why it is invalid; empty if it is not."""
     if "unreadable" in signal:
-        return True  # Reading it makes the run stuck.
+        return ""  # Reading it makes the run stuck.
     kind = next(each for each, name in workflow._signals.items() if name == signal["name"])
-    codec, plain = workflow._app._known.validating.struct(kind), workflow._app._known.struct(kind)
+    known = workflow._app._known
+    codec, plain = known.validating.struct(kind), known.signals.struct(kind)
     try:
         valid = codec.encode(codec.decode(signal["value"]))
     except Exception as error:
-        log.error("%s %r drops an invalid signal %s: %s", workflow.name, key, signal["name"], error)
-        return False
+        return bounded(f"the signal {signal['name']} is invalid: {error}")
     if _differs(valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
         journal.set_options(signal=signal["number"], value=valid)
-    return True
+    return ""
