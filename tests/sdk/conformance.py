@@ -60,6 +60,11 @@ def kill_workers():
         worker.wait()
 
 
+def replace_worker():
+    kill_workers()
+    start_worker()
+
+
 def request(method, path, body=None, headers=None, base="/actors/v1"):
     """(status, JSON). Repeats a request that met a failed node, under one idempotency key."""
     if body is not None:
@@ -488,6 +493,7 @@ class WorkflowsTest(Case):
         child = Actor("Approval", f"{run.key}.child")
         child.reaches("running")
         self.write("new")
+        replace_worker()
         child.call("approve", ok=False)
         status = run.reaches("stuck")
         self.assertIn("the code differs from the journal", status["error"])
@@ -618,8 +624,7 @@ class ScenariosTest(Case):
         self.run_.call(name, **({"ok": True} if name == "approve" else {}))
 
     def kill(self):
-        kill_workers()
-        start_worker()
+        replace_worker()
 
     def stop(self, assignment):
         self.worker.terminate()
