@@ -162,12 +162,14 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(w.signal(Approve), 0.001)
         trace.append(await asyncio.wait_for(w.run("quick", int, 7), 3600))
+        for each in asyncio.as_completed([w.run("echo", int, number) for number in range(3)]):
+            trace.append(await each)
         traces.append(trace)
         await w.signal(Approve)
 
     run = site.deploy(flow)
     run.start()
-    site.take_over(run, 17)
+    site.take_over(run, 20)
     run.signal(Approve(True))
     run.result()
     assert traces == [traces[0]] * 2
@@ -237,6 +239,11 @@ async def awaits_another_loop(w: troupe.Workflow) -> None:
         await other.create_future()
 
 
+async def has_no_fixed_order(w: troupe.Workflow) -> None:
+    for each in asyncio.as_completed([asyncio.sleep(1), asyncio.sleep(2)]):
+        await each
+
+
 async def spins(w: troupe.Workflow) -> None:
     while True:
         await asyncio.sleep(0)
@@ -280,7 +287,7 @@ def test_a_mistake_makes_only_its_run_stuck_and_names_the_line(site):
         waits_forever: "no step can end", awaits_another_loop: "only its own steps", spins: "spins",
         has_a_bug_in_a_branch: "KeyError", exits: "SystemExit", forgets_await: "return await",
         unfit_result: "does not fit", too_large: "1 MiB", unfit_arguments: "too many positional",
-        nested_step: "cannot use the workflow's steps"}
+        nested_step: "cannot use the workflow's steps", has_no_fixed_order: "create_task"}
     declared = {}
     site.deploy(exits, declare=lambda app: declared.update(
         {each: app.workflow(each) for each in mistakes}))
@@ -436,6 +443,26 @@ def test_an_async_attempt_publishes_and_learns_of_a_cancellation(site):
     assert run.result() == "stopped"
     (attempt,) = undone
     assert attempt.undone_key == attempt.result != attempt.key and not attempt.cancelled
+
+
+def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
+    undone = []
+
+    async def flow(w: troupe.Workflow) -> None:
+        queue = asyncio.Queue()
+
+        async def feed():
+            await queue.put(await w.signal(Approve))
+
+        await w.run("do", int).undo(undone.append, 1)
+        asyncio.create_task(feed())
+        await asyncio.wait_for(queue.get(), 3600)
+
+    run = site.deploy(flow, cancellation="stop")
+    run.start()
+    wait_until(lambda: run.status().steps == 3)
+    run.cancel()
+    assert (settled(run).error, undone) == ("the run was cancelled", [1])
 
 
 def test_an_undo_step_may_be_a_call(site):

@@ -4,7 +4,7 @@ import heapq
 from collections import defaultdict
 from typing import Any, NamedTuple
 
-from .journal import Journal, Record, label
+from .journal import Journal, Record, is_deadline
 from .steps import LiveStep, Watcher
 
 
@@ -47,7 +47,7 @@ class Arrivals:
         if not step._watchers or not entry.result or entry.record["do"] == "signal":
             return
         # A step that is repeated is awaited again, with the deadline that it has already met.
-        if step._state != "abandoned" or label(entry.record) != "sleep deadline":
+        if step._state != "abandoned" or not is_deadline(entry.record):
             heapq.heappush(self._results, (entry.position, entry.number))
 
     def wake(self, step: LiveStep[Any]) -> None:

@@ -24,7 +24,7 @@ from .._workflow_types import WorkflowType
 from . import endings, records, undo, validation
 from .arrivals import Arrivals
 from .effects import Execution, Plan
-from .journal import Entry, Journal, Record, label
+from .journal import Entry, Journal, Record, is_deadline, label
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
 from .snapshots import Scopes
 from .steps import CANCELLED, LiveStep, Watcher
@@ -177,9 +177,12 @@ class Function:
                 self._check_branch(task)
             elif task._log_traceback:  # `gather` and `wait` may read its exception later.
                 self._unread.append(task)
+        if self._is_cancelled and all(not step._is_shielded and is_deadline(step._entry.record)
+                                      for step in self._arrivals.watched):
+            loop.is_open = False  # It waits for a lock or queue, where no error can reach it.
         if not loop.is_open:
             loop.unwind()
-            if not self.end:  # It has ignored the cancellation for too long.
+            if not self.end:  # It has not obeyed the cancellation.
                 self._loop = RunLoop(self)
                 self._spawn(self._conclude(records.failure(CANCELLED)))
 
@@ -320,7 +323,7 @@ class Function:
         self._is_cancelled = True
         for entry in list(self._journal.entries.values()):
             step = entry.step
-            if step is None or step._is_shielded or label(entry.record) == "sleep deadline":
+            if step is None or step._is_shielded or is_deadline(entry.record):
                 continue
             step._is_cancelled = True
             if entry.record["do"] in ("sleep", "signal"):
@@ -461,7 +464,7 @@ class Function:
 
     def start(self, record: Record, result: Codec) -> LiveStep[Any]:
         is_running = self._is_running()
-        if not is_running or self._is_refused() and label(record) != "sleep deadline":
+        if not is_running or self._is_refused() and not is_deadline(record):
             step: LiveStep[Any] = LiveStep(self, Entry({**record, "step": 0}, 0), result)
             step._is_cancelled = step._is_delivered = True
             step._order = next(self._orders)

@@ -59,6 +59,10 @@ def label(step: Record) -> str:
     return f"{step['do']} {step['name']}{target and ' to '}{target}".strip()
 
 
+def is_deadline(step: Record) -> bool:
+    return bool(step["do"] == "sleep" and step["name"] == "deadline")
+
+
 class Journal:
     def __init__(self, history: list[Record]) -> None:
         self.start = history[0]

@@ -4,9 +4,11 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import sys
 import weakref
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from .._errors import locate
@@ -88,6 +90,16 @@ async def _result_of(awaited: Awaitable[Any]) -> Any:
     return await awaited
 
 
+def _is_called_for_a_set() -> bool:
+    """Coroutines hash by their address, and these functions of asyncio put them into a set."""
+    frame: FrameType | None = sys._getframe(2)
+    while frame and frame.f_globals is vars(asyncio.tasks):
+        if frame.f_code.co_name in ("as_completed", "wait", "__init__"):
+            return True
+        frame = frame.f_back
+    return False
+
+
 if TYPE_CHECKING:
     _EventLoop = Any  # The end of this file defines the methods that are forbidden.
 else:
@@ -167,6 +179,9 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
     def create_task(self, coro: Any, **options: Any) -> Task:
         if not inspect.iscoroutine(coro):  # Such as a step.
             coro = _result_of(coro)
+        elif coro.cr_code.co_name != "_wrap_awaitable" and _is_called_for_a_set():
+            self._owner.stick("as_completed and wait start coroutines in no fixed order; wrap each "
+                              "in asyncio.create_task")
         if self.tasks:
             self._owner.note_callers()
         # Each version of Python has other options, and an eager start would only change the order.
