@@ -15,8 +15,9 @@ import conformance_app
 import troupe
 
 
-def error(status, code, retriable=False):
-    return web.json_response({"code": code, "message": code, "retriable": retriable}, status=status)
+def error(status, code, retriable=False, message=""):
+    return web.json_response({"code": code, "message": message or code, "retriable": retriable},
+                             status=status)
 
 
 @contextlib.asynccontextmanager
@@ -381,7 +382,8 @@ def test_a_run_that_must_run_alone_waits_until_the_others_are_given_up():
 
 def test_a_node_that_rejects_live_runs_gets_the_registration_without_them(caplog):
     dealer = RunDealer()
-    dealer.errors, dealer.registration = [error(400, "invalid_argument")], {"registration": "r"}
+    dealer.errors = [error(400, "invalid_argument", message="live_runs: is unknown; the members")]
+    del dealer.registration["live_runs"]
 
     async def scenario():
         async with dealer.serving():
