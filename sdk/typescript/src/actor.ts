@@ -125,6 +125,11 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
     throw new TypeError(`${this.name} has no "${name}" in ${kinds.join(" or ")}`);
   }
 
+  /** @internal Decodes an event for a watcher. */
+  decodeEvent(json: unknown): unknown {
+    return this.event.decode(json);
+  }
+
   #claim(handler: string): string {
     checkName(handler, `a handler of ${this.name}`);
     if (this.messages.has(handler)) throw new TypeError(`${this.name} declares "${handler}" twice`);

@@ -49,9 +49,18 @@ export class StepFailed extends Reject {
   override name = "StepFailed";
 }
 
-/** The run was cancelled while it waited for a sleep, a signal or a child. */
+/** Under the rule "interrupt": the run was cancelled during a sleep, a signal or a child. */
 export class Cancelled extends StepFailed {
   override name = "Cancelled";
+
+  constructor() {
+    super("the run was cancelled");
+  }
+}
+
+/** Under the rule "stop": the run was cancelled. If nothing catches this, the run has failed. */
+export class RunCancelled extends Error {
+  override name = "RunCancelled";
 
   constructor() {
     super("the run was cancelled");

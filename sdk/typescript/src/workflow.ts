@@ -2,6 +2,7 @@
 
 import * as z from "zod";
 import { Actor, checkOptions, type Given, type Value } from "./actor.js";
+import { readUntyped } from "./values/tagged.js";
 
 export interface WorkflowDeclaration {
   /** By default there is none. */
@@ -75,10 +76,20 @@ export type OutcomeIn<W> = Given<ResultSchema<W>>;
 export type OutcomeOut<W> = Value<ResultSchema<W>>;
 export type Status<W> = z.output<typeof status> & { result: OutcomeOut<W> | null };
 
+/** A change of a run's phase, or a value that an attempt has published. */
+export interface RunEvent {
+  phase: string;
+  error: string;
+  /** The number of the step. Only a published value has this and the next two. */
+  step?: number;
+  attempt?: number;
+  data?: unknown;
+}
+
 /** A workflow as an actor type. */
 export type RunDeclaration<W> = {
   state: typeof state;
-  event: typeof event;
+  event: z.ZodType<RunEvent, RunEvent>;
   indexes: readonly ["phase"];
   api: { start: { params: InputSchema<W> }; cancel: Empty; resume: Empty } & {
     [N in keyof Signals<W>]: { params: Extract<Signals<W>[N], z.ZodObject> };
@@ -104,6 +115,13 @@ export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
     const responses = { troupe_response: z.unknown() };
     const declaration = { state, event, indexes: ["phase"], api, queries, internal, responses };
     super(name, declaration as unknown as RunDeclaration<W>);
+  }
+
+  /** @internal The server adds the further fields to the registered type. */
+  override decodeEvent(json: unknown): RunEvent {
+    const { step, attempt, data } = json as RunEvent;
+    const known = super.decodeEvent(json) as RunEvent;
+    return step ? { ...known, step, attempt, data: readUntyped(data) } : known;
   }
 }
 

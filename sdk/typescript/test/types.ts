@@ -82,6 +82,13 @@ app.workflow(Trip, async (w, input) => {
   typeOf(await w.call(Stock, "a", "reserve", { count: 1 })).is<boolean>();
   typeOf(await w.signal("approve").within(1)).is<{ ok: boolean } | undefined>();
   typeOf(await w.child(Trip, "b", input)).is<string>();
+  typeOf(await w.run("c", () => 1).undo(({ result }) => typeOf(result).is<number | undefined>()))
+    .is<number>();
+  typeOf(await w.run("d", () => 1).catch(() => "none")).is<number | string>();
+  typeOf(await w.shielded(() => w.sleep(1))).is<null>();
+  w.call(Stock, "a", "reserve", { count: 1 }).undo(Stock, "a", "reserve", { count: -1 });
+  // @ts-expect-error The params of an undo call are required too.
+  w.run("e", () => 1).undo(Stock, "a", "reserve");
   // @ts-expect-error No such signal.
   w.signal("deny");
   return w.restart(input);

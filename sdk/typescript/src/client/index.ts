@@ -4,7 +4,9 @@ export { actor, type Actor, type ActorDeclaration, type MessageDeclaration } fro
 export type { ConnectionOptions } from "../connection.js";
 export { InvalidValue, TroupeError } from "../errors.js";
 export { double, retired } from "../values/formats.js";
-export { workflow, type Status, type Workflow, type WorkflowDeclaration } from "../workflow.js";
+export {
+  workflow, type RunEvent, type Status, type Workflow, type WorkflowDeclaration,
+} from "../workflow.js";
 export { Client, type ClientOptions, type ListOptions } from "./client.js";
 export type { ActorRef, CallOptions, Observed, WatchOptions, WorkflowRef } from "./ref.js";
 export type { RequestOptions } from "./transport.js";

@@ -112,7 +112,7 @@ export class ActorRef<D extends ActorDeclaration> {
       }
       for (const event of page.events) {
         if (signal?.aborted) return;
-        yield { value: this.type.event.decode(event.value) as EventOut<D>, cursor: event.cursor };
+        yield { value: this.type.decodeEvent(event.value) as EventOut<D>, cursor: event.cursor };
       }
       cursor = page.cursor;
     }
@@ -156,8 +156,20 @@ export class ActorRef<D extends ActorDeclaration> {
     return { value: result.decode(json), cursor };
   }
 
+  /** @internal A query that the node may hold for up to `seconds`. */
+  protected async hold(
+    name: string, seconds: number, options: RequestOptions,
+  ): Promise<Observed<unknown> & { hasWaited: boolean }> {
+    const { result } = this.type.message(name, "queries");
+    const headers = { ...result.headers };
+    if (seconds > 0) headers.Prefer = [`wait=${seconds}`, headers.Prefer ?? []].flat().join(", ");
+    const { json, ...rest } = await this.#post(name, {}, options, headers, 1000 * seconds);
+    return { value: result.decode(json), ...rest };
+  }
+
   #post(
     name: string, params: unknown, options: CallOptions, headers: Record<string, string>,
+    waitMs?: number,
   ): Promise<Reply> {
     checkOptions(options, ["idempotencyKey", "traceparent", "timeoutMs", "signal"], name);
     const { idempotencyKey, traceparent, timeoutMs, signal } = options;
@@ -170,7 +182,7 @@ export class ActorRef<D extends ActorDeclaration> {
     const body = message.params.encode(params ?? {});
     const path = `${this.#path}/${name}`;
     return this.#transport.send(
-      { path, query: this.#query, body, headers, isCommand, timeoutMs, signal });
+      { path, query: this.#query, body, headers, isCommand, waitMs, timeoutMs, signal });
   }
 }
 
@@ -206,24 +218,29 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   async result({ timeoutMs = Infinity, signal }: RequestOptions = {}): Promise<OutcomeOut<W>> {
     const deadline = performance.now() + timeoutMs;
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - performance.now()) {
-      const { value, cursor } = await this.request("status", {}, { timeoutMs: leftMs, signal });
+      const seconds = Math.floor(Math.min(leftMs, POLL_MS) / 1000);
+      const { value, cursor, hasWaited } =
+        await this.hold("status", seconds, { timeoutMs: leftMs, signal });
       const status = value as Status<W>;
       // eslint-disable-next-line @typescript-eslint/no-unsafe-return -- Zod's generic output type
       if (status.phase === "completed") return status.result as OutcomeOut<W>;
       if (status.phase === "failed") throw new TroupeError("refused", status.error);
-      await this.#nextEvent(cursor, Math.min(deadline - performance.now(), 6 * POLL_MS), signal);
+      if (hasWaited) continue;
+      await this.#nextPhase(cursor, Math.min(deadline - performance.now(), 6 * POLL_MS), signal);
     }
     throw this.timedOut("did not end", timeoutMs);
   }
 
-  async #nextEvent(cursor: string, waitMs: number, signal?: AbortSignal): Promise<void> {
+  async #nextPhase(cursor: string, waitMs: number, signal?: AbortSignal): Promise<void> {
     const done = new AbortController();
     const abort = (): void => done.abort();
     const timer = setTimeout(abort, waitMs);
     signal?.addEventListener("abort", abort);
     try {
       signal?.throwIfAborted();
-      await this.watch({ cursor, signal: done.signal }).next();
+      for await (const { value } of this.watch({ cursor, signal: done.signal })) {
+        if (!value.step) break;
+      }
     } catch (error) {
       if (!(error instanceof TroupeError && error.code === "cursor_expired")) throw error;
     } finally {

@@ -29,6 +29,8 @@ export interface Request extends RequestOptions {
 export interface Reply {
   json: unknown;
   cursor: string;
+  /** The node has applied `Prefer: wait`. */
+  hasWaited: boolean;
 }
 
 const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down", "unreachable",
@@ -158,7 +160,8 @@ async function attempt(
     const text = await response.text();
     if (!response.ok) throw errorOf(response.status, text, token);
     const cursor = response.headers.get("Troupe-Cursor") ?? "";
-    return { json: text ? parseJson(text) : null, cursor };
+    const hasWaited = /\bwait=/.test(response.headers.get("Preference-Applied") ?? "");
+    return { json: text ? parseJson(text) : null, cursor, hasWaited };
   } finally {
     clearTimeout(timer);
     request.signal?.removeEventListener("abort", abort);

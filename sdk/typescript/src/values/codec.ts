@@ -38,6 +38,8 @@ export class Codec {
   readonly jsonSchema: object | undefined;
   /** A field in it keeps null and absent apart. */
   readonly hasNullish: boolean;
+  /** A default in it is not constant. */
+  readonly generates: boolean;
   /** For a client's request whose response has this type. */
   readonly headers: Readonly<Record<string, string>>;
   readonly #schema: z.ZodType;
@@ -70,6 +72,7 @@ export class Codec {
     this.hasNullish = builder.hasNullish;
     this.headers = builder.hasNullish || builder.hasDoubles ? { Prefer: "exact-json" } : {};
     this.#schema = schema;
+    this.generates = builder.generates;
     if (!builder.generates) this.#others.recorded = this.#format;
   }
 
@@ -106,18 +109,25 @@ export class Codec {
 
   /** Also rejects an undeclared field where the nodes cannot, because they have no type for it. */
   decodeMessage(json: unknown): unknown {
-    if (!this.#hasUntyped) return this.decode(json);
-    const given = this.#readInput(json);
-    const valid = this.#check(given, this.#parse);
-    const dropped = droppedField(given, this.#toInput(valid));
-    if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
-    return valid;
+    return this.#hasUntyped ? this.#checkWhole(this.#readInput(json)) : this.decode(json);
   }
 
   /** For a value in a journal, which must be the same in every replay. */
   decodeText(text: string): unknown {
     if (this.type === "void") return null;
     return this.#check(this.#readInput(parseJson(text), this.#formatFor("recorded")), this.#parse);
+  }
+
+  /** `decodeText` that rejects a field which the schema no longer has, instead of losing it. */
+  decodeStrictly(text: string): unknown {
+    if (this.type === "void") return null;
+    const given = this.#readInput(parseJson(text), this.#formatFor("strict"));
+    return this.#hasUntyped ? this.#checkWhole(given) : this.#check(given, this.#parse);
+  }
+
+  /** The text from `encode` in a form that stays the same when a version adds fields. */
+  essence(text: string): string {
+    return this.#formatFor("essence").write(this.#readInput(parseJson(text)), 0);
   }
 
   /**
@@ -145,6 +155,13 @@ export class Codec {
     const [one, other] = [stored, text]
       .map((each) => format.write(this.#readInput(parseJson(each), format), 0));
     return one === other;
+  }
+
+  #checkWhole(given: unknown): unknown {
+    const valid = this.#check(given, this.#parse);
+    const dropped = droppedField(given, this.#toInput(valid));
+    if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
+    return valid;
   }
 
   #formatFor(purpose: Purpose): Format {

@@ -122,13 +122,17 @@ interface Member {
   isNullish?: boolean;
 }
 
-function structOf(name: string, members: readonly Member[]): Format {
+/** With `known`, reading rejects a value in any other field. */
+function structOf(name: string, members: readonly Member[], known?: object): Format {
   return {
     type: { struct: name },
     zero: () =>
       `{${members.map((one) => `"${one.name}":${one.default ?? one.format.zero()}`).join()}}`,
     read: (json) => {
       if (!isPlainObject(json)) return json;
+      const lost = known && Object.keys(json)
+        .find((key) => json[key] !== null && key !== "$unset" && !Object.hasOwn(known, key));
+      if (lost) throw new InvalidValue("was recorded, but is no longer declared", [lost]);
       const value: Record<string, unknown> = {};
       const unset: unknown[] = Array.isArray(json.$unset) ? json.$unset : [];
       for (const { name, format, default: text, isNullish } of members) {
@@ -158,11 +162,24 @@ function structOf(name: string, members: readonly Member[]): Format {
   };
 }
 
+/** Writes only the members that differ from their defaults, sorted by name. */
+function essenceOf(struct: Format, members: readonly Member[]): Format {
+  const write = (value: unknown, depth: number): string => {
+    const written = members.flatMap(({ name, format, default: usual }) => {
+      const text = format.write((value as Record<string, unknown>)[name], deeper(depth));
+      return text === usual ? [] : [`"${name}":${text}`];
+    });
+    return `{${written.sort().join()}}`;
+  };
+  return { ...struct, write };
+}
+
 /**
- * What a format is for. Reading a `recorded` value makes no default that is not constant. A
- * `compared` one has null for such a field, and for an absent one.
+ * What a format is for. Reading a `recorded` value makes no default that is not constant, and a
+ * `strict` one also loses no field. A `compared` one has null for such a default, and for an absent
+ * field. An `essence` is written without these, and without any other field at its default.
  */
-export type Purpose = "usual" | "recorded" | "compared";
+export type Purpose = "usual" | "recorded" | "strict" | "compared" | "essence";
 
 /** Converts one schema, and collects the structs in it. */
 export class FormatBuilder {
@@ -278,7 +295,8 @@ export class FormatBuilder {
     const name = z.globalRegistry.get(schema)?.id ?? structName(path);
     const members: Member[] = [];
     const fields: WireFields = {};
-    const struct = structOf(name, members);
+    const plain = structOf(name, members, this.purpose === "strict" ? shape : undefined);
+    const struct = this.purpose === "essence" ? essenceOf(plain, members) : plain;
     const defaults: (() => void)[] = [];
     this.#open.set(schema, struct);
     for (const [key, declared] of Object.entries(shape)) {
@@ -340,5 +358,6 @@ function settleDefault(member: Member, schema: Schema, path: string, purpose: Pu
     throw new InvalidValue("was not recorded, and its default is not constant");
   };
   member.format = { ...optionalOf(format, null), read };
+  if (purpose === "essence") member.format = { ...member.format, write: () => "null" };
   member.default = "null";
 }

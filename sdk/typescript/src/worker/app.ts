@@ -7,8 +7,8 @@ import {
 import { messageOf } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
-import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
-import { implementWorkflow } from "../workflow/handlers.js";
+import { implementWorkflow } from "../workflow/code.js";
+import type { Cancellation, WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import type { Context, QueryContext, Response } from "./context.js";
 import { locationIn } from "./location.js";
 import { registrationOf } from "./registration.js";
@@ -32,6 +32,13 @@ export interface ActorOptions<D> {
   timeoutMs?: number;
   /** Runs before the next handler of an actor that the version `from` stored. */
   migrate?: (c: Context<D>, from: number) => void | Promise<void>;
+}
+
+export interface WorkflowOptions {
+  /** What `cancel` does. A run keeps the rule with which it started. Default: "interrupt". */
+  cancellation?: Cancellation;
+  /** Limits one attempt of a `w.run` that has no `timeoutMs`. Default: 60,000. */
+  stepTimeoutMs?: number;
 }
 
 type Awaitable<T> = T | Promise<T>;
@@ -83,19 +90,21 @@ export class App {
     return this;
   }
 
-  /**
-   * Adds a workflow type. `run` is replayed from its start after every wait, so it must do all I/O
-   * in `w.run`. `stepTimeoutMs` limits one attempt of a `w.run`; the default is 60,000.
-   */
+  /** Adds a workflow type. `run` may be replayed, so it must do all I/O in `w.run`. */
   workflow<W extends WorkflowDeclaration>(
     type: Workflow<W>,
     run: NoInfer<(w: WorkflowContext<W>, input: InputOut<W>) => Promise<OutcomeIn<W>>>,
-    options: { stepTimeoutMs?: number } = {},
+    options: WorkflowOptions = {},
   ): this {
-    checkOptions(options, ["stepTimeoutMs"], type.name);
+    checkOptions(options, ["cancellation", "stepTimeoutMs"], type.name);
+    const { cancellation = "interrupt" } = options;
+    if (cancellation !== "stop" && cancellation !== "interrupt") {
+      throw new TypeError(`${type.name}: cancellation must be "stop" or "interrupt"`);
+    }
     const implementations = implementWorkflow({
       type: type as unknown as Workflow,
       run: run as unknown as WorkflowFunction,
+      cancellation,
       retentionMs: this.#options.workflowRetentionMs ?? WEEK_MS,
       stepTimeoutMs: options.stepTimeoutMs ?? 60_000,
       location: locationIn(new Error().stack),

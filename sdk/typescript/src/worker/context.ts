@@ -76,6 +76,7 @@ export interface TurnScope {
   /** The app's types, by name. */
   readonly types: ReadonlyMap<string, unknown>;
   readonly version: number;
+  readonly hasLiveRuns: boolean;
   readonly signal: AbortSignal;
   readonly log: Logger;
 }
@@ -129,6 +130,7 @@ export class ItemContext {
   get key(): string { return this.#scope.turn.key; }
   get now(): Date { return new Date(this.#scope.turn.now_ms); }
   get version(): number { return this.#scope.version; }
+  get hasLiveRuns(): boolean { return this.#scope.hasLiveRuns; }
   get signal(): AbortSignal { return this.#scope.signal; }
   get log(): Logger { return this.#scope.log; }
   get caller(): string { return this.item.caller ?? ""; }

@@ -49,6 +49,7 @@ export class Link {
   readonly #path: string;
   readonly #turnsPath: string;
   readonly #app: Registration;
+  readonly #keepsRuns: boolean;
   readonly #warn: (text: string) => void;
   readonly #allowancesMs = { small: ALLOWANCE_MS, large: ALLOWANCE_MS };
   #registration = "";
@@ -56,10 +57,11 @@ export class Link {
   #registering: Promise<void> | undefined;
   /** Where the next request goes. */
   node: Connections;
+  hasLiveRuns = false;
 
   constructor(
     app: Registration & { name: string },
-    options: ConnectionOptions & { maxBytes?: number },
+    options: ConnectionOptions & { maxBytes?: number; keepRuns?: boolean },
     warn: (text: string) => void,
   ) {
     const { maxBytes } = options;
@@ -68,6 +70,7 @@ export class Link {
     this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
     this.#turnsPath = `${this.#path}/turns${maxBytes ? `?bytes_max=${maxBytes}` : ""}`;
     this.#app = app;
+    this.#keepsRuns = options.keepRuns ?? false;
     this.#warn = warn;
     this.node = this.#nodes[0] as Connections;
   }
@@ -96,20 +99,29 @@ export class Link {
   register(node: Connections): Promise<void> {
     // Without the previous registration, a repeat would undo a removal of the app.
     const previous = this.#registration && `"previous":${JSON.stringify(this.#registration)},`;
-    const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}`;
-    const { schema, jsonSchemas } = this.#app;
-    const put = (more: string): Promise<unknown> => this.#send(node, "PUT", path,
-      `{${previous}${more}${schema.slice(1)}`, previous ? ALLOWANCE_MS : REGISTRATION_MS);
-    return (this.#registering ??= put(jsonSchemas ? `"json_schemas":${jsonSchemas},` : "")
-      .catch((error: unknown) => {
-        // They only serve OpenAPI, and a node of an earlier release rejects them.
-        const code = error instanceof TroupeError && error.code;
-        if (jsonSchemas && (code === "invalid_argument" || code === "too_large")) return put("");
+    const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}` +
+      (this.#keepsRuns ? "&keep_runs=true" : "");
+    const { schema, jsonSchemas, hasWorkflows } = this.#app;
+    const put = async (schemas: string, live: string): Promise<unknown> => {
+      try {
+        const body = `{${previous}${schemas}${live}${schema.slice(1)}`;
+        return await this.#send(node, "PUT", path, body, previous ? ALLOWANCE_MS : REGISTRATION_MS);
+      } catch (error) {
+        // A node of an earlier release rejects both members. The schemas only serve OpenAPI.
+        const { code, message } = error instanceof TroupeError ? error : { code: "", message: "" };
+        if (code !== "invalid_argument" && code !== "too_large") throw error;
+        if (live && /live_runs\W+is unknown/.test(message)) return put(schemas, "");
+        if (schemas) return put("", live);
         throw error;
-      })
+      }
+    };
+    const schemas = jsonSchemas ? `"json_schemas":${jsonSchemas},` : "";
+    return (this.#registering ??= put(schemas, hasWorkflows ? '"live_runs":true,' : "")
       .then((json) => {
-        const { registration, warning, exact_json: isExact } =
-          json as { registration: string; warning?: string; exact_json?: boolean };
+        const { registration, warning, exact_json: isExact, live_runs: isLive = false } = json as {
+          registration: string; warning?: string; exact_json?: boolean; live_runs?: boolean;
+        };
+        this.hasLiveRuns = isLive;
         if (warning) this.#warn(warning);
         if (!previous && !isExact && this.#app.hasNullish) {
           this.#warn("until the cluster has feature level 4, an absent field that may be null " +

@@ -18,6 +18,20 @@ export function locationIn(stack = "", ownFolder = OWN_FOLDER): string | undefin
   return undefined;
 }
 
+/** The source positions of the innermost `count` calls that have led to `callee`. */
+export function callSites(callee: (...args: never[]) => unknown, count: number): number[] {
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  const holder: { stack?: { getPosition(): number }[] } = {};
+  Error.prepareStackTrace = (_, sites) => sites;
+  Error.stackTraceLimit = count;
+  Error.captureStackTrace(holder, callee);
+  const sites = Array.isArray(holder.stack) ? holder.stack : [];
+  Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  // Built-in functions have none.
+  return sites.map((site) => site.getPosition()).filter((position) => position > 0);
+}
+
 /** One line about an exception. `fallback` is the place to name if the stack has no user code. */
 export function describe(error: unknown, fallback?: string): string {
   const text = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);

@@ -7,6 +7,8 @@ export interface Finished {
   first?: string;
   /** How often a proxy has found it too large on its own. */
   rejections?: number;
+  /** Only for an append: drops its run. */
+  abandon?: () => void;
 }
 
 const TURNS_MAX = 4096;
@@ -18,6 +20,10 @@ const REJECTIONS_MAX = 3;
 /** `results` are JSON objects, separated by commas. */
 function finished(id: string, results: string): Finished {
   return { id, text: `{"id":${JSON.stringify(id)},"results":[${results}]}` };
+}
+
+function appended(id: string, append: string, abandon?: () => void): Finished {
+  return { id, text: `{"id":${JSON.stringify(id)},"append":${append}}`, abandon };
 }
 
 export function finishedMember(batch: Finished[]): string {
@@ -32,6 +38,10 @@ export class Outbox {
     const added = finished(id, results);
     if (firstLength < results.length) added.first = results.slice(0, firstLength);
     this.waiting.push(added);
+  }
+
+  addAppend(id: string, append: string, abandon?: () => void): void {
+    this.waiting.push(appended(id, append, abandon));
   }
 
   take(): Finished[] {
@@ -71,7 +81,11 @@ export class Outbox {
     if (only.first || only.rejections < REJECTIONS_MAX) return undefined;
     const error = `its result and state have ${Buffer.byteLength(only.text)} bytes as JSON, ` +
       "which a proxy rejects with status 413; raise the proxy's limit for request bodies to 16 MiB";
-    batch[0] = finished(only.id, JSON.stringify({ error }));
+    const stuck = { records: [{ kind: "end", phase: "stuck", error }], release: true };
+    only.abandon?.();
+    batch[0] = only.abandon
+      ? appended(only.id, JSON.stringify(stuck))
+      : finished(only.id, JSON.stringify({ error }));
     return error;
   }
 }

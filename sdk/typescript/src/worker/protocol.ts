@@ -1,4 +1,4 @@
-// What a worker receives, as docs/specification/workers.md defines it.
+// What a worker receives, as docs/specification/workers.md and runs.md define it.
 
 export interface Item {
   kind: "call" | "query" | "message" | "request" | "response" | "timer";
@@ -26,8 +26,46 @@ export interface Turn {
   alone?: boolean;
 }
 
+/** The members that a record has depend on its kind. */
+export interface RunRecord {
+  number: number;
+  kind: string;
+  time_ms: number;
+  step?: number;
+  record?: number;
+  do?: string;
+  name?: string;
+  limit?: boolean;
+  state?: "completed" | "failed" | "uncertain" | "abandoned";
+  input?: unknown;
+  value?: unknown;
+  text?: string;
+  error?: string;
+  unreadable?: string;
+  threw?: boolean;
+  new_key?: boolean;
+}
+
+export interface RunTurn {
+  id: string;
+  type: string;
+  key: string;
+  now_ms: number;
+  alone?: boolean;
+  run: {
+    owner: string;
+    appends: number;
+    records?: RunRecord[];
+    more?: boolean;
+    position: string;
+    seed: string;
+    version: number;
+    earlier_version?: number;
+  };
+}
+
 export interface ExchangeResponse {
-  turns: Turn[];
+  turns: (Turn | RunTurn)[];
   cancel?: string[];
   problems?: string[];
   superseded_by?: number;

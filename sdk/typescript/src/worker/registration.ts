@@ -76,6 +76,7 @@ export interface Registration {
   jsonSchemas?: string;
   /** A field keeps null and absent apart. */
   hasNullish?: boolean;
+  hasWorkflows?: boolean;
 }
 
 /** `members` are the registration's members other than `actors` and `structs`. */
@@ -93,6 +94,7 @@ export function registrationOf(types: Iterable<Implementation>, members: object)
   const { all, jsonSchemas, hasNullish } = structs;
   return {
     hasNullish,
+    hasWorkflows: Object.values(actors).some((type) => type.is_workflow),
     schema: writeJson({ ...members, actors, structs: Object.fromEntries(all) }),
     jsonSchemas: jsonSchemas.size > 0 ? JSON.stringify(Object.fromEntries(jsonSchemas)) : undefined,
   };

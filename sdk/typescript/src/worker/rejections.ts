@@ -14,7 +14,19 @@ export interface Origin {
   readonly isReplay?: boolean;
 }
 
-export const origin = new AsyncLocalStorage<Origin>();
+/** The function of a live run, or one of its attempts. */
+export interface RunScope {
+  readonly rejected: (reason: unknown, promise: Promise<unknown>) => void;
+  /** That promise has got a handler after all. */
+  readonly handled?: (promise: Promise<unknown>) => void;
+  /** The code is starting a timer or I/O. */
+  readonly noteResource?: () => void;
+  readonly isShielded?: boolean;
+  readonly attempt?: { readonly nowMs: number; random(): number };
+}
+
+export const origin = new AsyncLocalStorage<Origin | RunScope>();
+const scopes = new WeakMap<Promise<unknown>, RunScope>();
 let workers = 0;
 
 /** Whether Node.js would end the process for a rejection, if it had no listener. */
@@ -24,8 +36,16 @@ function isFatal(): boolean {
     !/--unhandled-rejections[= ](none|warn)/.test(flags);
 }
 
-function report(reason: unknown): void {
+function retract(promise: Promise<unknown>): void {
+  scopes.get(promise)?.handled?.(promise);
+}
+
+function report(reason: unknown, promise: Promise<unknown>): void {
   const from = origin.getStore();
+  if (from && "rejected" in from) {
+    scopes.set(promise, from);
+    return from.rejected(reason, promise);
+  }
   const isFailedStep = reason instanceof Reject || reason instanceof StepUncertain;
   if (from && !(from.isReplay && isFailedStep)) {
     const { c, type, step = `${type}.${c.item.name} of ${JSON.stringify(c.key)}` } = from;
@@ -37,8 +57,8 @@ function report(reason: unknown): void {
 
 /** Returns the function to call when the worker has stopped. */
 export function watchRejections(): () => void {
-  if (workers++ === 0) process.on("unhandledRejection", report);
+  if (workers++ === 0) process.on("unhandledRejection", report).on("rejectionHandled", retract);
   return () => {
-    if (--workers === 0) process.off("unhandledRejection", report);
+    if (--workers === 0) process.off("unhandledRejection", report).off("rejectionHandled", retract);
   };
 }

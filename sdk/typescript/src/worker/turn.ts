@@ -5,6 +5,7 @@ import { inspect } from "node:util";
 import type { Actor } from "../actor.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
 import { countValues, parseJson, shorten } from "../values/json.js";
+import type { WorkflowCode } from "../workflow/code.js";
 import { ItemContext, type Logger, type Response, type TurnScope } from "./context.js";
 import { describe } from "./location.js";
 import type { Item, Turn } from "./protocol.js";
@@ -20,6 +21,8 @@ export interface Implementation {
   readonly timeoutMs?: number;
   /** Its handlers replay a workflow's function. */
   readonly isReplay?: boolean;
+  /** Only for the type of a workflow's runs. */
+  readonly workflow?: WorkflowCode;
   /** Where the user added it, for errors that arise after a handler has returned. */
   readonly location: string | undefined;
 }
@@ -27,6 +30,8 @@ export interface Implementation {
 export interface TurnHost {
   readonly types: ReadonlyMap<string, Implementation>;
   readonly version: number;
+  /** New runs of this version are live runs. */
+  hasLiveRuns?: boolean;
   readonly log: Logger;
   /** `results` are JSON objects, separated by commas. */
   finish(run: TurnRun, results: string): void;
@@ -71,6 +76,10 @@ export class TurnRun implements TurnScope {
 
   get version(): number {
     return this.#host.version;
+  }
+
+  get hasLiveRuns(): boolean {
+    return this.#host.hasLiveRuns ?? false;
   }
 
   get log(): Logger {

@@ -1,5 +1,6 @@
 // A worker's loop: asks for turns, runs them, and returns their results in batches.
-// It holds at most `concurrency` turns, plus those of responses that were already on their way.
+// It holds at most `concurrency` turns and attempts of live runs, plus the turns of responses that
+// were already on their way.
 
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,6 +8,8 @@ import { Worker as Thread } from "node:worker_threads";
 import { checkOptions } from "../actor.js";
 import { CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import { messageOf } from "../errors.js";
+import { needsLiveRuns } from "../workflow/code.js";
+import { LiveRuns } from "../workflow/live/runs.js";
 import type { Logger } from "./context.js";
 import type { Connections } from "./http.js";
 import { LeaseList, partOf, RENEW_MS } from "./lease-list.js";
@@ -19,12 +22,14 @@ import type { Registration } from "./registration.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 
 export interface WorkerOptions extends ConnectionOptions {
-  /** The most actors whose handlers run at once, from 1 to 8,192. Default: 4,096. */
+  /** The most handlers and actions that run at once, from 1 to 8,192. Default: 4,096. */
   concurrency?: number;
   /** The most bytes of states and messages that it holds at once, as stored. Default: 16 MiB. */
   maxBytes?: number;
   /** How long a stop waits for running handlers. Default: 10,000. */
   graceMs?: number;
+  /** It goes on serving the runs of its version after another has become active. */
+  keepRuns?: boolean;
   /** Default: `console`. */
   logger?: Logger;
   /** Stops the worker gracefully, also while it is still looking for a node. */
@@ -36,6 +41,14 @@ export interface Program extends Registration {
   name: string;
   version: number;
   types: ReadonlyMap<string, Implementation>;
+}
+
+interface Request {
+  node: Connections;
+  capacity: number;
+  /** It waits for turns, if only for those of the worker's own runs. */
+  isPoll: boolean;
+  batch: Finished[];
 }
 
 const WAIT_MS = 1000;
@@ -64,8 +77,10 @@ export class Worker {
   #alone: TurnRun[] = [];
   #aloneNow: TurnRun | undefined;
   readonly #outbox = new Outbox();
+  readonly #runs: LiveRuns;
+  readonly #keepsRuns: boolean;
   /** The requests in flight, apart from the renewals. */
-  readonly #requests = new Set<{ node: Connections; isPoll: boolean; batch: Finished[] }>();
+  readonly #requests = new Set<Request>();
   /** The nodes of the renewals in flight. One may hang behind a proxy, so there can be several. */
   readonly #renewals = new Set<{ node: Connections }>();
   #ticks = 0;
@@ -87,7 +102,9 @@ export class Worker {
   #onIdle: (() => void) | undefined;
 
   private constructor(program: Program, options: WorkerOptions) {
-    const known = [...CONNECTION_OPTIONS, "concurrency", "maxBytes", "graceMs", "logger", "signal"];
+    const known = [
+      ...CONNECTION_OPTIONS, "concurrency", "maxBytes", "graceMs", "keepRuns", "logger", "signal",
+    ];
     checkOptions(options, known, `the worker of ${program.name}`);
     const { concurrency = 4096, maxBytes, graceMs = 10_000, logger = console, signal } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 8192) {
@@ -111,6 +128,13 @@ export class Worker {
       log: logger,
       finish: (run, results) => this.#finish(run, results),
     };
+    this.#keepsRuns = options.keepRuns ?? false;
+    this.#runs = new LiveRuns({
+      log: logger,
+      schedule: () => this.#schedule(),
+      finish: (id, append, abandon) => this.#outbox.addAppend(id, append, abandon),
+      blame: (id) => void (this.#leases.starting = id),
+    });
     this.#signal = signal;
     this.#isStopping = this.#isToldToStop = signal?.aborted ?? false;
     signal?.addEventListener("abort", this.#beginStop);
@@ -121,7 +145,7 @@ export class Worker {
     const worker = new Worker(program, options);
     let isRegistered = false;
     try {
-      isRegistered = await worker.#register();
+      isRegistered = await worker.#register() && worker.#checkEngine();
     } finally {
       if (isRegistered) worker.#stopped = worker.#serve();
       else worker.#close();
@@ -157,6 +181,22 @@ export class Worker {
       }
     }
     return false;
+  }
+
+  /** Throws if an option needs live runs, and this version has none. */
+  #checkEngine(): true {
+    const { name, version, types, hasWorkflows } = this.#program;
+    if ((this.#host.hasLiveRuns = this.#link.hasLiveRuns)) return true;
+    if (this.#keepsRuns) throw needsLiveRuns("keepRuns");
+    for (const { workflow } of types.values()) {
+      if (workflow?.cancellation !== "stop") continue;
+      throw needsLiveRuns(`the option cancellation of ${workflow.type.name}`);
+    }
+    if (hasWorkflows) {
+      this.#log.info(`troupe: version ${version} of ${name} keeps the earlier workflow engine; ` +
+        "raise the version at feature level 4 to get live runs");
+    }
+    return true;
   }
 
   async #serve(): Promise<void> {
@@ -210,8 +250,9 @@ export class Worker {
   async #drain(): Promise<void> {
     for (const run of this.#turns.values()) run.endEarly();
     for (const run of this.#alone.splice(0)) this.#finish(run, "");
+    this.#runs.releaseAlone();
     // A newer request for work makes the waiting one return. Closing that could lose its results.
-    if (this.#polls() > 0) void this.#exchange(1, 0);
+    if (this.#polls(1) > 0) void this.#exchange(1, 0);
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
       this.#onStop = () => void (timer ??= setTimeout(resolve, this.#graceMs));
@@ -228,6 +269,10 @@ export class Worker {
         `again: ${this.#turns.size}, such as ${first?.label}`);
     }
     for (const run of this.#turns.values()) this.#finish(run, run.abort("the worker is stopping"));
+    const working = this.#runs.abandon("the worker is stopping");
+    if (working) {
+      this.#log.warn(`troupe: steps did not end within ${this.#graceMs} ms, such as of ${working}`);
+    }
   }
 
   async #leave(): Promise<void> {
@@ -290,46 +335,51 @@ export class Worker {
     this.#ready = this.#ready.slice(started);
   }
 
-  #polls(): number {
+  /** How many requests wait at the current node with at least this capacity. */
+  #polls(least: number): number {
     let count = 0;
-    for (const { node, isPoll } of this.#requests) count += +(isPoll && node === this.#link.node);
+    for (const { node, isPoll, capacity } of this.#requests) {
+      count += +(isPoll && capacity >= least && node === this.#link.node);
+    }
     return count;
   }
 
   /** Sends whichever request is due. */
   #request(): void {
     if (this.#isClosed) return;
-    if (this.#isStopping && this.#turns.size === 0 && this.#requests.size === 0) {
-      return this.#onIdle?.();
-    }
+    const runs = this.#runs;
+    const isExclusive = this.#isStopping || this.#alone.length > 0 || this.#aloneNow !== undefined;
+    runs.flush(this.#concurrency - this.#turns.size, isExclusive);
+    const isQuiet = !runs.isBusy && this.#requests.size === 0;
+    if (this.#isStopping && this.#turns.size === 0 && isQuiet) return this.#onIdle?.();
     let inFlight = 0;
     for (const { node } of this.#requests) inFlight += +(node === this.#link.node);
     if (this.#isPausing || inFlight >= 2) return;
-    const [alone] = this.#alone;
-    const takesWork = !this.#isStopping && !alone && !this.#aloneNow && this.#ready.length === 0;
-    const free = Math.min(CAPACITY_MAX, this.#concurrency - this.#turns.size);
+    const aloneId = this.#alone[0]?.turn.id ?? runs.aloneId;
+    const takesWork = !isExclusive && !runs.hasAlone && this.#ready.length === 0;
+    const free = Math.min(CAPACITY_MAX, this.#concurrency - this.#turns.size - runs.attempts);
     const capacity = takesWork ? Math.max(0, free) : 0;
-    if (this.#outbox.waiting.length > 0 || (capacity > 0 && this.#polls() === 0)) {
-      void this.#exchange(capacity, capacity > 0 ? WAIT_MS : 0);
-    } else if (alone && this.#turns.size === this.#alone.length && this.#requests.size === 0) {
-      void this.#exchange(0, 0, alone);
+    const isPoll = capacity > 0 || runs.isBusy;
+    if (this.#outbox.waiting.length > 0 || (isPoll && this.#polls(Math.min(capacity, 1)) === 0)) {
+      void this.#exchange(capacity, isPoll ? WAIT_MS : 0);
+    } else if (aloneId !== undefined && this.#turns.size === this.#alone.length && isQuiet) {
+      void this.#exchange(0, 0, aloneId);
     }
   }
 
-  async #exchange(capacity: number, waitMs: number, alone?: TurnRun): Promise<void> {
+  async #exchange(capacity: number, waitMs: number, aloneId?: string): Promise<void> {
     const batch = this.#outbox.take();
-    const request = { node: this.#link.node, isPoll: capacity > 0, batch };
+    const request = { node: this.#link.node, capacity, isPoll: capacity > 0 || waitMs > 0, batch };
     if (this.#outbox.waiting.length > 0) this.#schedule();
     let members = `,"capacity":${capacity},"wait_ms":${waitMs}${finishedMember(batch)}`;
-    if (alone) members += `,"alone":${JSON.stringify(alone.turn.id)}`;
+    if (aloneId !== undefined) members += `,"alone":${JSON.stringify(aloneId)}`;
+    if (capacity === 0 && waitMs > 0) members += ',"own_runs":true';
+    if (this.#keepsRuns) members += ',"keep_runs":true';
     this.#requests.add(request);
     try {
       this.#receive(await this.#link.exchange(request.node, members, waitMs));
       if (batch.length > 0) this.#outbox.grow();
-      if (alone && this.#alone[0] === alone) {
-        this.#aloneNow = this.#alone.shift();
-        this.#ready.push(alone);
-      }
+      if (aloneId !== undefined) this.#startAlone(aloneId);
     } catch (error) {
       this.#putBack(batch, error);
       this.#handleFailure(request.node, error);
@@ -338,16 +388,25 @@ export class Worker {
     this.#schedule();
   }
 
+  #startAlone(id: string): void {
+    const [first] = this.#alone;
+    if (first?.turn.id !== id) return this.#runs.startAlone(id);
+    this.#aloneNow = this.#alone.shift();
+    this.#ready.push(first);
+  }
+
   /** Also those of results, which may take long to arrive. */
   #heldIds(): string[] {
     const results = [this.#outbox.waiting, ...[...this.#requests].map((one) => one.batch)].flat();
-    return [...this.#turns.keys(), ...results.map((one) => one.id)].slice(0, LISTED_MAX);
+    return [...this.#turns.keys(), ...this.#runs.turnIds, ...results.map((one) => one.id)]
+      .slice(0, LISTED_MAX);
   }
 
   #renew(): void {
     // Once a Map is in V8's old generation, its later tables keep ended turns alive until a full
     // collection. A new one saves 15% of the CPU time of a quick handler.
     this.#turns = new Map(this.#turns);
+    if (this.#failures === 0) this.#runs.tick();
     const { node, destination } = this.#link;
     const running = this.#heldIds();
     this.#leases.replace(destination, running);
@@ -393,6 +452,7 @@ export class Worker {
     this.#isClosed = this.#isRemoved = true;
     for (const run of this.#turns.values()) run.abort("the app was removed");
     this.#turns.clear();
+    this.#runs.abandon("the app was removed");
     this.#outbox.waiting = [];
     this.#onIdle?.();
   }
@@ -414,10 +474,16 @@ export class Worker {
     if (active !== undefined || turns.length > 0) this.#activeVersion = active;
     for (const problem of problems ?? []) this.#log.error(`troupe: ${problem}`);
     for (const id of cancel ?? []) this.#cancel(id);
-    if (newer !== undefined) this.#retire(`version ${newer} of ${this.#program.name} is active`);
+    if (newer !== undefined && !this.#keepsRuns) {
+      this.#retire(`version ${newer} of ${this.#program.name} is active`);
+    }
     for (const turn of turns) {
       const code = this.#program.types.get(turn.type);
       if (!code) throw new FatalError("internal", `got a turn of the unknown type ${turn.type}`);
+      if ("run" in turn) {
+        if (code.workflow) this.#runs.accept(turn, code.workflow, !this.#isStopping);
+        continue;
+      }
       const run = new TurnRun(turn, code, this.#host);
       this.#turns.set(turn.id, run);
       if (this.#isStopping) this.#finish(run, "");
@@ -430,7 +496,7 @@ export class Worker {
 
   #cancel(id: string): void {
     const run = this.#turns.get(id);
-    if (!run) return;
+    if (!run) return this.#runs.cancel(id);
     this.#log.warn(`troupe: ${run.label} has timed out, or another worker has finished it`);
     this.#turns.delete(id);
     this.#alone = this.#alone.filter((other) => other !== run);

@@ -1,11 +1,12 @@
 // The app of docs/specification/conformance.md.
 
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   actor, App, Cancelled, double, Reject, Retry, StepUncertain, workflow,
-  type Step, type WorkflowContext,
+  type Attempt, type RunOptions, type Step, type WorkflowContext,
 } from "troupe";
 import * as z from "zod";
 
@@ -214,6 +215,105 @@ app.workflow(Loop, async (w, { left }) => {
   if (left === 0) return "done";
   await w.sleep(1);
   return w.restart({ left: left - 1 });
+});
+
+const RETRIED = { retryDelayMinMs: 20, retryDelayMaxMs: 20 };
+
+function working(path: string, name: string): (attempt: Attempt) => Promise<string> {
+  return async ({ key, signal, publish }) => {
+    const note = (text: string) => appendFile(`${path}.log`, `${process.pid} ${key} ${text}\n`);
+    await note(name);
+    let text: string;
+    while ((text = await readFile(`${path}.${name}`, "utf8").catch(() => "")) === "hold") {
+      await sleep(10);
+    }
+    if (text === "watch") {
+      if (!signal.aborted) await once(signal, "abort");
+      await note("aborted");
+    }
+    if (text === "throw" || text === "watch") throw new Error("boom");
+    if (text === "reject") throw new Reject("declined");
+    if (text === "publish") [1, 2].forEach(publish);
+    return name;
+  };
+}
+
+const stoppable = { ...reading, signals };
+type Scenario = (
+  w: WorkflowContext<typeof stoppable>,
+  steps: {
+    path: string;
+    work: (name: string, options?: RunOptions) => Step<string>;
+    undoable: (name: string) => Step<string>;
+  },
+) => Promise<string>;
+
+function scenario(name: string, run: Scenario) {
+  const type = workflow(name, stoppable);
+  app.workflow(type, (w, { path }) => {
+    const work = (name: string, options?: RunOptions) =>
+      w.run(name, working(path, name), { ...RETRIED, ...options });
+    const undoable = (name: string) => work(name).undo(working(path, `undo_${name}`), RETRIED);
+    return run(w, { path, work, undoable });
+  }, { cancellation: "stop" });
+  return type;
+}
+
+const Saga = scenario("Saga", async (w, { undoable }) => {
+  for (const name of ["a", "b"]) await undoable(name);
+  await w.signal("approve");
+  return "done";
+});
+
+scenario("Stubborn", async (w, { undoable }) => {
+  await undoable("a");
+  for (;;) await w.sleep(3_600_000).catch(() => undefined);
+});
+
+scenario("Shield", async (w, { work }) => {
+  try {
+    await w.signal("approve");
+    return "done";
+  } finally {
+    await w.shielded(async () => {
+      await w.sleep(1);
+      await work("cleanup");
+    });
+  }
+});
+
+scenario("Family", async (w, { path }) => w.child(Saga, `${w.key}.child`, { path }));
+
+scenario("Branches", async (_, { work }) => {
+  let order = "";
+  await Promise.all(["a", "b"].map(async (name) => {
+    await work(name);
+    order += name;
+    await work(`after_${name}`);
+  }));
+  return order;
+});
+
+scenario("Once", async (_, { work }) => work("a", { atMostOnce: true }));
+
+scenario("Timed", async (_, { work }) => work("a", { timeoutMs: 100 }));
+
+scenario("Limited", async (w, { work }) => {
+  const limit = { name: "tests", max: 1, key: w.key };
+  return (await Promise.all([work("a", { limit }), work("b", { limit })])).join("");
+});
+
+scenario("Buggy", async (w, { undoable }) => {
+  await undoable("a");
+  await w.call(Counter, w.key, "fail");
+  return "done";
+});
+
+scenario("Agent", async (w) => {
+  const history: string[] = [];
+  const tool = (earlier: string[]) => earlier[0] ?? "x".repeat(50_000);
+  while (history.length < 40) history.push(await w.run("tool", () => tool(history)));
+  return String(history.length);
 });
 
 await app.run();

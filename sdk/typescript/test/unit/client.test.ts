@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { actor, Client } from "troupe/client";
+import { actor, Client, workflow } from "troupe/client";
 import * as z from "zod";
 import { FakeNode } from "./fake-node.js";
 
@@ -122,4 +122,29 @@ test("bad endpoints and arguments fail before any request", async (t) => {
   await assert.rejects(client.ref(Counter, "a").call("add", {}, { key: "" } as object), /"key"/);
   await assert.rejects(client.ref(Counter, "a").call("add", { by: 1 as never }), /add\.by/);
   await assert.rejects(client.ref(Counter, "a").call("add", {}, { idempotencyKey: "" }), /empty/);
+});
+
+test("a run's result is awaited with a held query, or else with its events", async (t) => {
+  const node = await FakeNode.start(t);
+  const Job = workflow("Job", { result: z.int() });
+  const result = new Client("a", { endpoints: node.endpoint }).workflow(Job, "j").result();
+  const running = {
+    phase: "running", version: 1, error: "", cancel_requested: false, started_ms: 0,
+    ended_ms: null, steps: 0, queued_signals: 0, waiting_for: [], result: null,
+  };
+  const event = (step: number) => ({ cursor: "c1", value: { phase: "running", error: "", step } });
+  const exchanges = [
+    ["status", running, { "Preference-Applied": "wait=10" }],
+    ["status", running],
+    ["events", { cursor: "c1", events: [event(1)] }],
+    ["events", { cursor: "c1", events: [event(0)] }],
+    ["status", { ...running, phase: "completed", result: 7 }],
+  ] as const;
+  for (const [name, body, headers] of exchanges) {
+    const request = await node.next();
+    assert.equal(request.url.pathname, `/actors/v1/a/Job/j/${name}`);
+    assert.equal(request.headers.prefer, name === "status" ? "wait=10" : undefined);
+    request.respond(body, 200, headers);
+  }
+  assert.equal(await result, 7);
 });

@@ -10,7 +10,7 @@ export interface Received {
   url: URL;
   headers: IncomingHttpHeaders;
   body: string;
-  respond(body: unknown, status?: number): void;
+  respond(body: unknown, status?: number, headers?: Record<string, string>): void;
   drop(): void;
 }
 
@@ -28,7 +28,8 @@ export class FakeNode {
         url: new URL(request.url ?? "", node.endpoint),
         headers: request.headers,
         body,
-        respond: (value, status = 200) => void response.writeHead(status, { "Troupe-Cursor": "c0" })
+        respond: (value, status = 200, headers = {}) => void response
+          .writeHead(status, { "Troupe-Cursor": "c0", ...headers })
           .end(typeof value === "string" ? value : JSON.stringify(value)),
         drop: () => void request.socket.destroy(),
       };

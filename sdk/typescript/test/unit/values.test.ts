@@ -117,6 +117,28 @@ test("a default that is not constant is made when a value without it is read", (
   assert.throws(() => stamped.decodeText('{"at":0}'), /v\.id: was not recorded/);
 });
 
+test("a value's essence has no field at its default, and no order of fields", () => {
+  const essence = (shape: z.ZodRawShape, value: object): string => {
+    const inner = codec(z.object({ list: z.array(z.object(shape)) }));
+    return inner.essence(inner.encode({ list: [value] }));
+  };
+  const added = {
+    note: z.string().default(""), tag: z.int().nullish(), id: z.number().default(Math.random),
+  };
+  const before = essence({ a: z.int(), b: z.int() }, { a: 1, b: 2 });
+  assert.equal(essence({ b: z.int(), a: z.int(), ...added }, { a: 1, b: 2 }), before);
+  assert.notEqual(essence({ a: z.int(), b: z.int(), ...added }, { a: 1, b: 2, note: "x" }), before);
+});
+
+test("a strict reading rejects a lost field, unless it is retired", () => {
+  const text = '{"inner":{"old":1}}';
+  const read = (inner: z.ZodType) => codec(z.object({ inner })).decodeStrictly(text);
+  const renamed = z.object({ fresh: z.int().default(0) });
+  assert.throws(() => read(renamed), /v\.inner\.old: was recorded/);
+  assert.throws(() => read(z.union([renamed, z.string()])), /v\.inner\.old: is not declared/);
+  assert.deepEqual(read(renamed.extend({ old: retired(z.int()) })), { inner: { fresh: 0 } });
+});
+
 test("a codec is stored as its input, and code has its output", () => {
   const Link = z.codec(z.url(), z.instanceof(URL), { decode: (t) => new URL(t), encode: String });
   const Hex = z.codec(z.hex(), z.string(), {

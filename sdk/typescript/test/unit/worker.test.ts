@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test, type TestContext } from "node:test";
-import { actor, App, type WorkerOptions } from "troupe";
+import { actor, App, workflow, type WorkerOptions } from "troupe";
 import * as z from "zod";
 import { FakeNode, type Received } from "./fake-node.js";
 import { item, recorder } from "./turns.js";
@@ -186,4 +186,22 @@ test("a worker without a node says so, and can be stopped", async (t) => {
   const { worker, log } = await started;
   await worker.stopped;
   assert.match(log.join(), /^troupe: no node serves .* TROUPE_ENDPOINTS\. http:.*hang up$/);
+});
+
+test("a version without live runs is logged, and rejects the options that need them", async (t) => {
+  const only = await FakeNode.start(t);
+  only.intercept = (request) => {
+    const message = "live_runs: is unknown; the members are: version";
+    if (!request.body.includes("live_runs")) request.respond({ registration: "r", turns: [] });
+    else request.respond({ code: "invalid_argument", message, retriable: false }, 400);
+    return true;
+  };
+  const log: string[] = [];
+  const serve = (cancellation: "stop" | "interrupt", keepRuns = false) => new App("a")
+    .workflow(workflow("Flow", {}), async () => {}, { cancellation })
+    .start({ endpoints: only.endpoint, logger: recorder(log), keepRuns });
+  await (await serve("interrupt")).stop();
+  assert.match(log[0]!, /keeps the earlier workflow engine; raise the version/);
+  await assert.rejects(serve("stop"), /cancellation of Flow needs live runs/);
+  await assert.rejects(serve("interrupt", true), /keepRuns needs live runs/);
 });

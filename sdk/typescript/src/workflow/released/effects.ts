@@ -1,34 +1,14 @@
 // Runs the function of a `w.run` in an actor of its own, so that it does not block its run.
 
-import * as z from "zod";
-import { actor } from "../actor.js";
-import { Reject, Retry } from "../errors.js";
-import { shorten } from "../values/json.js";
-import type { ItemContext } from "../worker/context.js";
-import { describe } from "../worker/location.js";
-import { origin } from "../worker/rejections.js";
-import type { Handler, Implementation } from "../worker/turn.js";
+import { Reject, Retry } from "../../errors.js";
+import { shorten } from "../../values/json.js";
+import type { ItemContext } from "../../worker/context.js";
+import { describe } from "../../worker/location.js";
+import { origin } from "../../worker/rejections.js";
+import type { Handler } from "../../worker/turn.js";
+import { HOUR_MS, LATE_MS, outcomeWith, type EffectRequest, type WorkflowCode } from "../code.js";
 import type { History, Journal, Outcome } from "./journal.js";
-import { Replay, type Effect, type WorkflowCode } from "./replay.js";
-
-const HOUR_MS = 3_600_000;
-/** No attempt starts this long after the retry period, when receivers may have dropped the key. */
-const LATE_MS = 11 * HOUR_MS;
-const RESULT_BYTES_MAX = 1000 * 1024;
-
-const params = z.object({
-  run: z.string(),
-  version: z.uint32(),
-  step: z.uint32(),
-  name: z.string(),
-  history: z.string(),
-});
-export type EffectRequest = z.output<typeof params>;
-const result = z.object({ state: z.string(), text: z.string() });
-
-export function stepTypeOf(workflow: string): string {
-  return `${workflow}_step`;
-}
+import { Replay, unavailable, type Effect } from "./replay.js";
 
 /** The part of a journal that leads to its effects: pending steps have decided nothing. */
 export function historyOf({ id, input, beganMs, cancellation, steps }: Journal): string {
@@ -48,7 +28,12 @@ async function attempt(c: ItemContext, effect: Effect, label: string): Promise<O
   }
   let value: unknown;
   try {
-    value = await action({ key: c.key, number: c.attempt, get signal() { return c.signal; } });
+    value = await action({
+      key: c.key,
+      number: c.attempt,
+      get signal() { return c.signal; },
+      publish: unavailable("publish"),
+    });
   } catch (error) {
     if (error instanceof Reject) return { state: "failed", text: shorten(error.message) };
     if (c.signal.aborted) throw error;
@@ -62,18 +47,7 @@ async function attempt(c: ItemContext, effect: Effect, label: string): Promise<O
   return outcomeWith(value, encode);
 }
 
-/** The end of a step that has given a result. */
-export function outcomeWith(value: unknown, encode: (value: unknown) => string): Outcome {
-  try {
-    const text = encode(value);
-    if (Buffer.byteLength(text) <= RESULT_BYTES_MAX) return { state: "completed", text };
-    return { state: "uncertain", text: "its result exceeds the size of a run" };
-  } catch (error) {
-    return { state: "uncertain", text: shorten(`its result cannot be stored: ${describe(error)}`) };
-  }
-}
-
-export function implementEffects(code: WorkflowCode): Implementation {
+export function effectHandlersOf(code: WorkflowCode): Map<string, Handler> {
   const run = async (c: ItemContext, request: EffectRequest): Promise<Outcome> => {
     let outcome: Promise<Outcome> | undefined;
     const found = (effect: Effect): void => {
@@ -91,11 +65,5 @@ export function implementEffects(code: WorkflowCode): Implementation {
     const reason = ending.kind === "stuck" ? ending.text : "the code no longer starts this step";
     return outcome ?? { state: "uncertain", text: shorten(reason) };
   };
-  return {
-    type: actor(stepTypeOf(code.type.name), { internal: { run: { params, result } } }),
-    handlers: new Map([["run", run as Handler]]),
-    timeoutMs: code.stepTimeoutMs,
-    isReplay: true,
-    location: code.location,
-  };
+  return new Map([["run", run as Handler]]);
 }

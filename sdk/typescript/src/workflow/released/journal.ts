@@ -36,6 +36,8 @@ export interface StepRecord extends StepRequest {
   place?: Arrival;
   /** An effect whose request is still to be sent. */
   isUnsent?: boolean;
+  /** A child that is a live run. */
+  isLive?: boolean;
 }
 
 /** The step that has started a child. */

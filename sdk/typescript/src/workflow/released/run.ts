@@ -1,14 +1,14 @@
 // One workflow run during one handler: records what arrived, replays, and starts the new steps.
 
-import { createHash } from "node:crypto";
-import { CodedReject } from "../errors.js";
-import { shorten } from "../values/json.js";
-import type { ItemContext } from "../worker/context.js";
-import { historyOf, stepTypeOf, type EffectRequest } from "./effects.js";
+import { CodedReject } from "../../errors.js";
+import { shorten } from "../../values/json.js";
+import type { ItemContext } from "../../worker/context.js";
+import { hash, stepTypeOf, type EffectRequest, type WorkflowCode } from "../code.js";
+import { historyOf } from "./effects.js";
 import {
   fits, type Arrival, type Journal, type Outcome, type Parent, type StepRecord,
 } from "./journal.js";
-import { Replay, type Ending, type WorkflowCode } from "./replay.js";
+import { Replay, type Ending } from "./replay.js";
 
 export interface RunState {
   phase: string;
@@ -24,10 +24,6 @@ const REQUEST_CHARACTERS_MAX = 512 * 1024;
 const TOO_LARGE = "the run exceeds 1 MiB; keep large values elsewhere, or use w.restart";
 /** A run's only timer: for its next sleep, for work that it has put off, or for its deletion. */
 const TIMER = "wake";
-
-function hash(text: string): string {
-  return createHash("sha256").update(text).digest("hex").slice(0, 32);
-}
 
 export class Run {
   readonly #code: WorkflowCode;
@@ -238,6 +234,9 @@ export class Run {
       step.end = { order: 0, timeMs: step.startedMs, state: "completed", text: "null" };
     } else if (to && kind === "call") {
       this.#request(to.type, to.key, name, args, number);
+    } else if (to && this.#c.hasLiveRuns) {
+      step.isLive = true;
+      this.#request(to.type, to.key, "troupe_run_child", args, number);
     } else if (to) {
       const params = JSON.stringify({ input: args, parent: this.#asParent(number) });
       this.#request(to.type, to.key, "troupe_start_child", params, number);
@@ -266,8 +265,11 @@ export class Run {
   }
 
   #request(type: string, key: string, name: string, params: string, step: number): void {
-    const tag = `troupe_response:${this.#journal.id}:${step}`;
-    this.#c.post("request", type, key, name, `${params},"tag":"${tag}"`);
+    this.#c.post("request", type, key, name, `${params},"tag":"${this.#tagOf(step)}"`);
+  }
+
+  #tagOf(step: number): string {
+    return `troupe_response:${this.#journal.id}:${step}`;
   }
 
   #asParent(step: number): Parent {
@@ -279,9 +281,14 @@ export class Run {
   }
 
   /** Does nothing unless the step is a pending child. */
-  #sendToChild(name: string, { kind, to, end }: StepRecord, number: number): void {
+  #sendToChild(name: string, { kind, to, end, isLive }: StepRecord, number: number): void {
     if (kind !== "child" || !to || end) return;
-    this.#c.post("send", to.type, to.key, name, JSON.stringify(this.#asParent(number)));
+    if (!isLive) {
+      this.#c.post("send", to.type, to.key, name, JSON.stringify(this.#asParent(number)));
+    } else if (name === "troupe_cancel_child") {
+      const params = JSON.stringify({ tag: this.#tagOf(number) });
+      this.#c.post("send", to.type, to.key, "troupe_run_cancel", params);
+    }
   }
 
   #arrive(): Arrival {

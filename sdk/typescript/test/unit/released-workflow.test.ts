@@ -1,3 +1,5 @@
+// The released engine, which serves the runs that are ordinary actors.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -327,6 +329,19 @@ test("a mistake or a limit makes the run stuck, with its cause", async () => {
     const { phase, error } = await (await Runs.started(body)).status();
     assert.equal(phase, "stuck");
     assert.match(error, cause);
+  }
+});
+
+test("a feature of live runs makes the run stuck before its step starts", async () => {
+  const bodies: Body[] = [
+    async (w) => w.run("a", () => 1).undo(boom),
+    async (w) => w.run("a", () => 1, { atMostOnce: true }),
+    (w) => w.shielded(() => w.sleep(1)),
+  ];
+  for (const body of bodies) {
+    const { phase, error, steps } = await (await Runs.started(body)).status();
+    assert.deepEqual([phase, steps], ["stuck", 0]);
+    assert.match(error, /needs live runs.*raise the app's version \(.*test\.ts:\d+\)/);
   }
 });
 

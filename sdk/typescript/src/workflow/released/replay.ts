@@ -5,31 +5,24 @@
 // many branches wait at once. A wait without a result never settles, so no `catch` or `finally`
 // sees a suspension.
 
-import { createHash } from "node:crypto";
 import type * as z from "zod";
-import { checkOptions, type Actor } from "../actor.js";
-import { Cancelled, Reject, StepFailed, StepUncertain } from "../errors.js";
-import { Codec } from "../values/codec.js";
-import { parseJson } from "../values/json.js";
-import { readUntyped, writeUntyped } from "../values/tagged.js";
-import { checkKey, checkReceiver, milliseconds } from "../worker/context.js";
-import { describe } from "../worker/location.js";
-import type { Workflow } from "../workflow.js";
-import type { Attempt, RetryOptions, Step, WorkflowFunction } from "./context.js";
+import { checkOptions, type Actor } from "../../actor.js";
+import { Cancelled, Reject, StepFailed, StepUncertain } from "../../errors.js";
+import type { Codec } from "../../values/codec.js";
+import { parseJson } from "../../values/json.js";
+import { readUntyped, writeUntyped } from "../../values/tagged.js";
+import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
+import { describe } from "../../worker/location.js";
+import type { Workflow } from "../../workflow.js";
+import {
+  DEADLINE, DELAY_OPTIONS, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec,
+  type WorkflowCode,
+} from "../code.js";
+import type { Attempt, RetryOptions, Step } from "../context.js";
 import {
   describeRequest, STEPS_MAX, targetOf,
   type Arrival, type History, type StepRecord, type StepRequest,
 } from "./journal.js";
-
-export interface WorkflowCode {
-  readonly type: Workflow;
-  readonly run: WorkflowFunction;
-  readonly retentionMs: number;
-  readonly stepTimeoutMs: number;
-  readonly location: string | undefined;
-  /** The app's types, by name. */
-  readonly types: ReadonlyMap<string, unknown>;
-}
 
 export interface Effect {
   name: string;
@@ -69,32 +62,15 @@ interface Wait {
   reject(error: unknown): void;
 }
 
-/** The name of the sleep that `within` starts. */
-export const DEADLINE = "deadline";
-/** The end of the year 9999, as for any timer. */
-const DUE_MS_MAX = 253_402_300_799_999;
-const DELAY_OPTIONS = ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const;
-
-const codecs = new WeakMap<z.ZodType, Codec>();
-
-export function resultCodec(schema: z.ZodType): Codec {
-  let codec = codecs.get(schema);
-  if (!codec) codecs.set(schema, (codec = new Codec(schema, "result")));
-  return codec;
+export function unavailable(feature: string): () => never {
+  return () => {
+    throw needsLiveRuns(feature);
+  };
 }
 
 /** Resolves when no promise callback is left to run. Cheaper than a turn of the event loop. */
 function quiet(): Promise<void> {
   return new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)));
-}
-
-function never(): Promise<never> {
-  return new Promise(() => undefined);
-}
-
-function divergence(difference: string): string {
-  return `the code differs from the journal: ${difference}; it must be deterministic, and test ` +
-    "w.version before it changes a step";
 }
 
 class ReplayedStep implements Step<unknown> {
@@ -121,6 +97,18 @@ class ReplayedStep implements Step<unknown> {
     rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     return this.replay.wait([this], false).then(() => this.#result()).then(resolved, rejected);
+  }
+
+  catch<B>(rejected?: ((error: unknown) => B | PromiseLike<B>) | null): Promise<unknown> {
+    return this.then(null, rejected);
+  }
+
+  finally(settled?: (() => void) | null): Promise<unknown> {
+    return this.then().finally(settled);
+  }
+
+  undo(): never {
+    this.replay.reject("undo");
   }
 
   async within(ms: number): Promise<unknown> {
@@ -228,6 +216,14 @@ export class Replay {
     const step = this.#start({ kind: "sleep", name, args: String(delayMs) }, () => null);
     step.record.dueMs = Math.min(step.record.startedMs + delayMs, DUE_MS_MAX);
     return step;
+  }
+
+  /** Makes the run stuck without starting the steps of this replay, which may rely on it. */
+  reject(feature: string): never {
+    const error = needsLiveRuns(feature);
+    this.#stick(describe(error));
+    this.steps.length = Math.min(this.steps.length, this.#history.steps.length);
+    throw error;
   }
 
   abandon({ record }: ReplayedStep): void {
@@ -349,6 +345,9 @@ export class Replay {
   ): ReplayedStep {
     checkKey(name, "a step's name");
     if (typeof action !== "function") throw new TypeError("w.run needs a function, not its result");
+    for (const option of ["timeoutMs", "atMostOnce", "limit"]) {
+      if (option in options) this.reject(option);
+    }
     checkOptions(options, ["result", "retries", ...DELAY_OPTIONS], "w.run");
     for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
     const codec = options.result && resultCodec(options.result);
@@ -370,14 +369,18 @@ export class Replay {
     const { key, version, log, loggedUpTo = 0 } = this.#options;
     const { type } = this.#code;
     const now = (): Date => new Date(this.#nowMs);
+    const reject = (feature: string): never => this.reject(feature);
     return {
       key,
       version,
       get now() {
         return now();
       },
-      random: () => createHash("sha256").update(`${this.#history.id}:${this.#randoms++}`).digest()
-        .readUIntBE(0, 6) / 2 ** 48,
+      get shouldRestart() {
+        return reject("w.shouldRestart");
+      },
+      shielded: () => reject("w.shielded"),
+      random: () => randomOf(this.#history.id, this.#randoms++),
       log: (text: string) => {
         if (this.#lastOrder > loggedUpTo && !this.#ending) log?.(text);
       },

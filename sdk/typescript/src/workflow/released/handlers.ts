@@ -1,13 +1,13 @@
-// A workflow as two actor types: its runs, and the actors that run their effects.
+// The released engine, for runs that are ordinary actors. It gets no new features. These are the
+// handlers of its two actor types: the runs, and the actors that run their effects.
 
-import type { Actor } from "../actor.js";
-import { Reject } from "../errors.js";
-import { shorten, writeJson } from "../values/json.js";
-import type { ItemContext, Response } from "../worker/context.js";
-import type { Handler, Implementation } from "../worker/turn.js";
-import { implementEffects, outcomeWith } from "./effects.js";
+import { Reject } from "../../errors.js";
+import { shorten, writeJson } from "../../values/json.js";
+import type { ItemContext, Response } from "../../worker/context.js";
+import type { Handler } from "../../worker/turn.js";
+import { outcomeWith, type WorkflowCode } from "../code.js";
+import { effectHandlersOf } from "./effects.js";
 import type { Outcome, Parent, StepRecord } from "./journal.js";
-import type { WorkflowCode } from "./replay.js";
 import { statusOf, stepsOf } from "./reports.js";
 import { reportEnd, Run, type RunState } from "./run.js";
 
@@ -18,17 +18,17 @@ interface ChildEnd {
   text: string;
 }
 
-/** Undefined if the response ends nothing: a child that has started reports its own end. */
-function outcomeOf({ kind }: StepRecord, response: Response<unknown>): Outcome | undefined {
+/** Undefined if the response ends nothing: a child of this engine reports its own end. */
+function outcomeOf({ kind, isLive }: StepRecord, response: Response<unknown>): Outcome | undefined {
   if (!response.ok) {
     const isUncertain = kind === "effect" || response.error.code === "outcome_unknown";
     return { state: isUncertain ? "uncertain" : "failed", text: shorten(response.error.message) };
   }
   if (kind === "effect") return response.value as Outcome;
-  return kind === "call" ? outcomeWith(response.value, writeJson) : undefined;
+  return kind === "call" || isLive ? outcomeWith(response.value, writeJson) : undefined;
 }
 
-export function implementWorkflow(code: WorkflowCode): Implementation[] {
+export function handlersOf(code: WorkflowCode): Map<string, Handler>[] {
   const { type } = code;
   const textOf = (name: string, params: unknown): string =>
     type.message(name, "api").params.write(params);
@@ -81,11 +81,5 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
     handlers[name] = (c, value: unknown) => unfinished(c).signal(name, textOf(name, value));
   }
 
-  const runs: Implementation = {
-    type: type as unknown as Actor,
-    handlers: new Map(Object.entries(handlers as Record<string, Handler>)),
-    isReplay: true,
-    location: code.location,
-  };
-  return [runs, implementEffects(code)];
+  return [new Map(Object.entries(handlers as Record<string, Handler>)), effectHandlersOf(code)];
 }

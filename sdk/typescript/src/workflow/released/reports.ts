@@ -1,7 +1,7 @@
 // The results of a run's queries `status` and `steps`.
 
+import { DEADLINE, resultCodec, type WorkflowCode } from "../code.js";
 import { targetOf, type Journal, type StepRecord } from "./journal.js";
-import { DEADLINE, resultCodec, type WorkflowCode } from "./replay.js";
 import type { RunState } from "./run.js";
 
 const SHOWN_STEPS_MAX = 100;

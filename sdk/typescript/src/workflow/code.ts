@@ -1,0 +1,116 @@
+// A workflow's code, and the rules for steps that both engines share.
+
+import { createHash } from "node:crypto";
+import * as z from "zod";
+import { actor, type Actor } from "../actor.js";
+import { Codec } from "../values/codec.js";
+import { shorten } from "../values/json.js";
+import { describe } from "../worker/location.js";
+import type { Handler, Implementation } from "../worker/turn.js";
+import type { Workflow } from "../workflow.js";
+import type { Cancellation, WorkflowFunction } from "./context.js";
+
+export interface WorkflowCode {
+  readonly type: Workflow;
+  readonly run: WorkflowFunction;
+  readonly cancellation: Cancellation;
+  readonly retentionMs: number;
+  readonly stepTimeoutMs: number;
+  readonly location: string | undefined;
+  /** The app's types, by name. */
+  readonly types: ReadonlyMap<string, unknown>;
+}
+
+/** `text` is the result as JSON, or the error. */
+export interface StepEnd {
+  state: "completed" | "failed" | "uncertain" | "abandoned";
+  text: string;
+}
+
+export const HOUR_MS = 3_600_000;
+/** No attempt starts this long after the retry period, when receivers may have dropped the key. */
+export const LATE_MS = 11 * HOUR_MS;
+export const RESULT_BYTES_MAX = 1000 * 1024;
+/** The name of the sleep that `within` starts. */
+export const DEADLINE = "deadline";
+/** The end of the year 9999, as for any timer. */
+export const DUE_MS_MAX = 253_402_300_799_999;
+export const DELAY_OPTIONS = ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const;
+
+const codecs = new WeakMap<z.ZodType, Codec>();
+
+export function resultCodec(schema: z.ZodType): Codec {
+  let codec = codecs.get(schema);
+  if (!codec) codecs.set(schema, (codec = new Codec(schema, "result")));
+  return codec;
+}
+
+export function hash(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 32);
+}
+
+/** From 0 to below 1. */
+export function randomOf(seed: string, index: number): number {
+  return createHash("sha256").update(`${seed}:${index}`).digest().readUIntBE(0, 6) / 2 ** 48;
+}
+
+export function never(): Promise<never> {
+  return new Promise(() => undefined);
+}
+
+export function divergence(difference: string): string {
+  return `the code differs from the journal: ${difference}; it must be deterministic, and test ` +
+    "w.version before it changes a step";
+}
+
+export function needsLiveRuns(feature: string): TypeError {
+  return new TypeError(`${feature} needs live runs, which a run has only if it starts under an ` +
+    "app version that this SDK first registered at feature level 4; raise the app's version");
+}
+
+/** The end of a step that has given a result. */
+export function outcomeWith(value: unknown, encode: (value: unknown) => string): StepEnd {
+  try {
+    const text = encode(value);
+    if (Buffer.byteLength(text) <= RESULT_BYTES_MAX) return { state: "completed", text };
+    return { state: "uncertain", text: "its result exceeds the size of a run's values, 1,000 KiB" };
+  } catch (error) {
+    return { state: "uncertain", text: shorten(`its result cannot be stored: ${describe(error)}`) };
+  }
+}
+
+const effectRequest = z.object({
+  run: z.string(),
+  version: z.uint32(),
+  step: z.uint32(),
+  name: z.string(),
+  history: z.string(),
+});
+export type EffectRequest = z.output<typeof effectRequest>;
+
+export function stepTypeOf(workflow: string): string {
+  return `${workflow}_step`;
+}
+
+/**
+ * A workflow's actor types: its runs, and the actors that run the effects of the released engine.
+ * Only that engine gets ordinary turns, so the first of them loads it.
+ */
+export function implementWorkflow(code: WorkflowCode): Implementation[] {
+  let loaded: ReadonlyMap<string, Handler>[] | undefined;
+  const implement = (type: Actor, index: number): Implementation => {
+    const names = [...type.messages.keys(), ...type.responses.keys()];
+    const handlers = new Map(names.map((name): [string, Handler] => [name, async (c, input) => {
+      loaded ??= (await import("./released/handlers.js")).handlersOf(code);
+      return loaded[index]?.get(name)?.(c, input);
+    }]));
+    return { type, handlers, isReplay: true, location: code.location };
+  };
+  const result = z.object({ state: z.string(), text: z.string() });
+  const internal = { run: { params: effectRequest, result } };
+  return [
+    { ...implement(code.type as unknown as Actor, 0), workflow: code },
+    { ...implement(actor(stepTypeOf(code.type.name), { internal }), 1),
+      timeoutMs: code.stepTimeoutMs },
+  ];
+}

@@ -1,0 +1,120 @@
+// Runs the user's code for live runs, one slice at a time. A slice wakes something, and lasts
+// until no promise callback is left to run. It never waits for I/O, so a workflow's function that
+// continues outside its own slice has awaited something that is no step.
+
+import { AsyncResource, createHook } from "node:async_hooks";
+import { origin } from "../../worker/rejections.js";
+
+export interface Job {
+  /** The turn to blame if a slice blocks the event loop. */
+  readonly turnId: string;
+  /** Begins a slice, or returns false if there is nothing to do. */
+  next(): boolean;
+}
+
+/** A step, as `Promise.race` and `Promise.any` see it. */
+export abstract class Contender {
+  /** Adds to `stops` how to stop waiting. */
+  abstract contend(stops: (() => void)[]): Promise<unknown>;
+}
+
+/** After this long, the event loop and the next job get their turn. */
+const BUSY_MS_MAX = 5;
+const HARMLESS = new Set(["PROMISE", "TickObject", "Microtask", "WRITEWRAP", "troupe"]);
+
+/** Finds the line at which a function starts a timer or I/O, in case it then awaits that. */
+const hook = createHook({
+  init(_, type) {
+    if (HARMLESS.has(type)) return;
+    const scope = origin.getStore();
+    if (scope && "noteResource" in scope) scope.noteResource?.();
+  },
+});
+
+type Combinator = (this: PromiseConstructor, values: Iterable<unknown>) => Promise<unknown>;
+const combinators = Promise as unknown as Record<"race" | "any", Combinator>;
+let native = { race: combinators.race, any: combinators.any };
+
+/** The language tells a loser nothing, so a signal that has lost would still be taken. */
+function stoppingLosers(name: "race" | "any"): Combinator {
+  return function (values) {
+    const stops: (() => void)[] = [];
+    function* contenders(): Iterable<unknown> {
+      for (const value of values) yield value instanceof Contender ? value.contend(stops) : value;
+    }
+    const winner = native[name].call(this, contenders());
+    return stops.length > 0 ? winner.finally(() => stops.forEach((stop) => stop())) : winner;
+  };
+}
+
+const replacements = { race: stoppingLosers("race"), any: stoppingLosers("any") };
+
+/** Only slices see these changes. */
+function observe(isOn: boolean): void {
+  if (isOn) native = { race: combinators.race, any: combinators.any };
+  Object.assign(combinators, isOn ? replacements : native);
+  if (isOn) hook.enable();
+  else hook.disable();
+}
+
+/** There is one, because all workers of a process share its queue of promise callbacks. */
+class Driver {
+  /** What may run in this slice. */
+  current: object | undefined;
+  /** With the function that learns which turn is running. */
+  readonly #jobs = new Map<Job, (turnId: string) => void>();
+  /** No job sees what another has put into an AsyncLocalStorage. */
+  readonly #root = new AsyncResource("troupe");
+  #isStarted = false;
+  #job: Job | undefined;
+  #blame: ((turnId: string) => void) | undefined;
+  #deadline = 0;
+
+  get isIdle(): boolean {
+    return !this.#isStarted;
+  }
+
+  add(job: Job, blame: (turnId: string) => void): void {
+    this.#jobs.set(job, blame);
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    this.#root.runInAsyncScope(() => queueMicrotask(() => process.nextTick(this.#open)));
+  }
+
+  readonly #open = (): void => {
+    observe(true);
+    this.#deadline = performance.now() + BUSY_MS_MAX;
+    this.#proceed();
+  };
+
+  /** A tick that a promise callback asks for runs after all promise callbacks. */
+  readonly #whenQuiet = (): void => process.nextTick(this.#proceed);
+
+  readonly #proceed = (): void => {
+    this.current = undefined;
+    while (performance.now() < this.#deadline) {
+      if (!this.#job) {
+        const [first] = this.#jobs;
+        if (!first) break;
+        [this.#job, this.#blame] = first;
+        this.#blame(this.#job.turnId);
+      }
+      if (this.#job.next()) return queueMicrotask(this.#whenQuiet);
+      this.#leaveJob();
+    }
+    const [job, blame] = [this.#job, this.#blame];
+    this.#leaveJob();
+    if (job && blame) this.#jobs.set(job, blame);
+    observe(false);
+    this.#isStarted = this.#jobs.size > 0;
+    if (this.#isStarted) setImmediate(this.#open);
+  };
+
+  #leaveJob(): void {
+    if (this.#job) this.#jobs.delete(this.#job);
+    this.#blame?.("");
+    this.#job = this.#blame = undefined;
+  }
+}
+
+export const driver = /* @__PURE__ */ new Driver();

@@ -1,0 +1,337 @@
+// Runs the attempts of one live run's effects, and decides when their retries end.
+//
+// An effect is *startable* while it may have an attempt, *granted* from the append of that attempt
+// until its confirmation, and then *confirmed* until its action is called.
+//
+// An action must see the variables as they were when the function passed it. If the function has
+// moved on since, a second execution replays up to that point, and calls its own copy of the
+// action. That execution is kept, so it follows the first at the cost of one replay in all. Only
+// an action that it has already passed needs a new one.
+
+import { AsyncResource } from "node:async_hooks";
+import { inspect } from "node:util";
+import { Reject, Retry } from "../../errors.js";
+import { shorten } from "../../values/json.js";
+import { writeUntyped } from "../../values/tagged.js";
+import { describe } from "../../worker/location.js";
+import { origin, type RunScope } from "../../worker/rejections.js";
+import {
+  hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, RESULT_BYTES_MAX, type StepEnd,
+} from "../code.js";
+import type { UndoAttempt } from "../context.js";
+import { Execution, type RunView } from "./execution.js";
+import type { Entry } from "./journal.js";
+import type { Action, Effect, LiveStep } from "./step.js";
+
+/** A step that has an effect and a record. */
+type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
+
+interface Running {
+  controller?: AbortController;
+  timer?: NodeJS.Timeout;
+}
+
+const TIMEOUTS_MAX = 5;
+const RETRY_PERIOD_MS = 12 * HOUR_MS;
+const UNSENT_CHARACTERS_MAX = 16 * 1024 * 1024;
+
+function abort(running: Running, reason: string): void {
+  (running.controller ??= new AbortController()).abort(new Error(reason));
+}
+
+export class Effects {
+  readonly #run: RunView;
+  /** Learns by how much the number of attempts has changed. */
+  readonly #count: (change: number) => void;
+  /** All that have no result. */
+  readonly #pending = new Set<EffectStep>();
+  readonly #unreviewed = new Set<EffectStep>();
+  readonly #startable = new Set<EffectStep>();
+  #granted: EffectStep[] = [];
+  /** The last is called first. */
+  #confirmed: EffectStep[] = [];
+  /** Those that wait for the second execution, by the index of their action. */
+  readonly #sought = new Map<number, EffectStep>();
+  /** From the grant to the end of the attempt. */
+  readonly #attempts = new Map<EffectStep, Running>();
+  #follower: Execution | undefined;
+  #isCancelNoted = false;
+
+  constructor(run: RunView, count: (change: number) => void) {
+    this.#run = run;
+    this.#count = count;
+  }
+
+  get hasPending(): boolean {
+    return this.#pending.size > 0;
+  }
+
+  get hasStartable(): boolean {
+    return this.#startable.size > 0;
+  }
+
+  get hasAttempts(): boolean {
+    return this.#attempts.size > 0;
+  }
+
+  /** For an effect that has started or changed. */
+  review(step: LiveStep): void {
+    this.#pending.add(step as EffectStep);
+    this.#unreviewed.add(step as EffectStep);
+  }
+
+  /** Returns true if it has ended an effect. */
+  reviewAll(): boolean {
+    if (this.#run.journal.isCancelRequested && !this.#isCancelNoted) {
+      this.#isCancelNoted = true;
+      for (const step of this.#pending) this.#unreviewed.add(step);
+    }
+    let hasEnded = false;
+    for (const step of this.#unreviewed) {
+      this.#unreviewed.delete(step);
+      this.#startable.delete(step);
+      const running = this.#attempts.get(step);
+      if (step.entry.outcome) {
+        this.#pending.delete(step);
+        if (running) this.#close(step, running, "the step has ended");
+      } else if (running) {
+        if (this.#isCancelled(step)) abort(running, "the run was cancelled");
+      } else {
+        const end = this.#endWithoutAttempt(step);
+        if (end) this.#end(step, end);
+        else if (step.entry.isReady) this.#startable.add(step);
+        hasEnded ||= end !== undefined;
+      }
+    }
+    return hasEnded;
+  }
+
+  /** Adds the records of up to `count` attempts. */
+  grant(count: number, records: string[]): void {
+    for (const step of this.#startable) {
+      if (count-- <= 0) return;
+      this.#startable.delete(step);
+      this.#granted.push(step);
+      this.#attempts.set(step, {});
+      this.#count(1);
+      records.push(
+        `{"kind":"attempt","step":${step.entry.number},"timeout_ms":${this.#timeoutOf(step)}}`);
+    }
+  }
+
+  /** The last append has committed. */
+  confirm(): void {
+    if (this.#granted.length === 0) return;
+    this.#confirmed = this.#granted.reverse().concat(this.#confirmed);
+    this.#granted = [];
+  }
+
+  /** Begins a slice that leads to a confirmed attempt, or returns false if there is none. */
+  next(): boolean {
+    for (;;) {
+      if (this.#sought.size > 0 && this.#seek()) return true;
+      const step = this.#confirmed.pop();
+      if (!step) return false;
+      if (this.#isUnchanged(step)) {
+        this.#attempt(step, step.plan.effect.action);
+        return true;
+      }
+      // All at once, so that one replay finds them. They still begin in order.
+      const others = this.#confirmed;
+      this.#confirmed = others.filter((other) => this.#isUnchanged(other));
+      for (const one of [step, ...others.filter((other) => !this.#isUnchanged(other))]) {
+        const { index } = one.plan.effect;
+        this.#sought.set(index, one);
+        if (this.#follower && this.#follower.actions >= index) this.#dropFollower();
+      }
+    }
+  }
+
+  /** Aborts the attempts, and ignores their ends. */
+  drop(reason: string): void {
+    for (const [step, running] of this.#attempts) this.#close(step, running, reason);
+    this.#sought.clear();
+    this.#confirmed = [];
+    this.#dropFollower();
+  }
+
+  #isUnchanged({ isAwaitedAtOnce, plan, execution }: EffectStep): boolean {
+    return isAwaitedAtOnce && plan.effect.moves === execution.moves;
+  }
+
+  #dropFollower(): void {
+    this.#follower?.drop();
+    this.#follower = undefined;
+  }
+
+  #seek(): boolean {
+    this.#follower ??= new Execution(this.#run, (index, name, action) => {
+      const step = this.#sought.get(index);
+      if (step?.plan.request.name !== name) return;
+      this.#sought.delete(index);
+      this.#attempt(step, action);
+    });
+    if (this.#follower.next()) return true;
+    const { ending } = this.#follower;
+    const reason = ending?.kind === "stuck" ? ending.text : "the code no longer starts this step";
+    for (const step of this.#sought.values()) {
+      this.#close(step, this.#attempts.get(step));
+      this.#end(step, { state: "uncertain", text: shorten(reason) });
+    }
+    this.#sought.clear();
+    this.#dropFollower();
+    return false;
+  }
+
+  #timeoutOf({ plan }: EffectStep): number {
+    return Math.ceil(plan.effect.options.timeoutMs ?? this.#run.code.stepTimeoutMs);
+  }
+
+  #keyOf({ entry, plan }: LiveStep): string {
+    return hash(`${this.#run.seed}:${entry?.number}:${entry?.keyChanges}:${plan.request.name}`);
+  }
+
+  #isCancelled({ isShielded }: EffectStep): boolean {
+    const { cancellation, isCancelRequested } = this.#run.journal;
+    return isCancelRequested && cancellation === "stop" && !isShielded;
+  }
+
+  #endWithoutAttempt(step: EffectStep): StepEnd | undefined {
+    const { attempts, hasLostAttempt, lastError, startedMs } = step.entry;
+    const { atMostOnce, retryPeriodMs = RETRY_PERIOD_MS } = step.plan.effect.options;
+    const isOver = step.isGivenUp || this.#isCancelled(step);
+    if (hasLostAttempt && (atMostOnce || isOver)) {
+      return { state: "uncertain", text: `attempt ${attempts} was lost with its worker` };
+    }
+    if (isOver) return { state: lastError ? "uncertain" : "abandoned", text: lastError };
+    // An effect may wait for its first permit for any time.
+    const mayHaveRun = attempts > 0 || !step.entry.isLimited;
+    if (mayHaveRun && this.#run.clockMs() - startedMs > retryPeriodMs + LATE_MS) {
+      return { state: "uncertain", text: "it is too old for another attempt" };
+    }
+    return undefined;
+  }
+
+  #end(step: EffectStep, end: StepEnd): void {
+    this.#pending.delete(step);
+    this.#run.journal.end(step.entry, end, this.#run.clockMs());
+    step.execution.offer(step.entry.number);
+  }
+
+  /** Returns false if that attempt has already ended. With a `reason`, aborts it. */
+  #close(step: EffectStep, running: Running | undefined, reason?: string): boolean {
+    if (!running || this.#attempts.get(step) !== running) return false;
+    this.#attempts.delete(step);
+    this.#count(-1);
+    clearTimeout(running.timer);
+    if (reason) abort(running, reason);
+    return true;
+  }
+
+  #attempt(step: EffectStep, action: Action): void {
+    const { entry, plan: { effect } } = step;
+    const running = this.#attempts.get(step);
+    if (!running) return;
+    if (entry.outcome || !entry.isReady || step.isGivenUp || this.#isCancelled(step)) {
+      this.#close(step, running);
+      return this.review(step);
+    }
+    const number = ++entry.attempts;
+    const attempt = this.#attemptOf(step, running, number);
+    let randoms = 0;
+    const scope: RunScope = {
+      attempt: { nowMs: effect.nowMs, random: () => randomOf(attempt.key, randoms++) },
+      rejected: (reason) => this.#run.log.error(`troupe: ${this.#labelOf(step)} did not await a ` +
+        `promise that was rejected: ${inspect(reason)}`),
+    };
+    const succeed = (value: unknown): void => {
+      if (!this.#close(step, running)) return;
+      this.#end(step, outcomeWith(value, effect.encode));
+      this.#run.wake();
+    };
+    const fail = (error: unknown): void => {
+      if (this.#close(step, running)) this.#afterException(step, error);
+    };
+    // No attempt sees what another has put into an AsyncLocalStorage with `enterWith`.
+    new AsyncResource("troupe").runInAsyncScope(() => origin.run(scope, () => {
+      try {
+        const returned = action(attempt) as Partial<PromiseLike<unknown>> | undefined;
+        if (typeof returned?.then !== "function") return succeed(returned);
+        running.timer = setTimeout(() => this.#timeOut(step, running), this.#timeoutOf(step));
+        Promise.resolve(returned).then(succeed, fail);
+      } catch (error) {
+        fail(error);
+      }
+    }));
+  }
+
+  #attemptOf(step: EffectStep, running: Running, number: number): UndoAttempt<unknown> {
+    const { undone } = step;
+    const hasResult = undone?.entry?.outcome?.state === "completed";
+    return {
+      key: this.#keyOf(step),
+      number,
+      get signal() {
+        return (running.controller ??= new AbortController()).signal;
+      },
+      publish: (value) => {
+        if (this.#attempts.get(step) === running) this.#publish(step, number, value);
+      },
+      undoneKey: undone?.kind === "effect" ? this.#keyOf(undone) : "",
+      result: hasResult ? step.execution.decode(undone) : undefined,
+    };
+  }
+
+  #publish({ entry }: EffectStep, attempt: number, value: unknown): void {
+    const { journal } = this.#run;
+    const text = writeUntyped(value);
+    if (Buffer.byteLength(text) > RESULT_BYTES_MAX) {
+      throw new RangeError("an event has at most 1,000 KiB");
+    }
+    if (journal.unsentCharacters > UNSENT_CHARACTERS_MAX) {
+      throw new RangeError("16 MiB of this run's events wait to be sent; publish less");
+    }
+    journal.publish(entry.number, attempt, text);
+    this.#run.wake();
+  }
+
+  #labelOf({ plan }: EffectStep): string {
+    return `step ${plan.request.name} of ${this.#run.label}`;
+  }
+
+  #afterException(step: EffectStep, error: unknown): void {
+    if (error instanceof Reject) {
+      this.#end(step, { state: "failed", text: shorten(error.message) });
+      return this.#run.wake();
+    }
+    const { attempts, startedMs } = step.entry;
+    const { atMostOnce, retries = atMostOnce ? 0 : Infinity, ...delays } = step.plan.effect.options;
+    const { retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = delays;
+    const { retryPeriodMs = RETRY_PERIOD_MS } = delays;
+    const text = shorten(`attempt ${attempts} failed: ${describe(error)}`);
+    const isFinal = attempts > retries || this.#run.clockMs() - startedMs >= retryPeriodMs;
+    const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
+    const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
+    if (this.#retry(step, text, isFinal, pauseMs) && !(error instanceof Retry)) {
+      this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
+    }
+  }
+
+  #timeOut(step: EffectStep, running: Running): void {
+    const { attempts, timeouts } = step.entry;
+    const text = `attempt ${attempts} timed out after ${this.#timeoutOf(step)} ms`;
+    if (!this.#close(step, running, text)) return;
+    this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
+    const isFinal = step.plan.effect.options.atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
+    this.#retry(step, text, isFinal, 0);
+  }
+
+  /** Returns false if it has ended the step instead. */
+  #retry(step: EffectStep, text: string, isFinal: boolean, pauseMs: number): boolean {
+    const ends = isFinal || step.isGivenUp || this.#isCancelled(step);
+    if (ends) this.#end(step, { state: "uncertain", text });
+    else this.#run.journal.fail(step.entry, text, Math.ceil(Math.min(pauseMs, 24 * HOUR_MS)));
+    this.#run.wake();
+    return !ends;
+  }
+}

@@ -1,0 +1,586 @@
+// One execution of a workflow's function. It first makes the deliveries that the journal has, and
+// then chooses and records new ones. After each delivery, the function runs for one slice.
+//
+// Everything else that wakes the function, or starts a step, follows from those deliveries alone,
+// and so repeats in a replay. A wait without a result never settles, so dropping an execution runs
+// no `catch` or `finally`.
+//
+// An execution with a `finder` only replays, to call actions where the function passes them.
+
+import { AsyncResource } from "node:async_hooks";
+import type { Actor } from "../../actor.js";
+import {
+  Cancelled, InvalidValue, Reject, RunCancelled, StepFailed, StepUncertain,
+} from "../../errors.js";
+import type { Codec } from "../../values/codec.js";
+import { parseJson } from "../../values/json.js";
+import type { Logger } from "../../worker/context.js";
+import { describe, locationIn } from "../../worker/location.js";
+import { origin, type RunScope } from "../../worker/rejections.js";
+import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode } from "../code.js";
+import { LiveContext } from "./context.js";
+import { driver } from "./driver.js";
+import { describeRequest, type Delivery, type Journal, type Notice } from "./journal.js";
+import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
+import { LiveStep, type Action, type Plan } from "./step.js";
+import { Undoing } from "./undoing.js";
+import { Waits, type Candidate } from "./waits.js";
+
+export interface Ending {
+  kind: "completed" | "failed" | "stuck" | "restart";
+  /** The result, the error or the next input. */
+  text: string;
+}
+
+/** The run, as its executions see it. */
+export interface RunView {
+  readonly code: WorkflowCode;
+  readonly key: string;
+  readonly version: number;
+  readonly seed: string;
+  readonly journal: Journal;
+  /** Such as `Trip "t1"`. */
+  readonly label: string;
+  readonly log: Logger;
+  /** Cluster time. */
+  clockMs(): number;
+  /** An effect has started, or was given up. */
+  review(step: LiveStep): void;
+  /** Something has changed outside a slice. */
+  wake(): void;
+}
+
+export type Finder = (index: number, name: string, action: Action) => void;
+
+/** A function that ignores this many RunCancelled is not woken again. */
+const CANCELLATIONS_MAX = 100;
+const NAMED_STEPS_MAX = 5;
+
+/** The failures of calls whose handler had a bug. */
+const bugs = new WeakSet<object>();
+
+function currentScope(): RunScope | undefined {
+  const scope = origin.getStore();
+  return scope && "rejected" in scope ? scope : undefined;
+}
+
+/** Only inside an action. */
+export function currentAttempt(): RunScope["attempt"] {
+  return currentScope()?.attempt;
+}
+
+/** The error that decides a run's phase. `Promise.any` wraps those of its steps. */
+function causeOf(error: unknown): unknown {
+  if (!(error instanceof AggregateError) || error.errors.length === 0) return error;
+  const errors = error.errors.map(causeOf);
+  return errors.find((one) => !failsRun(one)) ?? errors[0];
+}
+
+function failsRun(error: unknown): error is Error {
+  return (error instanceof Reject || error instanceof RunCancelled) && !bugs.has(error);
+}
+
+function isFromStep(error: unknown): error is Error {
+  return error instanceof Reject || error instanceof RunCancelled || error instanceof StepUncertain;
+}
+
+export class Execution {
+  readonly steps: LiveStep[] = [];
+  /** Of the run, after any undo steps. */
+  ending: Ending | undefined;
+  nowMs: number;
+  shouldRestart = false;
+  /** Changes whenever the function is known to have run further. */
+  moves = 0;
+  /** How many actions the function has passed. */
+  actions = 0;
+  readonly #finder: Finder | undefined;
+  readonly #waits = new Waits();
+  readonly #undoing = new Undoing(this);
+  readonly #scope: RunScope;
+  readonly #recordedSteps: number;
+  /** Failures of steps in branches that nothing has awaited yet. */
+  readonly #unread = new Map<Promise<unknown>, Error>();
+  /** The steps whose outcomes are delivered before any RunCancelled. */
+  readonly #inFlight = new Set<LiveStep>();
+  /** The index of the next delivery in the journal. */
+  #position = 0;
+  #hasBegun = false;
+  /** None of the function's branches runs any more. */
+  #isOver = false;
+  #isLogging = false;
+  #isStopping = false;
+  #cancellations = 0;
+  #stepsBeforeSlice = 0;
+  #lastOrder = 0;
+  #randoms = 0;
+  /** Has the stack of the last timer or I/O that the function has started. */
+  #resource: Error | undefined;
+
+  constructor(readonly run: RunView, finder?: Finder) {
+    this.#finder = finder;
+    this.nowMs = run.journal.startedMs;
+    this.#recordedSteps = run.journal.steps.length;
+    this.#scope = {
+      rejected: (reason, promise) => this.#noteRejection(reason, promise),
+      handled: (promise) => void this.#unread.delete(promise),
+      noteResource: () => void (this.#resource = new Error()),
+    };
+  }
+
+  /** The function did not repeat all steps of the journal. */
+  get hasDiverged(): boolean {
+    return this.ending !== undefined && this.steps.length < this.#recordedSteps;
+  }
+
+  /** Begins the next slice, or returns false if the execution must wait. */
+  next(): boolean {
+    if (!this.#hasBegun) return this.#begin();
+    this.#abandonLosers();
+    while (!this.ending) {
+      if (this.#throwCancellations()) return true;
+      const ending = this.#isOver && this.#inFlight.size === 0 && this.#undoing.proceed();
+      this.ending ??= ending || undefined;
+      if (this.ending) break;
+      const isRecorded = this.#position < this.run.journal.deliveries.length;
+      if (!isRecorded && !this.#recordDelivery()) break;
+      if (this.#deliver(this.run.journal.deliveries[this.#position++] as Delivery, isRecorded)) {
+        return true;
+      }
+    }
+    if (this.hasDiverged && this.ending?.kind !== "stuck") this.#stickBehindJournal();
+    return false;
+  }
+
+  /** For a step that has got its result. */
+  offer(number: number): void {
+    const step = this.steps[number - 1];
+    if (step && !this.#finder) this.#waits.offer(step);
+  }
+
+  /** Has the step's result delivered, whether or not the function waits for it. */
+  watch(step: LiveStep): void {
+    step.isWatched = true;
+    this.offer(step.entry?.number ?? 0);
+  }
+
+  /** Ends the retries of an effect. */
+  giveUp(step: LiveStep): void {
+    step.isGivenUp = true;
+    if (step.kind === "effect" && !this.#finder) this.run.review(step);
+  }
+
+  /** A bug outweighs any other ending. */
+  stick(text: string): void {
+    if (this.ending?.kind !== "stuck") this.ending = { kind: "stuck", text };
+    this.#isOver = true;
+  }
+
+  /** Ignores whatever the function still does. */
+  drop(): void {
+    this.stick("the run is no longer live");
+  }
+
+  random(): number {
+    return randomOf(this.run.seed, this.#randoms++);
+  }
+
+  log(text: string): void {
+    const isNew = currentAttempt() || (this.#isLogging && !this.#isOver);
+    if (isNew) this.run.log.info(`${this.run.label}: ${text}`);
+  }
+
+  mayAttempt({ entry }: LiveStep): boolean {
+    return !this.#finder && entry !== undefined && !entry.outcome;
+  }
+
+  planEffect(name: string, action: Action, options: EffectOptions): Plan {
+    const place = { index: this.actions + 1, moves: this.moves + 1, nowMs: this.nowMs };
+    const plan = planEffect(name, action, options, place);
+    if (this.#mayAct()) {
+      this.actions++;
+      this.#finder?.(place.index, name, action);
+    }
+    return plan;
+  }
+
+  /** For the function. */
+  start(plan: Plan, isShielded = currentScope()?.isShielded ?? false): LiveStep {
+    const mayAct = this.#mayAct();
+    if (mayAct && plan.request.name !== DEADLINE) this.moves++;
+    if (mayAct && (isShielded || !this.#isStopping)) return this.record(plan, isShielded);
+    const step = new LiveStep(this, plan, isShielded);
+    step.isCancelled = mayAct;
+    return step;
+  }
+
+  /** Adds a step to the journal, or compares it with the one there. */
+  record(plan: Plan, isShielded: boolean): LiveStep {
+    const { journal } = this.run;
+    const { request, effect } = plan;
+    let entry = journal.steps[this.steps.length];
+    if (!entry && !this.#finder) {
+      const members = isShielded ? `${plan.members},"shielded":true` : plan.members;
+      entry = journal.start(request, members, this.run.clockMs(), !!effect?.options.limit);
+    }
+    const known = entry?.request;
+    const isSame = known?.do === request.do && (known.name ?? "") === request.name &&
+      (known.type ?? "") === (request.type ?? "") && (known.key ?? "") === (request.key ?? "");
+    if (!entry || !isSame || (known.check ?? "") !== (request.check ?? "")) {
+      const change = isSame ? "now has other arguments" : `is now ${describeRequest(request)}`;
+      const label = `step ${this.steps.length + 1}${known ? ` (${describeRequest(known)})` : ""}`;
+      this.stick(describe(new Error(divergence(`${label} ${change}`)), this.run.code.location));
+      return new LiveStep(this, plan, isShielded);
+    }
+    const step = new LiveStep(this, plan, isShielded, entry);
+    this.steps.push(step);
+    if (effect && this.mayAttempt(step)) this.run.review(step);
+    return step;
+  }
+
+  addUndo(step: LiveStep, [first, ...rest]: unknown[]): void {
+    if (step.kind === "sleep" || step.kind === "signal") {
+      throw new TypeError(`a ${step.kind} has nothing to undo`);
+    }
+    const name = `undo ${step.plan.request.name}`;
+    const plan = typeof rest[0] === "string"
+      ? planMessage(this.run.code, "call", first as Actor, rest[0], rest[1] as string, rest[2])
+      : this.planEffect(name, first as Action, rest[0] ?? {});
+    if (this.#mayAct() && step.entry) this.#undoing.add(step, plan);
+  }
+
+  /** With `stops`, adds to them how to stop waiting. */
+  resultOf(step: LiveStep, stops?: (() => void)[]): Promise<unknown> {
+    return this.#wait([step], (_, ended) => this.#read(ended), stops);
+  }
+
+  race(steps: readonly LiveStep[]): Promise<number> {
+    return this.#wait(steps, (index) => index);
+  }
+
+  within(step: LiveStep, ms: number): Promise<unknown> {
+    const deadline = this.start(planSleep(ms, DEADLINE));
+    return this.#wait([step, deadline], (index, ended) => index ? undefined : this.#read(ended))
+      .finally(() => this.#abandon(deadline));
+  }
+
+  shielded(scope: () => unknown): unknown {
+    if (typeof scope !== "function") throw new TypeError("w.shielded needs a function");
+    if (!this.#mayAct()) return never();
+    return origin.run({ ...this.#scope, isShielded: true }, scope);
+  }
+
+  restart(input: string): void {
+    if (!this.#mayAct()) return;
+    if (this.#isStopping && !currentScope()?.isShielded) this.throwCancelled();
+    else this.#finish({ kind: "restart", text: input });
+  }
+
+  /** Returns only if it has stopped the function instead. */
+  throwCancelled(): void {
+    if (this.#countCancellation()) throw new RunCancelled();
+  }
+
+  /** The decoded result of a delivered step. If the type no longer reads it, the run is stuck. */
+  decode(step: LiveStep): unknown {
+    const { text = "", unreadable } = step.entry?.outcome ?? {};
+    try {
+      if (unreadable) throw new InvalidValue(unreadable);
+      return step.plan.decode(text);
+    } catch (error) {
+      this.stick(`the result of ${step.label} cannot be read: ` +
+        describe(error, this.run.code.location));
+      return never();
+    }
+  }
+
+  #begin(): boolean {
+    const { code, journal } = this.run;
+    const { params } = code.type.message("start", "api");
+    const { isFresh } = journal;
+    this.#hasBegun = true;
+    this.#isLogging = !this.#finder && (isFresh || this.#isLastAfterResume());
+    if (isFresh && code.cancellation === "stop") journal.fix({ cancellation: "stop" });
+    let input: unknown;
+    try {
+      if (journal.input.unreadable) throw new Error(journal.input.unreadable);
+      input = isFresh ? this.#admit(params, journal.input.text)
+        : params.decodeStrictly(journal.input.text);
+    } catch (error) {
+      // The nodes check only the types, and no new code can repair a bad input.
+      if (isFresh && error instanceof InvalidValue) {
+        this.ending = { kind: "failed", text: `the input is invalid: ${error.message}` };
+      } else {
+        this.stick(`the input cannot be read: ${describe(error, code.location)}`);
+      }
+      return false;
+    }
+    driver.current = this;
+    // No run sees what another has put into an AsyncLocalStorage with `enterWith`.
+    new AsyncResource("troupe")
+      .runInAsyncScope(() => void origin.run(this.#scope, () => this.#runFunction(input)));
+    return true;
+  }
+
+  /** Decodes a client's value. If that makes defaults that are not constant, records them. */
+  #admit(codec: Codec, text: string, record?: number): unknown {
+    const value = codec.decodeMessage(parseJson(text));
+    if (!codec.generates) return value;
+    const completed = codec.encode(value);
+    if (completed !== text) this.run.journal.fix({ record, text: completed });
+    return value;
+  }
+
+  async #runFunction(input: unknown): Promise<void> {
+    const { type, run, location } = this.run.code;
+    try {
+      const result = await run(new LiveContext(this), input);
+      if (!this.#mayAct()) return;
+      const schema = type.parts.result;
+      const text = schema ? resultCodec(schema).encode(result) : "null";
+      this.#reportBranches();
+      this.#finish({ kind: "completed", text });
+    } catch (thrown) {
+      if (!this.#mayAct()) return;
+      const error = causeOf(thrown);
+      if (failsRun(error)) this.#finish({ kind: "failed", text: error.message });
+      else this.stick(isFromStep(error) ? error.message : describe(error, location));
+    }
+  }
+
+  #finish(ending: Ending): void {
+    this.#isOver = true;
+    for (const wait of this.#waits.all) this.#waits.remove(wait);
+    const mustUndo = ending.kind === "failed" ||
+      (ending.kind === "completed" && this.#cancellations > 0);
+    this.#undoing.begin(ending, mustUndo);
+  }
+
+  #reportBranches(): void {
+    if (!this.#isLogging) return;
+    const { log, label } = this.run;
+    const { all } = this.#waits;
+    // A branch's rejection is known only after the slice.
+    setImmediate(() => this.#unread.forEach((error) => log.warn(
+      `troupe: ${label} has returned without awaiting a branch that failed: ${error.message}`)));
+    if (all.size === 0) return;
+    const steps = [...all].slice(0, NAMED_STEPS_MAX).map((wait) => wait.steps[0]?.label).join(", ");
+    log.warn(`troupe: ${label} has returned, so ${all.size} of its branches will never continue ` +
+      `after ${steps}; await them (${this.run.code.location})`);
+  }
+
+  #noteRejection(reason: unknown, promise: Promise<unknown>): void {
+    if (this.#finder) return;
+    const error = causeOf(reason);
+    // The function may await that branch only days later.
+    if (isFromStep(error)) return void this.#unread.set(promise, error);
+    this.stick(describe(error, this.run.code.location));
+    this.run.wake();
+  }
+
+  /** Whether the caller may start and await steps. */
+  #mayAct(): boolean {
+    if (currentAttempt()) {
+      throw new Error("the function of a w.run cannot start or await steps; move them out of it");
+    }
+    if (!this.#isOver && driver.current !== this) {
+      this.#stickAtForeignAwait();
+      this.run.wake();
+    }
+    return !this.#isOver;
+  }
+
+  #stickAtForeignAwait(): void {
+    const { location = this.run.code.type.name } = this.run.code;
+    const line = locationIn(this.#resource?.stack) ?? locationIn(new Error().stack) ?? location;
+    this.stick("the workflow awaits something that is not a step; do I/O in w.run, and wait " +
+      `with w.sleep (${line})`);
+  }
+
+  #stickBehindJournal(): void {
+    const missing = this.run.journal.steps[this.steps.length];
+    const step = missing && `step ${missing.number} (${describeRequest(missing.request)})`;
+    this.stick(divergence(`it did not reach ${step}`));
+  }
+
+  #wait<T>(
+    given: readonly LiveStep[], read: (index: number, step: LiveStep) => T, stops?: (() => void)[],
+  ): Promise<T> {
+    if (!this.#mayAct()) return never();
+    if (given.some((step) => step.execution !== this)) {
+      throw new TypeError("the step belongs to another run; keep no step in a shared variable");
+    }
+    const steps = given.map((step) => this.#renewed(step));
+    return new Promise((resolve, reject) => {
+      const end = (index: number): void => {
+        try {
+          resolve(read(index, steps[index] as LiveStep));
+        } catch (error) {
+          reject(error as Error);
+        }
+      };
+      let first: LiveStep | undefined;
+      for (const step of steps) {
+        const hasEnded = step.deliveredAs > 0 && !step.isCancelled;
+        if (hasEnded && step.deliveredAs < (first?.deliveredAs ?? Infinity)) first = step;
+      }
+      if (first) return end(steps.indexOf(first));
+      const wait = { steps, resolve: end, reject };
+      this.#waits.add(wait);
+      stops?.push(() => this.#waits.remove(wait));
+    });
+  }
+
+  #renewed(given: LiveStep): LiveStep {
+    const step = given.successor ?? given;
+    if (!step.isAbandoned || step.isCancelled) return step;
+    return (given.successor = this.start(step.plan, step.isShielded));
+  }
+
+  #read(step: LiveStep): unknown {
+    const { state, text, threw } = step.entry?.outcome ?? {};
+    if (state === "completed") return this.decode(step);
+    if (state !== "failed") {
+      throw new StepUncertain(`${step.label} has an unknown outcome: ${text}`);
+    }
+    const error = new StepFailed(text);
+    if (threw) bugs.add(error);
+    throw error;
+  }
+
+  #abandon({ entry }: LiveStep): void {
+    if (!entry || this.#finder || this.ending?.kind === "stuck") return;
+    this.run.journal.end(entry, { state: "abandoned", text: "" }, this.run.clockMs());
+  }
+
+  /**
+   * Only once a later step has started. Until then, `resume` may void the delivery that has made
+   * them lose.
+   */
+  #abandonLosers(): void {
+    if (this.steps.length === this.#stepsBeforeSlice) return;
+    this.#stepsBeforeSlice = this.steps.length;
+    if (this.#waits.losers.size === 0) return;
+    for (const step of this.#waits.losers) {
+      if (step.waits.size > 0 || step.deliveredAs > 0) continue;
+      step.isAbandoned = true;
+      this.#abandon(step);
+    }
+    this.#waits.losers.clear();
+  }
+
+  /** Returns false if the function has had too many, and is stopped instead. */
+  #countCancellation(): boolean {
+    if (this.#cancellations++ < CANCELLATIONS_MAX) return true;
+    this.#finish({ kind: "failed", text: new RunCancelled().message });
+    return false;
+  }
+
+  #throwCancellations(): boolean {
+    const { cancelled } = this.#waits;
+    if (cancelled.size === 0 || this.#inFlight.size > 0 || !this.#countCancellation()) return false;
+    this.#waits.reject(cancelled, () => new RunCancelled());
+    return this.#enterSlice();
+  }
+
+  #enterSlice(): true {
+    this.moves++;
+    driver.current = this;
+    return true;
+  }
+
+  /** The slice after the last delivery did not get far, if the run was stuck in it. */
+  #isLastAfterResume(): boolean {
+    const { journal } = this.run;
+    return this.#position === journal.deliveries.length && journal.first("resume") !== undefined;
+  }
+
+  /** Returns false if there is nothing to deliver. */
+  #recordDelivery(): boolean {
+    const { journal } = this.run;
+    if (!this.#isOver && this.#waits.all.size === 0) this.#stickAtForeignAwait();
+    else if (this.steps.length < this.#recordedSteps) this.#stickBehindJournal();
+    const chosen = !this.ending && !this.#finder && this.#choose();
+    if (!chosen) return false;
+    this.#lastOrder = Math.max(this.#lastOrder, chosen.order);
+    journal.deliver(Math.max(this.nowMs, chosen.timeMs), chosen.step?.entry?.number, chosen.notice);
+    return true;
+  }
+
+  #choose(): Candidate | undefined {
+    const { journal } = this.run;
+    const notice = journal.first("resume") ?? journal.first("near_limit");
+    if (notice) return { order: 0, timeMs: notice.timeMs, notice };
+    const first = this.#waits.earliest(journal);
+    const cancel = journal.first("cancel");
+    const isDue = cancel && !this.#isOver &&
+      (journal.cancellation === "stop" || this.#waits.isInterruptible) &&
+      cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity);
+    if (isDue) return { order: cancel.order, timeMs: cancel.timeMs, notice: cancel };
+    const isSkipped = first?.step && first.notice && !this.#admitSignal(first.step, first.notice);
+    return isSkipped ? { ...first, timeMs: 0, step: undefined } : first;
+  }
+
+  /** The nodes check only a signal's types. One that breaks another rule is taken by no step. */
+  #admitSignal({ plan: { request: { name } } }: LiveStep, signal: Notice): boolean {
+    const { code, log, label } = this.run;
+    try {
+      // Other code may read such a signal, so the step takes it, and the run is stuck.
+      if (signal.unreadable) return true;
+      this.#admit(code.type.message(name, "api").params, signal.text, signal.record);
+      return true;
+    } catch (error) {
+      log.warn(`troupe: ${label} has dropped an invalid signal: ${describe(error, code.location)}`);
+      return false;
+    }
+  }
+
+  /** Returns true if it has begun a slice. */
+  #deliver({ timeMs, step: number, notice, isVoid }: Delivery, isRecorded: boolean): boolean {
+    if (isVoid) return false;
+    this.nowMs = timeMs;
+    const isNew = !isRecorded || this.#isLastAfterResume();
+    if (number === undefined) {
+      this.shouldRestart ||= notice?.kind === "near_limit";
+      if (notice?.kind !== "cancel") return false;
+      this.#isLogging = isNew && !this.#finder;
+      if (this.run.journal.cancellation === "stop") return this.#stop();
+      this.#waits.reject(this.#waits.all, () => new Cancelled());
+      return this.#enterSlice();
+    }
+    const step = this.steps[number - 1];
+    if (!step) {
+      if (!this.#isOver && this.#waits.all.size === 0) this.#stickAtForeignAwait();
+      else this.#stickBehindJournal();
+      return false;
+    }
+    this.#isLogging = isNew && !this.#finder;
+    const { state, order = 0 } = step.entry?.outcome ?? {};
+    this.#lastOrder = Math.max(this.#lastOrder, order);
+    step.deliveredAs = this.#position;
+    if (this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain")) {
+      this.#waits.cancel(step);
+    }
+    if (step.isCancelled || step.waits.size === 0) return false;
+    this.#waits.resolve(step);
+    return this.#enterSlice();
+  }
+
+  /** Delivers a cancellation under the rule "stop". */
+  #stop(): false {
+    if (this.#isStopping) return false;
+    this.#isStopping = true;
+    for (const step of this.steps) {
+      if (step.isShielded || step.deliveredAs > 0 || step.kind === "send") continue;
+      if (step.kind === "sleep" || step.kind === "signal") {
+        this.#waits.cancel(step);
+        this.#abandon(step);
+      } else {
+        this.#inFlight.add(step);
+        this.watch(step);
+        this.giveUp(step);
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,299 @@
+// What the owner knows of a run's journal, and the records that it has not sent yet. The records
+// are those of docs/specification/runs.md. Values are kept as JSON text, so that each replay gets
+// its own objects. Independent of the workflow's function.
+
+import { messageOf } from "../../errors.js";
+import { shorten, writeJson } from "../../values/json.js";
+import type { RunRecord } from "../../worker/protocol.js";
+import type { StepEnd } from "../code.js";
+import type { Cancellation } from "../context.js";
+
+/** `order` counts up as this owner learns of arrivals. */
+export interface Arrival {
+  order: number;
+  timeMs: number;
+}
+
+export interface Stored {
+  text: string;
+  /** Why there is no text. */
+  unreadable?: string;
+}
+
+export interface Outcome extends Arrival, Stored, StepEnd {
+  /** The called handler had a bug. */
+  threw?: boolean;
+}
+
+/** An arrival that is no step's result. */
+export interface Notice extends Arrival, Stored {
+  kind: "signal" | "cancel" | "near_limit" | "resume";
+  record: number;
+  isDelivered: boolean;
+}
+
+export interface Delivery {
+  timeMs: number;
+  step?: number;
+  notice?: Notice;
+  /** Its step was repeated. */
+  isVoid?: boolean;
+}
+
+/** What the code asks for. It must be the same in every replay. */
+export interface Request {
+  do: "effect" | "call" | "send" | "child" | "sleep" | "signal";
+  name: string;
+  type?: string;
+  key?: string;
+  check?: string;
+}
+
+/** One step. The members from `isReady` on concern effects. */
+export class Entry {
+  outcome: Outcome | undefined;
+  delivery: Delivery | undefined;
+  isReady: boolean;
+  attempts = 0;
+  timeouts = 0;
+  /** An attempt of an earlier owner has no recorded end. */
+  hasLostAttempt = false;
+  lastError = "";
+  /** How often a `repeat` has asked for a new key. */
+  keyChanges = 0;
+
+  constructor(
+    readonly number: number,
+    readonly request: Request,
+    public startedMs: number,
+    readonly isLimited: boolean,
+  ) {
+    this.isReady = !isLimited;
+  }
+}
+
+/** A later owner recognizes timeouts by their error. */
+const TIMED_OUT = /^attempt \d+ timed out/;
+const RECORDS_MAX = 1000;
+/** Proxies often accept 1 MiB. */
+const APPEND_CHARACTERS = 256 * 1024;
+/** About the memory of a step, apart from its result. */
+const STEP_BYTES = 600;
+
+/** Such as "call hold to Seat/a1". */
+export function describeRequest({ do: kind, name, type, key }: Request): string {
+  if (kind === "child") return `child ${type}/${key}`;
+  return `${kind}${name && ` ${name}`}${type ? ` to ${type}/${key}` : ""}`;
+}
+
+function stored(value: unknown, unreadable: string | undefined): Stored {
+  try {
+    return { text: writeJson(value), unreadable };
+  } catch (error) {
+    return { text: "", unreadable: messageOf(error) };
+  }
+}
+
+export class Journal {
+  input: Stored = { text: "{}" };
+  startedMs = 0;
+  cancellation: Cancellation = "interrupt";
+  /** No worker has written to it. */
+  isFresh = true;
+  isCancelRequested = false;
+  readonly steps: Entry[] = [];
+  readonly deliveries: Delivery[] = [];
+  /** About the memory that it takes. */
+  bytes = 0;
+  unsentCharacters = 0;
+  readonly #notices = new Map<number, Notice>();
+  /** Undelivered notices: signals by their name, and the others under names that no signal has. */
+  readonly #queues = new Map<string, Notice[]>();
+  #unsent: string[] = [];
+  #arrivals = 0;
+
+  get hasUnsent(): boolean {
+    return this.#unsent.length > 0;
+  }
+
+  /** The oldest undelivered notice of this kind. */
+  first(kind: Notice["kind"], name = ""): Notice | undefined {
+    const queue = this.#queues.size > 0 ? this.#queues.get(`${kind} ${name}`) : undefined;
+    while (queue?.[0]?.isDelivered) queue.shift();
+    return queue?.[0];
+  }
+
+  /** Takes a record from a turn. Returns the step that it has changed. */
+  read(record: RunRecord): Entry | undefined {
+    const { kind, number, time_ms: timeMs } = record;
+    switch (kind) {
+      case "start":
+        this.input = stored(record.input ?? {}, record.unreadable);
+        this.startedMs = timeMs;
+        this.bytes += this.input.text.length;
+        return undefined;
+      case "signal":
+      case "cancel":
+      case "near_limit":
+      case "resume":
+        this.#queue({
+          kind, record: number, order: ++this.#arrivals, timeMs, isDelivered: false,
+          ...stored(record.value, record.unreadable),
+        }, kind === "signal" ? record.name : "");
+        return undefined;
+      case "options":
+        this.#readOptions(record.text ?? "{}");
+        return undefined;
+      case "step":
+        this.#add(record as Request, timeMs, Boolean(record.limit));
+        return undefined;
+      case "deliver":
+        this.#noteDelivery(timeMs, record.step, this.#notices.get(record.record ?? 0));
+        return undefined;
+    }
+    const entry = this.steps[(record.step ?? 0) - 1];
+    if (!entry || (entry.outcome && kind !== "repeat")) return undefined;
+    this.#readAbout(entry, record);
+    return entry;
+  }
+
+  /** `members` are further ones of the record, each after a comma. */
+  start(request: Request, members: string, nowMs: number, isLimited: boolean): Entry {
+    const entry = this.#add(request, nowMs, isLimited);
+    const described = JSON.stringify(request).slice(1, -1);
+    this.#write(`{"kind":"step","step":${entry.number},${described}${members}}`);
+    return entry;
+  }
+
+  /** Does nothing if the step has ended. */
+  end(entry: Entry, { state, text }: StepEnd, timeMs: number): void {
+    if (entry.outcome) return;
+    entry.outcome = { state, text, order: ++this.#arrivals, timeMs };
+    this.bytes += text.length;
+    const member = state === "completed" ? "text" : "error";
+    const rest = text && `,"${member}":${JSON.stringify(text)}`;
+    this.#write(`{"kind":"result","step":${entry.number},"state":"${state}"${rest}}`);
+  }
+
+  fail(entry: Entry, error: string, retryMs: number): void {
+    this.#noteFailure(entry, error);
+    this.#write(JSON.stringify({ kind: "failure", step: entry.number, error, retry_ms: retryMs }));
+  }
+
+  deliver(timeMs: number, step?: number, notice?: Notice): void {
+    this.#noteDelivery(timeMs, step, notice);
+    this.#write(JSON.stringify({ kind: "deliver", time_ms: timeMs, step, record: notice?.record }));
+  }
+
+  publish(step: number, attempt: number, text: string): void {
+    this.#write(JSON.stringify({ kind: "event", step, attempt, text }));
+  }
+
+  /**
+   * Fixes the rule for cancellation, or a value with defaults that are not constant: the `text` of
+   * the input, or of the signal in `record`.
+   */
+  fix(options: { cancellation?: Cancellation; record?: number; text?: string }): void {
+    const text = JSON.stringify(options);
+    this.#readOptions(text);
+    this.#write(JSON.stringify({ kind: "options", text }));
+  }
+
+  /** As many as fit into one append, with room for its end. */
+  takeUnsent(): string[] {
+    let count = 0;
+    let characters = 0;
+    for (const record of this.#unsent) {
+      if (count > 0 && characters + record.length > APPEND_CHARACTERS) break;
+      characters += record.length;
+      if (++count === RECORDS_MAX - 1) break;
+    }
+    this.unsentCharacters -= characters;
+    return this.#unsent.splice(0, count);
+  }
+
+  /** How many attempts fit into an append beside these records and its end. */
+  roomAfter(records: readonly string[]): number {
+    return this.hasUnsent ? 0 : RECORDS_MAX - 1 - records.length;
+  }
+
+  discardUnsent(): void {
+    this.#unsent = [];
+    this.unsentCharacters = 0;
+  }
+
+  #write(record: string): void {
+    this.#unsent.push(record);
+    this.unsentCharacters += record.length;
+  }
+
+  #add(request: Request, startedMs: number, isLimited: boolean): Entry {
+    const entry = new Entry(this.steps.length + 1, request, startedMs, isLimited);
+    this.steps.push(entry);
+    this.bytes += STEP_BYTES;
+    this.isFresh = false;
+    return entry;
+  }
+
+  #queue(notice: Notice, name = ""): void {
+    const queue = this.#queues.get(`${notice.kind} ${name}`) ?? [];
+    this.#queues.set(`${notice.kind} ${name}`, queue);
+    queue.push(notice);
+    this.#notices.set(notice.record, notice);
+    this.bytes += notice.text.length;
+    this.isCancelRequested ||= notice.kind === "cancel";
+  }
+
+  #readOptions(json: string): void {
+    const { cancellation, record, text } = JSON.parse(json) as Parameters<Journal["fix"]>[0];
+    this.cancellation = cancellation ?? this.cancellation;
+    const value = record === undefined ? this.input : this.#notices.get(record);
+    if (value && text !== undefined) value.text = text;
+    this.isFresh = false;
+  }
+
+  #noteDelivery(timeMs: number, step: number | undefined, notice: Notice | undefined): void {
+    const delivery = { timeMs, step, notice };
+    const entry = this.steps[(step ?? 0) - 1];
+    this.deliveries.push(delivery);
+    if (entry) entry.delivery = delivery;
+    if (notice) notice.isDelivered = true;
+    if (entry && notice) entry.outcome = { ...notice, state: "completed" };
+  }
+
+  #noteFailure(entry: Entry, error: string): void {
+    entry.isReady = entry.hasLostAttempt = false;
+    entry.lastError = error;
+    if (TIMED_OUT.test(error)) entry.timeouts++;
+  }
+
+  #readAbout(entry: Entry, record: RunRecord): void {
+    const { kind, state = "failed", error = "", time_ms: timeMs } = record;
+    if (kind === "result") {
+      let value: Stored = { text: shorten(error) };
+      if (state === "completed") {
+        const { text } = record;
+        value = text === undefined ? stored(record.value, record.unreadable) : { text };
+      }
+      entry.outcome = { ...value, state, order: ++this.#arrivals, timeMs, threw: record.threw };
+      this.bytes += value.text.length;
+    } else if (kind === "attempt") {
+      entry.attempts++;
+      entry.hasLostAttempt = true;
+    } else if (kind === "failure") {
+      this.#noteFailure(entry, error);
+    } else if (kind === "ready" || kind === "wait") {
+      entry.isReady = kind === "ready";
+    } else if (kind === "repeat") {
+      if (entry.delivery) entry.delivery.isVoid = true;
+      // An uncertain effect may have run, whatever becomes of its repetition.
+      entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
+      entry.outcome = entry.delivery = undefined;
+      entry.attempts = entry.timeouts = 0;
+      entry.hasLostAttempt = false;
+      entry.isReady = !entry.isLimited;
+      entry.startedMs = timeMs;
+      if (record.new_key) entry.keyChanges++;
+    }
+  }
+}

@@ -1,0 +1,151 @@
+// What the branches of one execution wait for, and which arrival is the next to deliver. No
+// operation depends on the number of steps that have ended.
+
+import type { Journal, Notice } from "./journal.js";
+import type { LiveStep } from "./step.js";
+
+/** Ends with the first of its steps. */
+export interface Wait {
+  readonly steps: readonly LiveStep[];
+  resolve(index: number): void;
+  reject(error: unknown): void;
+}
+
+export interface Candidate {
+  order: number;
+  timeMs: number;
+  step?: LiveStep;
+  notice?: Notice;
+}
+
+function isInterruptible({ steps }: Wait): boolean {
+  return steps.every(({ kind, isShielded }) => kind !== "call" && kind !== "effect" && !isShielded);
+}
+
+/** A binary heap, with the earliest arrival on top. */
+class Arrivals {
+  readonly #heap: Candidate[] = [];
+
+  get first(): Candidate | undefined {
+    return this.#heap[0];
+  }
+
+  push(added: Candidate): void {
+    let at = this.#heap.length;
+    for (; at > 0 && this.#order((at - 1) >> 1) > added.order; at = (at - 1) >> 1) {
+      this.#heap[at] = this.#heap[(at - 1) >> 1] as Candidate;
+    }
+    this.#heap[at] = added;
+  }
+
+  pop(): void {
+    const last = this.#heap.pop();
+    if (!last || this.#heap.length === 0) return;
+    let at = 0;
+    for (;;) {
+      const child = 2 * at + (this.#order(2 * at + 2) < this.#order(2 * at + 1) ? 2 : 1);
+      if (this.#order(child) >= last.order) break;
+      this.#heap[at] = this.#heap[child] as Candidate;
+      at = child;
+    }
+    this.#heap[at] = last;
+  }
+
+  #order(index: number): number {
+    return this.#heap[index]?.order ?? Infinity;
+  }
+}
+
+export class Waits {
+  readonly all = new Set<Wait>();
+  /** Those that include a cancelled step. */
+  readonly cancelled = new Set<Wait>();
+  /** Signal steps whose waits have ended without them. */
+  readonly losers = new Set<LiveStep>();
+  readonly #arrivals = new Arrivals();
+  /** The signal steps that are awaited, by name. */
+  readonly #signals = new Map<string, Set<LiveStep>>();
+  #uninterruptible = 0;
+
+  /** The function waits only for sleeps, signals and children that are not shielded. */
+  get isInterruptible(): boolean {
+    return this.all.size > 0 && this.#uninterruptible === 0;
+  }
+
+  add(wait: Wait): void {
+    this.all.add(wait);
+    if (!isInterruptible(wait)) this.#uninterruptible++;
+    for (const step of wait.steps) {
+      step.waits.add(wait);
+      if (step.isCancelled) this.cancelled.add(wait);
+      else if (step.kind === "signal") this.#awaiting(step).add(step);
+      else if (step.waits.size === 1) this.offer(step);
+    }
+  }
+
+  remove(wait: Wait): void {
+    if (!this.all.delete(wait)) return;
+    this.cancelled.delete(wait);
+    if (!isInterruptible(wait)) this.#uninterruptible--;
+    for (const step of wait.steps) {
+      step.waits.delete(wait);
+      if (step.kind !== "signal" || step.waits.size > 0) continue;
+      this.#awaiting(step).delete(step);
+      if (step.deliveredAs === 0) this.losers.add(step);
+    }
+  }
+
+  /** For a step that has got its result, or is now awaited. */
+  offer(step: LiveStep): void {
+    const outcome = step.entry?.outcome;
+    // A replay follows the recorded deliveries.
+    if (!outcome || step.entry?.delivery || !this.#isWanted(step)) return;
+    if (outcome.state === "abandoned" && step.kind !== "effect") return;
+    this.#arrivals.push({ order: outcome.order, timeMs: outcome.timeMs, step });
+  }
+
+  cancel(step: LiveStep): void {
+    step.isCancelled = true;
+    if (step.kind === "signal") this.#awaiting(step).delete(step);
+    for (const wait of step.waits) this.cancelled.add(wait);
+  }
+
+  /** Ends the waits for a step that has been delivered. */
+  resolve(step: LiveStep): void {
+    for (const wait of step.waits) {
+      this.remove(wait);
+      wait.resolve(wait.steps.indexOf(step));
+    }
+  }
+
+  reject(waits: Iterable<Wait>, error: () => Error): void {
+    for (const wait of [...waits]) {
+      this.remove(wait);
+      wait.reject(error());
+    }
+  }
+
+  /** The earliest result or signal that something waits for. */
+  earliest(journal: Journal): Candidate | undefined {
+    const arrivals = this.#arrivals;
+    while (arrivals.first?.step && !this.#isWanted(arrivals.first.step)) arrivals.pop();
+    let { first } = arrivals;
+    for (const [name, [step]] of this.#signals) {
+      const notice = step && journal.first("signal", name);
+      if (notice && notice.order < (first?.order ?? Infinity)) {
+        first = { order: notice.order, timeMs: notice.timeMs, step, notice };
+      }
+    }
+    return first;
+  }
+
+  #isWanted(step: LiveStep): boolean {
+    return step.deliveredAs === 0 && !step.isCancelled && (step.isWatched || step.waits.size > 0);
+  }
+
+  #awaiting({ plan: { request: { name } } }: LiveStep): Set<LiveStep> {
+    let steps = this.#signals.get(name);
+    if (!steps) this.#signals.set(name, (steps = new Set()));
+    return steps;
+  }
+}

@@ -1,0 +1,367 @@
+// Live runs on one real node, with the worker in this process. The conformance test has the
+// scenarios that all languages share.
+
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { EventEmitter, once } from "node:events";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  actor, App, Cancelled, Reject, RunCancelled, StepFailed, StepUncertain, workflow,
+  type WorkflowContext,
+} from "troupe";
+import { TestCluster } from "troupe/testing";
+import * as z from "zod";
+import { recorder } from "../unit/turns.js";
+
+const parts = {
+  input: z.object({ n: z.int().min(0).default(0), id: z.string().default(randomUUID) }),
+  result: z.unknown(),
+  signals: { go: z.object({ text: z.string().max(9).default("") }) },
+};
+const Flow = workflow("Flow", parts);
+const Stoppable = workflow("Stoppable", parts);
+const Stock = actor("Stock", {
+  state: z.object({ taken: z.int() }),
+  api: { take: { params: z.object({ count: z.int() }), result: z.int() } },
+});
+type Body = (w: WorkflowContext<typeof parts>, input: z.output<typeof parts.input>) => unknown;
+
+const HOUR_MS = 3_600_000;
+const noRetry = { retries: 0 };
+const quickly = { retryDelayMinMs: 1 };
+const boom = (): never => {
+  throw new Error("boom");
+};
+const decline = (): never => {
+  throw new Reject("no");
+};
+
+test("live runs", async (t) => {
+  const cluster = await TestCluster.start({ nodes: 1 });
+  const client = cluster.client("flows", { timeoutMs: 30_000 });
+  const log: string[] = [];
+  /** By the run's key, which a child extends after a dot. */
+  const bodies = new Map<string, Body>();
+  const dispatch = async (...[w, input]: Parameters<Body>) =>
+    await bodies.get(w.key.split(".")[0]!)!(w, input);
+  const app = new App("flows")
+    .actor(Stock, { take: (c, { count }) => (c.state.taken += count) })
+    .workflow(Flow, dispatch)
+    .workflow(Stoppable, dispatch, { cancellation: "stop" });
+  const serve = () => app.start({ endpoints: cluster.endpoints, token: "", logger: recorder(log) });
+  let worker = await serve();
+  t.after(() => worker.stop().finally(() => cluster.stop()));
+
+  /** The next worker must replay every run. */
+  async function replaceWorker(): Promise<void> {
+    await worker.stop();
+    worker = await serve();
+  }
+
+  function prepare(body: Body, type = Flow) {
+    const run = client.workflow(type, String(bodies.size));
+    bodies.set(run.key, body);
+    return Object.assign(run, {
+      settled: () => run.waitUntil("status", ({ phase }) => phase !== "running"),
+      reached: (count: number) => run.waitUntil("status", ({ steps }) => steps >= count),
+      states: async () => (await run.call("steps")).steps.map(({ state }) => state),
+      logged: () => log.filter((line) => line.includes(`${type.name} "${run.key}"`)).join("\n"),
+      /** Like a client without the SDK, which checks no rule and makes no default. */
+      post: (name: string, params: object) =>
+        fetch(`${cluster.endpoints[0]}/actors/v1/flows/${type.name}/${run.key}/${name}`,
+          { method: "POST", body: JSON.stringify(params) }).then((response) => response.text()),
+    });
+  }
+
+  async function start(body: Body, type = Flow) {
+    const run = prepare(body, type);
+    await run.start({});
+    return run;
+  }
+
+  const resultOf = async (body: Body) => (await start(body)).result();
+
+  await t.test("a replay repeats no step, log line or finally block", async () => {
+    const ran: unknown[] = [];
+    const run = await start(async (w) => {
+      try {
+        w.log("first");
+        const random = w.random();
+        const seen = await w.run("a", () => (ran.push("a", w.random() === random), random));
+        w.log("second");
+        const next = w.random();
+        await w.run("b", () => void ran.push(next));
+        await w.signal("go");
+        w.log("third");
+        return [seen === random, ran.includes(next)];
+      } finally {
+        ran.push("finally");
+      }
+    });
+    await run.reached(3);
+    await replaceWorker();
+    await run.signal("go", {});
+    assert.deepEqual(await run.result(), [true, true]);
+    assert.deepEqual(ran.filter((one) => typeof one !== "number"), ["a", false, "finally"]);
+    assert.deepEqual(run.logged().match(/\w+$/gm), ["first", "second", "third"]);
+  });
+
+  await t.test("steps that are awaited at once run in the function's one execution", async () => {
+    const seen: string[] = [];
+    const id = await resultOf(async (w) => {
+      const id = randomUUID();
+      const insert = () =>
+        w.run("a", ({ number }) => seen.push(id) && number > 1 || boom(), quickly);
+      await insert();
+      await w.run("b", () => seen.push(id)).undo(boom);
+      await w.run("c", () => seen.push(id)).within(HOUR_MS);
+      return w.run("d", () => id);
+    });
+    assert.deepEqual(seen, Array(4).fill(id));
+  });
+
+  await t.test("every attempt sees the variables as they were at w.run", async () => {
+    const result = await resultOf(async (w) => {
+      let batch = ["a"];
+      const late = w.run("late", () => batch.join());
+      batch = [];
+      const results = [await late];
+      const steps = [];
+      for (const item of ["b", "c", "d"]) {
+        batch.push(item);
+        steps.push(w.run("save", ({ number }) => (number < 2 ? boom() : batch.join()), quickly));
+      }
+      return [...results, ...await Promise.all(steps)];
+    });
+    assert.deepEqual(result, ["a", "b", "b,c", "b,c,d"]);
+  });
+
+  await t.test("the function gets a copy of a step's result", async () => {
+    const own = { a: 1 };
+    assert.equal(await resultOf(async (w) => (await w.run("a", () => own)) === own), false);
+  });
+
+  await t.test("the combinators of Promise, catch and finally work on steps", async () => {
+    const result = await resultOf(async (w) => {
+      const steps = [w.run("a", decline), w.run("b", () => 2)];
+      const seen: unknown[] = [];
+      seen.push((await Promise.allSettled(steps)).map(({ status }) => status));
+      seen.push(await Promise.any([w.run("c", decline), w.signal("go"), w.run("d", () => 4)]));
+      seen.push(await w.run("e", decline).catch((error) => error instanceof StepFailed));
+      seen.push(await w.run("f", () => 6).finally(() => seen.push("finally")));
+      return [...seen, await w.race([w.sleep(HOUR_MS), w.run("g", decline)])];
+    });
+    assert.deepEqual(result, [["rejected", "fulfilled"], 4, true, "finally", 6, 1]);
+    await assert.rejects(resultOf((w) => Promise.any([w.run("a", decline)])), { message: "no" });
+  });
+
+  await t.test("a signal that loses a race takes nothing, and can be awaited again", async () => {
+    const run = await start(async (w) => {
+      const first = w.signal("go");
+      await Promise.race([first, (async () => w.sleep(1))()]);
+      await w.signal("go").within(1);
+      return [await w.signal("go"), await first];
+    });
+    await run.reached(5);
+    await run.signal("go", { text: "a" });
+    await run.reached(6);
+    await replaceWorker();
+    await run.signal("go", { text: "b" });
+    assert.deepEqual(await run.result(), [{ text: "a" }, { text: "b" }]);
+    assert.deepEqual(await run.states(),
+      ["abandoned", "completed", "abandoned", "completed", "completed", "completed"]);
+    assert.equal(run.logged(), "");
+  });
+
+  await t.test("a mistake makes the run stuck, with the user's line", async (t) => {
+    // The test runner would take the workflows' rejections for its own.
+    const listeners = process.listeners("unhandledRejection")
+      .filter((one) => one.name !== "report");
+    for (const one of listeners) process.off("unhandledRejection", one);
+    t.after(() => listeners.forEach((one) => process.on("unhandledRejection", one)));
+    const cases: [Body, RegExp][] = [
+      [() => sleep(1), /not a step/],
+      [(w) => Promise.all([sleep(1).then(() => w.sleep(1)), w.run("a", () => sleep(50))]), /not a/],
+      [async (w) => [w.run("a", () => 1).then(boom), await w.sleep(HOUR_MS)], /boom/],
+      [async (w) => void await w.sleep(1).then(() => void Promise.resolve().then(boom)), /boom/],
+      [(w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
+      [(w) => w.sleep(NaN), /milliseconds/],
+      [(w) => w.sleep(1).undo(boom), /nothing to undo/],
+      [(w) => w.run("a", () => 1, { retry: 1 } as object), /"retry" is unknown/],
+      [(w) => w.run("a", () => 1, { limit: { name: "a", max: 0 } }), /max must be/],
+      [(w) => w.run("a", async () => (await sleep(1), w.sleep(1)), noRetry), /cannot start/],
+    ];
+    await Promise.all(cases.map(async ([body, cause]) => {
+      const { phase, error } = await (await start(body)).settled();
+      assert.equal(phase, "stuck");
+      assert.match(error, cause);
+      assert.match(error, /\(workflow\.test\.ts:\d+\)$/);
+    }));
+
+    const run = await start(async (w) => {
+      const [early, never] = ["a", "b"].map(async (name) => w.run(name, decline));
+      void [never, w.signal("go").then(boom)];
+      await w.run("c", () => 1);
+      return early?.catch(() => "caught");
+    });
+    assert.equal(await run.result(), "caught");
+    assert.match(run.logged(), /1 of its branches will never continue after step 3 \(signal go\)/);
+    assert.equal(run.logged().match(/without awaiting a branch that failed: no/g)?.length, 1);
+  });
+
+  await t.test("a result that the code cannot read is kept until it can", async () => {
+    let result: z.ZodType = z.object({ cents: z.int() });
+    let attempts = 0;
+    const run = await start(async (w) =>
+      [await w.run("a", () => ({ cents: 500 * ++attempts }), { result }), await w.signal("go")][0]);
+    await run.reached(2);
+    result = z.object({ amount: z.int().default(0) });
+    await replaceWorker();
+    await run.signal("go", {});
+    assert.match((await run.settled()).error, /step 1 .* cannot be read: .*cents: was recorded/);
+    result = z.object({ cents: z.int(), note: z.string().default("") });
+    await run.resume();
+    assert.deepEqual(await run.result(), { cents: 500, note: "" });
+  });
+
+  await t.test("a client's values are checked, and their defaults are made once", async () => {
+    const invalid = prepare(boom);
+    await invalid.post("start", { n: -1 });
+    await assert.rejects(invalid.result(), /the input is invalid: Flow.start.n/);
+    const run = prepare(async (w, { id }) =>
+      [await w.run("a", () => id) === id, await w.signal("go")]);
+    await run.post("start", {});
+    await run.reached(2);
+    await replaceWorker();
+    for (const text of ["far too long", "short"]) await run.post("go", { text });
+    assert.deepEqual(await run.result(), [true, { text: "short" }]);
+    assert.match(run.logged(), /dropped an invalid signal/);
+  });
+
+  await t.test("resume does not repeat an effect that the run has compensated", async () => {
+    let attempts = 0;
+    const run = await start((w) => w.run("pay", () => (attempts++, boom()), noRetry)
+      .catch(async (error: Error) => {
+        if (error instanceof StepUncertain) await w.run("refund", () => 1);
+        throw error;
+      }));
+    await run.settled();
+    await run.resume();
+    assert.deepEqual([(await run.settled()).phase, attempts], ["stuck", 1]);
+  });
+
+  await t.test("a restart waits for effects, and keeps queued signals", async () => {
+    const ran: number[] = [];
+    const run = await start(async (w, { n }) => {
+      if (n === 2) return w.signal("go");
+      w.run("a", () => ran.push(n));
+      return w.restart({ n: n + 1 });
+    });
+    await run.signal("go", { text: "a" });
+    assert.deepEqual([await run.result(), ran], [{ text: "a" }, [0, 1]]);
+  });
+
+  await t.test("an interruption waits for an effect, and then ends one wait", async () => {
+    const gate = new EventEmitter();
+    const started = once(gate, "started");
+    const run = await start(async (w) => {
+      const isAborted = await w.run("a", async ({ signal }) => {
+        gate.emit("started");
+        await once(gate, "open");
+        return signal.aborted;
+      });
+      await w.shielded(() => w.sleep(1));
+      const isCancelled = await w.signal("go").catch((error) => error instanceof Cancelled);
+      return [isAborted, isCancelled, await w.signal("go")];
+    });
+    await started;
+    await run.signal("go", { text: "early" });
+    await run.cancel();
+    gate.emit("open");
+    assert.deepEqual(await run.result(), [false, true, { text: "early" }]);
+  });
+
+  await t.test("after a stop, outcomes in flight come first, and nothing else starts", async () => {
+    const gate = new EventEmitter();
+    const started = once(gate, "started");
+    const run = await start(async (w) => {
+      const seen: unknown[] = [];
+      const note = (step: PromiseLike<unknown>) => step.then(
+        (value) => seen.push(value), (error) => seen.push(error instanceof RunCancelled));
+      await Promise.all([note(w.sleep(HOUR_MS)), note(w.run("a", ({ signal }) => {
+        gate.emit("started");
+        return once(signal, "abort").then(() => "done");
+      }))]);
+      await note(w.call(Stock, w.key, "take", { count: 1 }));
+      assert.throws(() => w.send(Stock, w.key, "take", { count: 1 }), RunCancelled);
+      assert.throws(() => void w.restart({}), RunCancelled);
+      return seen;
+    }, Stoppable);
+    await started;
+    await run.cancel();
+    assert.deepEqual(await run.result(), ["done", true, true]);
+    assert.deepEqual(await run.states(), ["abandoned", "completed"]);
+  });
+
+  await t.test("undo steps get the key, result and variables of their steps", async () => {
+    const keys = new Map<string, string>();
+    const undone: unknown[] = [];
+    const run = await start(async (w) => {
+      await w.call(Stock, w.key, "take", { count: 5 }).undo(Stock, w.key, "take", { count: -5 });
+      await w.run("kept", () => 1).undo(decline);
+      let name = "";
+      for (const action of [() => "made", boom, decline]) {
+        name += "x";
+        await w.run(name, ({ key }) => (keys.set(key, name), action()), noRetry)
+          .undo(({ undoneKey, result }) => undone.push([name, keys.get(undoneKey), result]))
+          .catch((error) => error instanceof StepUncertain || decline());
+      }
+    });
+    await assert.rejects(run.result(), { message: "no; step 8 (effect undo kept) failed: no" });
+    assert.deepEqual(undone, [["xx", "xx", undefined], ["x", "x", "made"]]);
+    assert.equal(await client.ref(Stock, run.key).call("take", { count: 0 }), 0);
+  });
+
+  await t.test("an uncertain undo step makes the run stuck, and resume repeats it", async () => {
+    let attempts = 0;
+    const run = await start(async (w) => {
+      await w.run("a", () => 1).undo(() => ++attempts > 1 || boom(), noRetry);
+      decline();
+    });
+    assert.match((await run.settled()).error, /^step 2 \(effect undo a\) has an unknown outcome/);
+    await run.resume();
+    await assert.rejects(run.result(), { message: "no" });
+    assert.equal(attempts, 2);
+  });
+
+  await t.test("a watcher gets what an attempt publishes", async () => {
+    const run = prepare((w) => w.run("a", ({ publish }) => publish({ at: new Date(5) })));
+    const { cursor } = await run.read("status");
+    await run.start({});
+    const seen = [];
+    for await (const { value: { phase, step, attempt, data } } of run.watch({ cursor })) {
+      if (phase === "completed") break;
+      if (step) seen.push([step, attempt, data]);
+    }
+    assert.deepEqual(seen, [[1, 1, { at: new Date(5) }]]);
+  });
+
+  await t.test("a stopping worker reports its attempt, and starts no other", async () => {
+    const gate = new EventEmitter();
+    const started = once(gate, "started");
+    const ran: string[] = [];
+    const run = await start(async (w) => {
+      await w.run("a", () => (ran.push("a"), gate.emit("started"), once(gate, "open")));
+      await w.run("b", () => ran.push("b"));
+    });
+    await started;
+    const stopped = worker.stop();
+    gate.emit("open");
+    await stopped;
+    assert.deepEqual([ran, await run.states()], [["a"], ["completed", "pending"]]);
+    worker = await serve();
+    await run.result();
+    assert.deepEqual(ran, ["a", "b"]);
+  });
+});
