@@ -357,7 +357,8 @@ export class Worker {
     if (this.#isPausing || inFlight >= 2) return;
     const aloneId = this.#alone[0]?.turn.id ?? runs.aloneId;
     const takesWork = !isExclusive && !runs.hasAlone && this.#ready.length === 0;
-    const free = Math.min(CAPACITY_MAX, this.#concurrency - this.#turns.size - runs.attempts);
+    const unused = this.#concurrency - this.#turns.size - runs.attempts;
+    const free = Math.min(CAPACITY_MAX, unused) - runs.driven.size;
     const capacity = takesWork ? Math.max(0, free) : 0;
     const isPoll = capacity > 0 || runs.isBusy;
     if (this.#outbox.waiting.length > 0 || (isPoll && this.#polls(Math.min(capacity, 1)) === 0)) {

@@ -347,6 +347,36 @@ test("live runs", async (t) => {
     assert.deepEqual(seen, [[1, 1, { at: new Date(5) }]]);
   });
 
+  await t.test("a released run continues in a later version, with live children", async () => {
+    const body: Body = async (w, { n }) => {
+      if (n > 0) return [w.shouldRestart, n === 2 && await w.sleep(HOUR_MS)];
+      await w.signal("go");
+      const first = await w.child(Flow, "first", { n: 1 });
+      return [first, await w.child(Flow, "second", { n: 2 }).catch(() => "cancelled")];
+    };
+    const appOf = (version: number) =>
+      new App("mixed", { version }).workflow(Flow, async (w, input) => await body(w, input));
+    // An earlier SDK does not ask for live runs.
+    await fetch(`${cluster.endpoints[0]}/workers/v1/mixed`,
+      { method: "PUT", body: appOf(1).program().schema }).then((response) => response.text());
+    const options = { endpoints: cluster.endpoints, token: "", logger: recorder(log) };
+    const mixed = cluster.client("mixed", { timeoutMs: 30_000 });
+    const [run, second] = [mixed.workflow(Flow, "r"), mixed.workflow(Flow, "second")];
+    let serving = await appOf(1).start(options);
+    try {
+      await run.start({});
+      await serving.stop();
+      serving = await appOf(2).start(options);
+      await run.signal("go", {});
+      await second.waitUntil("status", ({ steps }) => steps === 1);
+      await run.cancel();
+      assert.deepEqual(await run.result(), [[false, false], "cancelled"]);
+      await assert.rejects(second.result(), { message: "the run was cancelled" });
+    } finally {
+      await serving.stop();
+    }
+  });
+
   await t.test("a stopping worker reports its attempt, and starts no other", async () => {
     const gate = new EventEmitter();
     const started = once(gate, "started");

@@ -147,3 +147,30 @@ test("branches that overtake each other cost one further execution in all", asyn
   }
   assert.equal(executions, 2);
 });
+
+test("actions that wait for capacity stop causing replays, unless a variable changes", async () => {
+  for (const changes of ["nothing", "a variable", "an object", "an object later"]) {
+    let executions = 0;
+    const owner = new Owner((w) => {
+      executions++;
+      const shared = { list: [0] };
+      let last = 0;
+      return Promise.all(Array.from({ length: 60 }, async (_, index) => {
+        if (changes === "a variable") last = index;
+        if (changes === "an object") shared.list[0] = index;
+        const read = () => last + shared.list[0]!;
+        const result = await w.run("a", () => [w.key, index, read()]);
+        if (changes === "an object later" && index === 40) shared.list[0] = 7;
+        return result;
+      }));
+    });
+    owner.capacity = 1;
+    let append = await owner.turn(0, [START]);
+    for (let appends = 1; !kinds(append)?.includes("end"); appends++) {
+      append = await owner.turn(appends);
+    }
+    assert.deepEqual(append?.records?.at(-1)?.value, Array.from({ length: 60 }, (_, index) =>
+      ["r", index, /nothing|later/.test(changes) ? 0 : index]));
+    assert.equal(executions < 60, changes === "nothing");
+  }
+});

@@ -6,7 +6,9 @@
 // An action must see the variables as they were when the function passed it. If the function has
 // moved on since, a second execution replays up to that point, and calls its own copy of the
 // action. That execution is kept, so it follows the first at the cost of one replay in all. Only
-// an action that it has already passed needs a new one.
+// an action that it has already passed needs a new one: a retry, an undo step, or one that has
+// waited for a permit. Once that is frequent, a replay also compares the variables of the other
+// actions with those of the first execution. While they stay equal, those actions need no replay.
 
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
@@ -19,6 +21,7 @@ import {
   hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, RESULT_BYTES_MAX, type StepEnd,
 } from "../code.js";
 import type { UndoAttempt } from "../context.js";
+import { canCompare, watchIfEqual } from "./closures.js";
 import { Execution, type RunView } from "./execution.js";
 import type { Entry } from "./journal.js";
 import type { Action, Effect, LiveStep } from "./step.js";
@@ -32,6 +35,10 @@ interface Running {
 }
 
 const TIMEOUTS_MAX = 5;
+/** Comparing an action's variables costs about as much as this many replays of its step. */
+const REPLAYS_BEFORE_COMPARING = 20;
+/** Per slice, because comparing holds the event loop. */
+const COMPARING_MS_MAX = 200;
 const RETRY_PERIOD_MS = 12 * HOUR_MS;
 const UNSENT_CHARACTERS_MAX = 16 * 1024 * 1024;
 
@@ -55,6 +62,8 @@ export class Effects {
   /** From the grant to the end of the attempt. */
   readonly #attempts = new Map<EffectStep, Running>();
   #follower: Execution | undefined;
+  #replays = 0;
+  #comparingEndMs = 0;
   #isCancelNoted = false;
 
   constructor(run: RunView, count: (change: number) => void) {
@@ -128,23 +137,17 @@ export class Effects {
 
   /** Begins a slice that leads to a confirmed attempt, or returns false if there is none. */
   next(): boolean {
-    for (;;) {
-      if (this.#sought.size > 0 && this.#seek()) return true;
-      const step = this.#confirmed.pop();
-      if (!step) return false;
+    for (let step; (step = this.#confirmed.pop());) {
+      const { action, index } = step.plan.effect;
       if (this.#isUnchanged(step)) {
-        this.#attempt(step, step.plan.effect.action);
+        this.#attempt(step, action);
         return true;
       }
-      // All at once, so that one replay finds them. They still begin in order.
-      const others = this.#confirmed;
-      this.#confirmed = others.filter((other) => this.#isUnchanged(other));
-      for (const one of [step, ...others.filter((other) => !this.#isUnchanged(other))]) {
-        const { index } = one.plan.effect;
-        this.#sought.set(index, one);
-        if (this.#follower && this.#follower.actions >= index) this.#dropFollower();
-      }
+      this.#sought.set(index, step);
+      if (this.#follower && this.#follower.actions >= index) this.#dropFollower();
     }
+    const [first] = this.#sought.values();
+    return first !== undefined && this.#seek(first.execution);
   }
 
   /** Aborts the attempts, and ignores their ends. */
@@ -156,7 +159,8 @@ export class Effects {
   }
 
   #isUnchanged({ isAwaitedAtOnce, plan, execution }: EffectStep): boolean {
-    return isAwaitedAtOnce && plan.effect.moves === execution.moves;
+    const { moves, isUnchanged } = plan.effect;
+    return (isAwaitedAtOnce && moves === execution.moves) || isUnchanged?.() === true;
   }
 
   #dropFollower(): void {
@@ -164,13 +168,29 @@ export class Effects {
     this.#follower = undefined;
   }
 
-  #seek(): boolean {
-    this.#follower ??= new Execution(this.#run, (index, name, action) => {
+  #follow(leader: Execution): Execution {
+    this.#replays++;
+    return new Execution(this.#run, (index, name, action) => {
+      const effect = leader.openEffects.get(index);
       const step = this.#sought.get(index);
+      const isLater = !step || step.entry.attempts > 0;
+      if (effect && !effect.isUnchanged && isLater && this.#mayCompare()) {
+        effect.isUnchanged = watchIfEqual(effect.action, action) ?? (() => false);
+      }
       if (step?.plan.request.name !== name) return;
       this.#sought.delete(index);
       this.#attempt(step, action);
     });
+  }
+
+  #mayCompare(): boolean {
+    if (this.#replays <= REPLAYS_BEFORE_COMPARING || !canCompare()) return false;
+    return performance.now() < (this.#comparingEndMs ||= performance.now() + COMPARING_MS_MAX);
+  }
+
+  #seek(leader: Execution): boolean {
+    this.#comparingEndMs = 0;
+    this.#follower ??= this.#follow(leader);
     if (this.#follower.next()) return true;
     const { ending } = this.#follower;
     const reason = ending?.kind === "stuck" ? ending.text : "the code no longer starts this step";

@@ -22,7 +22,7 @@ import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
 import { describeRequest, type Delivery, type Journal, type Notice } from "./journal.js";
 import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
-import { LiveStep, type Action, type Plan } from "./step.js";
+import { LiveStep, type Action, type Effect, type Plan } from "./step.js";
 import { Undoing } from "./undoing.js";
 import { Waits, type Candidate } from "./waits.js";
 
@@ -94,6 +94,8 @@ export class Execution {
   moves = 0;
   /** How many actions the function has passed. */
   actions = 0;
+  /** The actions that may still need an attempt, by their index. */
+  readonly openEffects = new Map<number, Effect>();
   readonly #finder: Finder | undefined;
   readonly #waits = new Waits();
   readonly #undoing = new Undoing(this);
@@ -108,6 +110,7 @@ export class Execution {
   #hasBegun = false;
   /** None of the function's branches runs any more. */
   #isOver = false;
+  #hasReturned = false;
   #isLogging = false;
   #isStopping = false;
   #cancellations = 0;
@@ -199,7 +202,8 @@ export class Execution {
     const plan = planEffect(name, action, options, place);
     if (this.#mayAct()) {
       this.actions++;
-      this.#finder?.(place.index, name, action);
+      if (this.#finder) this.#finder(place.index, name, action);
+      else if (plan.effect) this.openEffects.set(place.index, plan.effect);
     }
     return plan;
   }
@@ -207,7 +211,8 @@ export class Execution {
   /** For the function. */
   start(plan: Plan, isShielded = currentScope()?.isShielded ?? false): LiveStep {
     const mayAct = this.#mayAct();
-    if (mayAct && plan.request.name !== DEADLINE) this.moves++;
+    const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
+    if (mayAct && !isDeadline) this.moves++;
     if (mayAct && (isShielded || !this.#isStopping)) return this.record(plan, isShielded);
     const step = new LiveStep(this, plan, isShielded);
     step.isCancelled = mayAct;
@@ -235,6 +240,7 @@ export class Execution {
     const step = new LiveStep(this, plan, isShielded, entry);
     this.steps.push(step);
     if (effect && this.mayAttempt(step)) this.run.review(step);
+    else if (effect) this.openEffects.delete(effect.index);
     return step;
   }
 
@@ -360,22 +366,34 @@ export class Execution {
     if (!this.#isLogging) return;
     const { log, label } = this.run;
     const { all } = this.#waits;
-    // A branch's rejection is known only after the slice.
-    setImmediate(() => this.#unread.forEach((error) => log.warn(
-      `troupe: ${label} has returned without awaiting a branch that failed: ${error.message}`)));
+    this.#hasReturned = true;
+    // Node.js reports only after the slice that a rejection has got a handler.
+    if (this.#unread.size > 0) setImmediate(() => this.#reportUnread());
     if (all.size === 0) return;
     const steps = [...all].slice(0, NAMED_STEPS_MAX).map((wait) => wait.steps[0]?.label).join(", ");
     log.warn(`troupe: ${label} has returned, so ${all.size} of its branches will never continue ` +
       `after ${steps}; await them (${this.run.code.location})`);
   }
 
+  #reportUnread(): void {
+    for (const { message } of this.#unread.values()) {
+      this.run.log.warn(
+        `troupe: ${this.run.label} has returned without awaiting a branch that failed: ${message}`);
+    }
+    this.#unread.clear();
+  }
+
   #noteRejection(reason: unknown, promise: Promise<unknown>): void {
     if (this.#finder) return;
     const error = causeOf(reason);
-    // The function may await that branch only days later.
-    if (isFromStep(error)) return void this.#unread.set(promise, error);
-    this.stick(describe(error, this.run.code.location));
-    this.run.wake();
+    if (isFromStep(error)) {
+      // The function may await that branch only days later.
+      this.#unread.set(promise, error);
+      if (this.#hasReturned) this.#reportUnread();
+    } else {
+      this.stick(describe(error, this.run.code.location));
+      this.run.wake();
+    }
   }
 
   /** Whether the caller may start and await steps. */
@@ -558,6 +576,7 @@ export class Execution {
     const { state, order = 0 } = step.entry?.outcome ?? {};
     this.#lastOrder = Math.max(this.#lastOrder, order);
     step.deliveredAs = this.#position;
+    this.openEffects.delete(step.plan.effect?.index ?? 0);
     if (this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain")) {
       this.#waits.cancel(step);
     }

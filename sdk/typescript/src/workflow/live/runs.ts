@@ -32,6 +32,8 @@ export class LiveRuns implements RunHost {
   readonly log: Logger;
   /** From their grant to their end. */
   attempts = 0;
+  /** The runs that have code to run. */
+  readonly driven = new Set<LiveRun>();
   readonly #host: RunsHost;
   /** By type and key. The one that has had no turn for the longest is first. */
   readonly #runs = new Map<string, LiveRun>();
@@ -84,6 +86,8 @@ export class LiveRuns implements RunHost {
     const [first] = this.#alone;
     if (first?.turn.id !== id) return;
     this.#alone.shift();
+    // Their functions must not run beside it.
+    for (const run of this.#runs.values()) if (!run.isBusy) this.#drop(run, "the run is idle");
     this.#aloneNow = this.#own(first.turn, first.code);
   }
 
@@ -152,10 +156,12 @@ export class LiveRuns implements RunHost {
   }
 
   drive(run: LiveRun): void {
+    this.driven.add(run);
     driver.add(run, this.#host.blame);
   }
 
   settled(run: LiveRun): void {
+    this.driven.delete(run);
     this.#settled.add(run);
     this.#host.schedule();
   }

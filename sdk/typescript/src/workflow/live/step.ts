@@ -19,6 +19,8 @@ export interface Effect {
   /** The execution's `moves` and time at that point. */
   readonly moves: number;
   readonly nowMs: number;
+  /** Whether the action's variables are still as they were. Unset until they were compared. */
+  isUnchanged?: () => boolean;
 }
 
 /** What is needed to start a step. */
