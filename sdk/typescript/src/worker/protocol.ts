@@ -42,6 +42,7 @@ export interface RunRecord {
   text?: string;
   error?: string;
   unreadable?: string;
+  peek?: boolean;
   threw?: boolean;
   new_key?: boolean;
 }

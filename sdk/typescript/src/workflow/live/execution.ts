@@ -13,7 +13,7 @@ import {
   Cancelled, InvalidValue, Reject, RunCancelled, StepFailed, StepUncertain,
 } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
-import { parseJson } from "../../values/json.js";
+import { parseJson, shorten } from "../../values/json.js";
 import type { Logger } from "../../worker/context.js";
 import { describe, locationIn } from "../../worker/location.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
@@ -257,11 +257,11 @@ export class Execution {
 
   /** With `stops`, adds to them how to stop waiting. */
   resultOf(step: LiveStep, stops?: (() => void)[]): Promise<unknown> {
-    return this.#wait([step], (_, ended) => this.#read(ended), stops);
+    return this.#wait([step], (_, ended) => this.#read(ended), { stops });
   }
 
   race(steps: readonly LiveStep[]): Promise<number> {
-    return this.#wait(steps, (index) => index);
+    return this.#wait(steps, (index) => index, { isRace: true });
   }
 
   within(step: LiveStep, ms: number): Promise<unknown> {
@@ -422,7 +422,9 @@ export class Execution {
   }
 
   #wait<T>(
-    given: readonly LiveStep[], read: (index: number, step: LiveStep) => T, stops?: (() => void)[],
+    given: readonly LiveStep[],
+    read: (index: number, step: LiveStep) => T,
+    { stops, isRace = false }: { stops?: (() => void)[]; isRace?: boolean } = {},
   ): Promise<T> {
     if (!this.#mayAct()) return never();
     if (given.some((step) => step.execution !== this)) {
@@ -439,11 +441,11 @@ export class Execution {
       };
       let first: LiveStep | undefined;
       for (const step of steps) {
-        const hasEnded = step.deliveredAs > 0 && !step.isCancelled;
-        if (hasEnded && step.deliveredAs < (first?.deliveredAs ?? Infinity)) first = step;
+        const hasEnded = (isRace ? step.endedAs : step.deliveredAs) > 0 && !step.isCancelled;
+        if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
       }
       if (first) return end(steps.indexOf(first));
-      const wait = { steps, resolve: end, reject };
+      const wait = { steps, isRace, resolve: end, reject };
       this.#waits.add(wait);
       stops?.push(() => this.#waits.remove(wait));
     });
@@ -521,7 +523,13 @@ export class Execution {
     const chosen = !this.ending && !this.#finder && this.#choose();
     if (!chosen) return false;
     this.#lastOrder = Math.max(this.#lastOrder, chosen.order);
-    journal.deliver(Math.max(this.nowMs, chosen.timeMs), chosen.step?.entry?.number, chosen.notice);
+    const { step, notice, error } = chosen;
+    // Such a failure can still be repaired, or reported as a dead letter.
+    const isUnread = step && !notice && !step.isWatched &&
+      step.entry?.outcome?.state !== "completed" && [...step.waits].every((wait) => wait.isRace);
+    const timeMs = Math.max(this.nowMs, chosen.timeMs);
+    const isPeek = isUnread || undefined;
+    journal.deliver({ timeMs, step: step?.entry?.number, notice, isPeek }, error);
     return true;
   }
 
@@ -535,26 +543,28 @@ export class Execution {
       (journal.cancellation === "stop" || this.#waits.isInterruptible) &&
       cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity);
     if (isDue) return { order: cancel.order, timeMs: cancel.timeMs, notice: cancel };
-    const isSkipped = first?.step && first.notice && !this.#admitSignal(first.step, first.notice);
-    return isSkipped ? { ...first, timeMs: 0, step: undefined } : first;
+    const error = first?.step && first.notice && this.#problemOf(first.step, first.notice);
+    return error ? { ...first, timeMs: 0, step: undefined, error } : first;
   }
 
   /** The nodes check only a signal's types. One that breaks another rule is taken by no step. */
-  #admitSignal({ plan: { request: { name } } }: LiveStep, signal: Notice): boolean {
+  #problemOf({ plan: { request: { name } } }: LiveStep, signal: Notice): string | undefined {
     const { code, log, label } = this.run;
+    // Other code may read such a signal, so the step takes it, and the run is stuck.
+    if (signal.unreadable) return undefined;
     try {
-      // Other code may read such a signal, so the step takes it, and the run is stuck.
-      if (signal.unreadable) return true;
       this.#admit(code.type.message(name, "api").params, signal.text, signal.record);
-      return true;
+      return undefined;
     } catch (error) {
-      log.warn(`troupe: ${label} has dropped an invalid signal: ${describe(error, code.location)}`);
-      return false;
+      const text = shorten(describe(error, code.location));
+      log.warn(`troupe: ${label} has dropped an invalid signal: ${text}`);
+      return text;
     }
   }
 
   /** Returns true if it has begun a slice. */
-  #deliver({ timeMs, step: number, notice, isVoid }: Delivery, isRecorded: boolean): boolean {
+  #deliver(delivery: Delivery, isRecorded: boolean): boolean {
+    const { timeMs, step: number, notice, isPeek = false, isVoid } = delivery;
     if (isVoid) return false;
     this.nowMs = timeMs;
     const isNew = !isRecorded || this.#isLastAfterResume();
@@ -575,13 +585,15 @@ export class Execution {
     this.#isLogging = isNew && !this.#finder;
     const { state, order = 0 } = step.entry?.outcome ?? {};
     this.#lastOrder = Math.max(this.#lastOrder, order);
-    step.deliveredAs = this.#position;
-    this.openEffects.delete(step.plan.effect?.index ?? 0);
-    if (this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain")) {
-      this.#waits.cancel(step);
+    step.endedAs ||= this.#position;
+    if (!isPeek) {
+      step.deliveredAs = this.#position;
+      this.openEffects.delete(step.plan.effect?.index ?? 0);
+      const isCut = this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain");
+      if (isCut) this.#waits.cancel(step);
     }
     if (step.isCancelled || step.waits.size === 0) return false;
-    this.#waits.resolve(step);
+    this.#waits.resolve(step, isPeek);
     return this.#enterSlice();
   }
 

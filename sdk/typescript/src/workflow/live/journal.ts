@@ -36,6 +36,8 @@ export interface Delivery {
   timeMs: number;
   step?: number;
   notice?: Notice;
+  /** A race has only seen that the step has ended. */
+  isPeek?: boolean;
   /** Its step was repeated. */
   isVoid?: boolean;
 }
@@ -148,7 +150,10 @@ export class Journal {
         this.#add(record as Request, timeMs, Boolean(record.limit));
         return undefined;
       case "deliver":
-        this.#noteDelivery(timeMs, record.step, this.#notices.get(record.record ?? 0));
+        this.#noteDelivery({
+          timeMs, step: record.step, notice: this.#notices.get(record.record ?? 0),
+          isPeek: record.peek,
+        });
         return undefined;
     }
     const entry = this.steps[(record.step ?? 0) - 1];
@@ -180,9 +185,13 @@ export class Journal {
     this.#write(JSON.stringify({ kind: "failure", step: entry.number, error, retry_ms: retryMs }));
   }
 
-  deliver(timeMs: number, step?: number, notice?: Notice): void {
-    this.#noteDelivery(timeMs, step, notice);
-    this.#write(JSON.stringify({ kind: "deliver", time_ms: timeMs, step, record: notice?.record }));
+  /** `error` is the reason for dropping a signal. */
+  deliver(delivery: Delivery, error?: string): void {
+    const { timeMs, step, notice, isPeek } = delivery;
+    this.#noteDelivery(delivery);
+    this.#write(JSON.stringify({
+      kind: "deliver", time_ms: timeMs, step, record: notice?.record, peek: isPeek, error,
+    }));
   }
 
   publish(step: number, attempt: number, text: string): void {
@@ -252,11 +261,11 @@ export class Journal {
     this.isFresh = false;
   }
 
-  #noteDelivery(timeMs: number, step: number | undefined, notice: Notice | undefined): void {
-    const delivery = { timeMs, step, notice };
-    const entry = this.steps[(step ?? 0) - 1];
+  #noteDelivery(delivery: Delivery): void {
+    const { step = 0, notice, isPeek } = delivery;
+    const entry = this.steps[step - 1];
     this.deliveries.push(delivery);
-    if (entry) entry.delivery = delivery;
+    if (entry && !isPeek) entry.delivery = delivery;
     if (notice) notice.isDelivered = true;
     if (entry && notice) entry.outcome = { ...notice, state: "completed" };
   }

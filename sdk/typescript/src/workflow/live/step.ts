@@ -41,6 +41,8 @@ export class LiveStep extends Contender implements Step<unknown> {
   readonly waits = new Set<Wait>();
   /** Counts the execution's deliveries, from 1. 0 until its result is delivered. */
   deliveredAs = 0;
+  /** The same for the first delivery that has shown its end, if only to a race. */
+  endedAs = 0;
   /** The engine waits for it, even if the function does not. */
   isWatched = false;
   /** Awaiting it throws RunCancelled. */

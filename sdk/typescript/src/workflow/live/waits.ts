@@ -7,6 +7,8 @@ import type { LiveStep } from "./step.js";
 /** Ends with the first of its steps. */
 export interface Wait {
   readonly steps: readonly LiveStep[];
+  /** It needs only the index of that step, and no result. */
+  readonly isRace: boolean;
   resolve(index: number): void;
   reject(error: unknown): void;
 }
@@ -16,6 +18,8 @@ export interface Candidate {
   timeMs: number;
   step?: LiveStep;
   notice?: Notice;
+  /** Why a signal is dropped. */
+  error?: string;
 }
 
 function isInterruptible({ steps }: Wait): boolean {
@@ -111,8 +115,9 @@ export class Waits {
   }
 
   /** Ends the waits for a step that has been delivered. */
-  resolve(step: LiveStep): void {
+  resolve(step: LiveStep, onlyRaces: boolean): void {
     for (const wait of step.waits) {
+      if (onlyRaces && !wait.isRace) continue;
       this.remove(wait);
       wait.resolve(wait.steps.indexOf(step));
     }
