@@ -64,6 +64,11 @@ test("live runs", async (t) => {
     bodies.set(run.key, body);
     return Object.assign(run, {
       settled: () => run.waitUntil("status", ({ phase }) => phase !== "running"),
+      /** Unlike `result`, it also returns the error of a stuck run. */
+      outcome: async () => {
+        const { phase, error } = await run.waitUntil("status", (now) => now.phase !== "running");
+        return phase === "stuck" ? error : run.result();
+      },
       reached: (count: number) => run.waitUntil("status", ({ steps }) => steps >= count),
       states: async () => (await run.call("steps")).steps.map(({ state }) => state),
       logged: () => log.filter((line) => line.includes(`${type.name} "${run.key}"`)).join("\n"),
@@ -80,7 +85,7 @@ test("live runs", async (t) => {
     return run;
   }
 
-  const resultOf = async (body: Body) => (await start(body)).result();
+  const resultOf = async (body: Body) => (await start(body)).outcome();
 
   await t.test("a replay repeats no step, log line or finally block", async () => {
     const ran: unknown[] = [];
@@ -102,7 +107,7 @@ test("live runs", async (t) => {
     await run.reached(3);
     await replaceWorker();
     await run.signal("go", {});
-    assert.deepEqual(await run.result(), [true, true]);
+    assert.deepEqual(await run.outcome(), [true, true]);
     assert.deepEqual(ran.filter((one) => typeof one !== "number"), ["a", false, "finally"]);
     assert.deepEqual(run.logged().match(/\w+$/gm), ["first", "second", "third"]);
   });
@@ -168,7 +173,7 @@ test("live runs", async (t) => {
     await run.reached(6);
     await replaceWorker();
     await run.signal("go", { text: "b" });
-    assert.deepEqual(await run.result(), [{ text: "a" }, { text: "b" }]);
+    assert.deepEqual(await run.outcome(), [{ text: "a" }, { text: "b" }]);
     assert.deepEqual(await run.states(),
       ["abandoned", "completed", "abandoned", "completed", "completed", "completed"]);
     assert.equal(run.logged(), "");
@@ -205,7 +210,7 @@ test("live runs", async (t) => {
       await w.run("c", () => 1);
       return early?.catch(() => "caught");
     });
-    assert.equal(await run.result(), "caught");
+    assert.equal(await run.outcome(), "caught");
     assert.match(run.logged(), /1 of its branches will never continue after step 3 \(signal go\)/);
     assert.equal(run.logged().match(/without awaiting a branch that failed: no/g)?.length, 1);
   });
@@ -222,20 +227,20 @@ test("live runs", async (t) => {
     assert.match((await run.settled()).error, /step 1 .* cannot be read: .*cents: was recorded/);
     result = z.object({ cents: z.int(), note: z.string().default("") });
     await run.resume();
-    assert.deepEqual(await run.result(), { cents: 500, note: "" });
+    assert.deepEqual(await run.outcome(), { cents: 500, note: "" });
   });
 
   await t.test("a client's values are checked, and their defaults are made once", async () => {
     const invalid = prepare(boom);
     await invalid.post("start", { n: -1 });
-    await assert.rejects(invalid.result(), /the input is invalid: Flow.start.n/);
+    await assert.rejects(invalid.outcome(), /the input is invalid: Flow.start.n/);
     const run = prepare(async (w, { id }) =>
       [await w.run("a", () => id) === id, await w.signal("go")]);
     await run.post("start", {});
     await run.reached(2);
     await replaceWorker();
     for (const text of ["far too long", "short"]) await run.post("go", { text });
-    assert.deepEqual(await run.result(), [true, { text: "short" }]);
+    assert.deepEqual(await run.outcome(), [true, { text: "short" }]);
     assert.match(run.logged(), /dropped an invalid signal/);
   });
 
@@ -259,7 +264,7 @@ test("live runs", async (t) => {
       return w.restart({ n: n + 1 });
     });
     await run.signal("go", { text: "a" });
-    assert.deepEqual([await run.result(), ran], [{ text: "a" }, [0, 1]]);
+    assert.deepEqual([await run.outcome(), ran], [{ text: "a" }, [0, 1]]);
   });
 
   await t.test("an interruption waits for an effect, and then ends one wait", async () => {
@@ -279,7 +284,7 @@ test("live runs", async (t) => {
     await run.signal("go", { text: "early" });
     await run.cancel();
     gate.emit("open");
-    assert.deepEqual(await run.result(), [false, true, { text: "early" }]);
+    assert.deepEqual(await run.outcome(), [false, true, { text: "early" }]);
   });
 
   await t.test("after a stop, outcomes in flight come first, and nothing else starts", async () => {
@@ -300,7 +305,7 @@ test("live runs", async (t) => {
     }, Stoppable);
     await started;
     await run.cancel();
-    assert.deepEqual(await run.result(), ["done", true, true]);
+    assert.deepEqual(await run.outcome(), ["done", true, true]);
     assert.deepEqual(await run.states(), ["abandoned", "completed"]);
   });
 
@@ -318,7 +323,7 @@ test("live runs", async (t) => {
           .catch((error) => error instanceof StepUncertain || decline());
       }
     });
-    await assert.rejects(run.result(), { message: "no; step 8 (effect undo kept) failed: no" });
+    await assert.rejects(run.outcome(), { message: "no; step 8 (effect undo kept) failed: no" });
     assert.deepEqual(undone, [["xx", "xx", undefined], ["x", "x", "made"]]);
     assert.equal(await client.ref(Stock, run.key).call("take", { count: 0 }), 0);
   });
@@ -331,7 +336,7 @@ test("live runs", async (t) => {
     });
     assert.match((await run.settled()).error, /^step 2 \(effect undo a\) has an unknown outcome/);
     await run.resume();
-    await assert.rejects(run.result(), { message: "no" });
+    await assert.rejects(run.outcome(), { message: "no" });
     assert.equal(attempts, 2);
   });
 
@@ -391,7 +396,7 @@ test("live runs", async (t) => {
     await stopped;
     assert.deepEqual([ran, await run.states()], [["a"], ["completed", "pending"]]);
     worker = await serve();
-    await run.result();
+    await run.outcome();
     assert.deepEqual(ran, ["a", "b"]);
   });
 });

@@ -137,7 +137,10 @@ export class Effects {
 
   /** Begins a slice that leads to a confirmed attempt, or returns false if there is none. */
   next(): boolean {
-    for (let step; (step = this.#confirmed.pop());) {
+    for (let step; (step = this.#confirmed.at(-1));) {
+      // Of parallel steps, only the last needs no replay. It should not overtake the others.
+      if (this.#confirmed.length === 1 && this.#sought.size > 0 && this.#isUnchanged(step)) break;
+      this.#confirmed.pop();
       const { action, index } = step.plan.effect;
       if (this.#isUnchanged(step)) {
         this.#attempt(step, action);
@@ -147,7 +150,7 @@ export class Effects {
       if (this.#follower && this.#follower.actions >= index) this.#dropFollower();
     }
     const [first] = this.#sought.values();
-    return first !== undefined && this.#seek(first.execution);
+    return first !== undefined && (this.#seek(first.execution) || this.next());
   }
 
   /** Aborts the attempts, and ignores their ends. */
