@@ -382,6 +382,27 @@ test("live runs", async (t) => {
     }
   });
 
+  await t.test("a worker with keepRuns serves the runs of its version", async (t) => {
+    const serveVersion = async (version: number) => {
+      const one = await new App("kept", { version })
+        .workflow(Flow, async (w) => (await w.signal("go"), w.run("a", () => version)))
+        .start({ endpoints: cluster.endpoints, token: "", logger: recorder(log), keepRuns: true });
+      t.after(() => one.stop());
+    };
+    const kept = cluster.client("kept", { timeoutMs: 30_000 });
+    const run = kept.workflow(Flow, "old");
+    await serveVersion(1);
+    await run.start({});
+    await serveVersion(2);
+    // A run that starts with version 2 shows that it has become active.
+    for (let i = 0, version = 1; version < 2; i++) {
+      await kept.workflow(Flow, String(i)).start({});
+      ({ version } = await kept.workflow(Flow, String(i)).status());
+    }
+    await run.signal("go", {});
+    assert.equal(await run.result({ timeoutMs: 30_000 }), 1);
+  });
+
   await t.test("a stopping worker reports its attempt, and starts no other", async () => {
     const gate = new EventEmitter();
     const started = once(gate, "started");

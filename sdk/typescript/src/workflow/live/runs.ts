@@ -21,10 +21,11 @@ export interface RunsHost {
 const RELEASE = '{"release":true}';
 /** A run that cannot start an attempt for this long is offered to other workers. */
 const STARVED_TICKS = 5000 / RENEW_MS;
-/** The engine keeps a run with its owner for 5 s after an append has committed. */
+/**
+ * The engine keeps a run with its owner for 5 s after an append has committed. So one that needs a
+ * turn, and gets none for this long, has another owner or no longer exists.
+ */
 const IDLE_TICKS = 10_000 / RENEW_MS;
-/** A run that needs a turn and gets none has another owner, or no longer exists. */
-const ORPHAN_TICKS = 30_000 / RENEW_MS;
 const IDLE_RUNS_MAX = 10_000;
 const IDLE_BYTES_MAX = 128 * 1024 * 1024;
 
@@ -130,7 +131,7 @@ export class LiveRuns implements RunHost {
         run.mustRelease = true;
         this.settled(run);
       } else if (run.isBusy) {
-        if (run.idleTicks > ORPHAN_TICKS) this.#drop(run, "the run gets no more turns");
+        if (run.idleTicks > IDLE_TICKS) this.#drop(run, "the run gets no more turns");
       } else {
         bytes += run.bytes;
         const isExcess = ++count > IDLE_RUNS_MAX || bytes > IDLE_BYTES_MAX;
