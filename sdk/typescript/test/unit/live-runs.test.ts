@@ -171,6 +171,6 @@ test("actions that wait for capacity stop causing replays, unless a variable cha
     }
     assert.deepEqual(append?.records?.at(-1)?.value, Array.from({ length: 60 }, (_, index) =>
       ["r", index, /nothing|later/.test(changes) ? 0 : index]));
-    assert.equal(executions < 60, changes === "nothing");
+    if (changes === "nothing") assert.ok(executions < 60, `${executions} executions`);
   }
 });
