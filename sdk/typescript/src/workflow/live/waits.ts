@@ -64,7 +64,7 @@ export class Waits {
   readonly all = new Set<Wait>();
   /** Those that include a cancelled step. */
   readonly cancelled = new Set<Wait>();
-  /** Signal steps whose waits have ended without them. */
+  /** Signal steps whose waits have ended without them. Those of `w.race` stay pending. */
   readonly losers = new Set<LiveStep>();
   readonly #arrivals = new Arrivals();
   /** The signal steps that are awaited, by name. */
@@ -95,7 +95,7 @@ export class Waits {
       step.waits.delete(wait);
       if (step.kind !== "signal" || step.waits.size > 0) continue;
       this.#awaiting(step).delete(step);
-      if (step.deliveredAs === 0) this.losers.add(step);
+      if (step.deliveredAs === 0 && !wait.isRace) this.losers.add(step);
     }
   }
 
