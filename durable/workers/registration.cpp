@@ -249,8 +249,9 @@ raft::expected<registration, error> parse_registration(const std::string& app,
   registration out;
   auto& described = out.schema;
   bool wants_live_runs = false;
+  out.json = json;
   try {
-    const auto body = parse_worker_body(json, registration_bytes_max);
+    auto body = parse_worker_body(json, registration_bytes_max);
     const json_object in(body, {});
     in.allow({"version", "shards", "actors", "structs", "starts", "idempotency_key_ttl_ms",
               "workflow_retention_ms", "json_schemas", "live_runs", "previous"});
@@ -268,13 +269,14 @@ raft::expected<registration, error> parse_registration(const std::string& app,
     schema_reader(in, out).read();
     const auto json_schemas = in.object("json_schemas");
     for (const auto& [place, one] : json_schemas.members()) out.json_schemas[place] = one.dump();
+    // Other nodes must get the same schema from it, and those of level 3 reject the member.
+    if (body.erase("live_runs") != 0) out.json = body.dump();
   } catch (const bad_member& bad) {
     return raft::unexpected(bad.why);
   }
   auto why = check_schema(described);
   if (why.code == error_code::ok) why = check_reserved_names(described);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
-  out.json = json;
   add_hashes(out);
   if (!wants_live_runs) return out;
   out.without_live_runs = std::make_shared<registration>(out);
@@ -282,6 +284,7 @@ raft::expected<registration, error> parse_registration(const std::string& app,
   if (why.code == error_code::ok) why = check_schema(described);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
   out.has_live_runs = has_live_runs(described);
+  if (out.has_live_runs) out.json = json;
   add_hashes(out);
   return out;
 }
