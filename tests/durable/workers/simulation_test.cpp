@@ -1,47 +1,29 @@
-// Real shards, drivers, dispatchers and relays in virtual time, with workers that speak JSON. Raft
-// is reduced to what they see of it: one log per shard, a leader, and requests that may be lost.
+// Workers that run actors and speak JSON, in a simulated cluster.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <functional>
 #include <map>
-#include <random>
 #include <set>
 
 #include "durable/encoding/value_codec.hpp"
-#include "durable/shard/driving/driver.hpp"
-#include "durable/workers/waiting_calls.hpp"
-#include "tests/durable/workers/worker_shard.hpp"
+#include "tests/durable/workers/simulated_cluster.hpp"
 
 namespace troupe::durable::worker_test {
 namespace {
 
-using broken_rules = std::set<std::string>;
 /// Changes a finished turn before the shard sees it, given the basis that it has now.
 using planted_bug = std::function<void(turn_basis& sent, const turn_basis& current)>;
 
 /// Each call adds a line with a random suffix to one log, and sends a copy to another. Version 2
 /// ends its lines with '!', and counts them in a field that version 1 does not have.
-class simulated_workers {
+class simulated_workers : simulated_cluster {
  public:
-  static constexpr std::uint32_t shard_count = 2;
-  static constexpr std::uint64_t fault_ms = 8'000;
-
   /// With an odd seed the app is pinned, and an operator switches between the versions.
   simulated_workers(unsigned seed, bool rolls_back, planted_bug bug = {})
-      : random_(seed), rolls_back_(rolls_back), is_pinned_(seed % 2 == 1), bug_(std::move(bug)) {
-    for (const auto id : node_ids_) restart_node(id);
-    for (std::uint32_t i = 0; i < shard_count; ++i) {
-      shards_.push_back(std::make_unique<group>(apps_[0], i));
-      elect(i);
-    }
+      : simulated_cluster(seed, described_app, seed % 2 == 1),
+        rolls_back_(rolls_back),
+        bug_(std::move(bug)) {
     for (auto& one : workers_) start_worker(one);
-  }
-
-  simulated_workers(const simulated_workers&) = delete;
-  simulated_workers& operator=(const simulated_workers&) = delete;
-  /// A pending take owns the node that sent it.
-  ~simulated_workers() {
-    for (const auto& [id, one] : nodes_) one->takes.clear();
   }
 
   broken_rules run() {
@@ -50,37 +32,12 @@ class simulated_workers {
     after(below(fault_ms), [this] { upgrade(0); });
     after(fault_ms, [this] { upgrade(1); });
     if (is_pinned_) after(fault_ms + 2'000, [this] { activate(1); });
-    while (now_ms_ < fault_ms + 60'000 && (now_ms_ < fault_ms + 4'000 || has_work())) {
-      auto next = events_.extract(events_.begin());
-      now_ms_ = next.key();
-      next.mapped()();
-    }
+    while (now_ms_ < fault_ms + 60'000 && (now_ms_ < fault_ms + 4'000 || has_work())) run_event();
     check_end();
     return broken_;
   }
 
  private:
-  struct node {
-    node(std::uint64_t id, std::uint64_t lease, std::uint32_t pinned)
-        : turns(id, lease, shard_count, [pinned](std::uint32_t /*shard*/) { return pinned; }) {
-      workers.set_level(codec::newest_group_level);
-    }
-    dispatcher turns;
-    relay workers{shard_count};
-    waiting_calls calls;
-    std::map<std::uint64_t, std::function<void(raft::expected<take_reply, error>)>> takes;
-    std::map<std::uint64_t, std::function<void(exchange_reply)>> exchanges;
-    std::uint64_t wake_ms = never_ms;
-    bool is_up = true;
-  };
-  using node_ptr = std::shared_ptr<node>;
-  struct group {
-    group(const registration_ptr& app, std::uint32_t index) : main(app, index), other(app, index) {}
-    worker_shard main;
-    worker_shard other;  ///< a replica that restarts at other times
-    node_ptr leader;
-    std::shared_ptr<driver> drives;
-  };
   struct worker {
     std::string name;
     registration_ptr app;
@@ -88,62 +45,10 @@ class simulated_workers {
     std::uint64_t paused_until_ms = 0;
   };
 
-  std::uint64_t below(std::uint64_t limit) { return random_() % limit; }
-  bool is_faulty(std::uint64_t one_in) { return now_ms_ < fault_ms && below(one_in) == 0; }
-  void after(std::uint64_t ms, std::function<void()> work) {
-    events_.emplace(now_ms_ + ms, std::move(work));
-  }
-  void soon(std::function<void()> work) {
-    after(is_faulty(50) ? below(1500) : below(5), std::move(work));
-  }
   static std::string key_of(std::uint64_t number) { return "k" + std::to_string(number % 5); }
   group& group_of(const std::string& key) { return *shards_[shard_of("Log", key, shard_count)]; }
 
-  // ---- shards ----
-
-  void elect(std::uint32_t index) {
-    auto& g = *shards_[index];
-    if (g.leader) g.leader->turns.follow(index);
-    g.leader = nodes_[node_ids_[below(node_ids_.size())]];
-    g.other.term = ++g.main.term;
-    g.main.restart();
-    g.leader->turns.lead(index, g.main.summary.version, now_ms_);
-    g.drives = std::make_shared<driver>(definition_of(*apps_[0]), driver_options{7});
-    drive(index);
-    step(g.leader);
-  }
-
-  void drive(std::uint32_t index) {
-    const auto drives = shards_[index]->drives;
-    drives->observe(shards_[index]->main.status());
-    auto out = drives->take_output(1'000'000 + now_ms_);
-    for (auto& sent : out.requests) {
-      send({0, sent.to_shard.value_or(index), sent.is_query, std::move(sent.bytes)},
-           [this, index, drives, id = sent.id](const result& r) {
-             drives->completed(id, r);
-             drive(index);
-           });
-    }
-  }
-
-  void send(shard_request request, const completion& done) {
-    soon([this, request = std::move(request), done, history = history_] {
-      const error lost{error_code::outcome_unknown, "lost", {}};
-      // A restore discards the batches between shards that are on their way.
-      const bool is_old =
-          history != history_ && operation_of(request.bytes) != operation::turn_done;
-      if (is_old || is_faulty(30)) return done(raft::unexpected(lost));
-      const auto got = request.is_query ? shards_[request.shard]->main.query(request.bytes)
-                                        : apply(request.shard, request.bytes);
-      result outcome = raft::unexpected(is_faulty(30) ? lost : error{got.code, got.error, {}});
-      if (got.success && outcome.error().code != lost.code) {
-        outcome = response{raft::bytes(got.data), {}, {}};
-      }
-      soon([done, outcome] { done(outcome); });
-    });
-  }
-
-  reply apply(std::uint32_t index, std::string bytes) {
+  reply apply(std::uint32_t index, std::string bytes) override {
     auto& g = *shards_[index];
     std::map<std::string, std::vector<std::string>> before;
     const auto command = decode_command(bytes).value().command;
@@ -156,81 +61,12 @@ class simulated_workers {
       }
       bytes = encode(command_of(done));
     }
-    if (below(20) == 0) g.other.restart();
-    g.main.stamp.time_ms = g.other.stamp.time_ms = 1'000'000 + now_ms_;
-    auto response = g.main.apply_bytes(bytes);
-    if (g.other.apply_bytes(bytes).data != response.data) broken_.insert("replicas agree");
+    auto response = simulated_cluster::apply(index, std::move(bytes));
     for (const auto& [key, old] : before) {
       const auto lines = g.main.lines(key);
       if (std::ranges::mismatch(old, lines).in1 != old.end()) broken_.insert("a log only grows");
     }
-    if (g.main.summary.version.active == 0) return response;
-    waiting_calls::replies ready;
-    g.leader->calls.committed(g.main.summary.turns.calls, ready);
-    g.leader->turns.committed(index, g.main.summary, now_ms_);
-    for (auto& [done, outcome] : ready) done(std::move(outcome));
-    step(g.leader);
-    drive(index);
     return response;
-  }
-
-  // ---- nodes ----
-
-  void restart_node(std::uint64_t id) {
-    const auto old =
-        std::exchange(nodes_[id], std::make_shared<node>(id, ++ids_ << 32U, is_pinned_ ? 1 : 0));
-    if (!old) return;
-    old->is_up = false;
-    for (const auto& [take, done] : std::exchange(old->takes, {})) {
-      done(raft::unexpected(error{error_code::unreachable, "down", {}}));
-    }
-    for (std::uint32_t i = 0; i < shard_count; ++i) {
-      if (shards_[i]->leader == old) elect(i);
-    }
-  }
-
-  void step(const node_ptr& at) {
-    if (!at->is_up) return;
-    auto handed = at->turns.take_output(now_ms_);
-    auto relayed = at->workers.take_output(node_ids_, now_ms_);
-    for (auto& [id, reply] : handed.takes) at->takes.extract(id).mapped()(std::move(reply));
-    for (auto& [id, reply] : relayed.replies) {
-      at->exchanges.extract(id).mapped()(reply ? *reply : exchange_reply{});
-    }
-    for (const auto& sent : handed.requests) {
-      send(sent, [this, at, id = sent.id](const result& r) {
-        at->turns.completed(id, r, now_ms_);
-        step(at);
-      });
-    }
-    for (const auto& sent : relayed.proposals) {
-      send(sent, [this, at, id = sent.id](const result& r) {
-        at->workers.completed(id, r, now_ms_);
-        step(at);
-      });
-    }
-    for (const auto& sent : relayed.takes) soon([this, at, sent] { take(at, sent); });
-    const auto wake_ms = std::min(handed.wake_ms, relayed.wake_ms);
-    if (wake_ms >= at->wake_ms) return;
-    at->wake_ms = wake_ms;
-    after(wake_ms - std::min(wake_ms, now_ms_), [this, at, wake_ms] {
-      if (at->wake_ms != wake_ms) return;
-      at->wake_ms = never_ms;
-      step(at);
-    });
-  }
-
-  void take(const node_ptr& from, const node_take& sent) {
-    const auto to = nodes_[sent.node];
-    to->takes[++ids_] = [this, from, id = sent.id](const auto& reply) {
-      soon([this, from, id, reply] {
-        from->workers.taken(id, reply ? decode_take<take_reply>(encode_take(*reply)) : reply,
-                            now_ms_);
-        step(from);
-      });
-    };
-    to->turns.take(ids_, decode_take<take_request>(encode_take(sent.request)).value(), now_ms_);
-    step(to);
   }
 
   // ---- workers ----
@@ -370,21 +206,6 @@ class simulated_workers {
     }
   }
 
-  /// One shard, as in a rescue, or all, as in a restore.
-  void roll_back_soon(std::uint32_t count) {
-    std::vector<persistence::memory_keys> saved;
-    saved.reserve(count);
-    for (std::uint32_t i = 0; i < count; ++i) saved.push_back(shards_[i]->main.state.keys());
-    after(below(1000), [this, saved] {
-      ++history_;
-      for (std::uint32_t i = 0; i < saved.size(); ++i) {
-        shards_[i]->main.roll_back(saved[i]);
-        shards_[i]->other.roll_back(saved[i]);
-      }
-      for (std::uint32_t i = 0; i < shard_count; ++i) elect(i);
-    });
-  }
-
   bool has_work() {
     if (now_ms_ < next_check_ms_) return true;
     next_check_ms_ = now_ms_ + 250;
@@ -427,24 +248,12 @@ class simulated_workers {
     }
   }
 
-  std::mt19937_64 random_;
   const bool rolls_back_;
-  const bool is_pinned_;
   const planted_bug bug_;
-  const std::vector<std::uint64_t> node_ids_{1, 2, 3};
-  const std::vector<registration_ptr> apps_{registered(described_app(1, shard_count)),
-                                            registered(described_app(2, shard_count))};
-  std::uint64_t now_ms_ = 1;
   std::uint64_t next_check_ms_ = 0;
-  std::uint64_t ids_ = 0;
-  std::uint64_t history_ = 0;
-  std::multimap<std::uint64_t, std::function<void()>> events_;
-  std::map<std::uint64_t, node_ptr> nodes_;
-  std::vector<std::unique_ptr<group>> shards_;
   std::vector<worker> workers_{3};  ///< the last is never upgraded
   std::map<int, std::string> results_;
   int open_calls_ = 0;
-  broken_rules broken_;
 };
 
 bool finds(const std::string& rule, bool rolls_back, const planted_bug& bug) {

@@ -82,7 +82,10 @@ reply worker_shard::apply_bytes(std::string bytes) {
   command entry{raft::log_index{index++}, raft::term{term}, raft::bytes(std::move(bytes))};
   entry.level = level;
   auto response = processor_->apply(entry, batch);
-  if (response.success) state.apply(batch.take_changes());
+  auto changes = batch.take_changes();
+  written_bytes = 0;
+  for (const auto& [key, value] : changes) written_bytes += key.size() + (value ? value->size() : 0);
+  if (response.success) state.apply(std::move(changes));
   processor_->committed();
   return response;
 }

@@ -73,6 +73,7 @@ class worker_shard {
 
   persistence::memory_space state;
   commit_summary summary;  ///< of the last entry; empty if that wrote nothing
+  std::size_t written_bytes = 0;  ///< by the last entry
 
  private:
   const std::uint32_t shard_index_;

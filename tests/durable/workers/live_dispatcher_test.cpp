@@ -1,0 +1,153 @@
+// Which worker gets a live run, on one node that leads one shard.
+#include <catch2/catch.hpp>
+
+#include "durable/workers/dispatcher.hpp"
+#include "tests/durable/workers/live_shard.hpp"
+
+namespace troupe::durable::worker_test {
+namespace {
+
+struct node_with_runs {
+  node_with_runs() {
+    turns.lead(0, s.summary.version, now_ms);
+    s.send("a", "start");
+    commit();
+  }
+
+  void commit() { turns.committed(0, s.summary, now_ms); }
+  take_reply send(take_request request) {
+    const auto& app = request.version == 2 ? second : first;
+    request.version = app->schema.version;
+    request.schema_hash = app->schema_hash;
+    request.has_live_runs = true;
+    turns.take(++takes, std::move(request), now_ms);
+    take_reply last;
+    for (bool has_sent = true; has_sent;) {
+      auto out = turns.take_output(now_ms);
+      has_sent = !out.requests.empty();
+      for (const auto& one : out.requests) {
+        const auto done = one.is_query ? s.query(one.bytes) : s.apply_bytes(one.bytes);
+        if (!one.is_query) commit();
+        turns.completed(one.id, response{raft::bytes(done.data), {}, {}}, now_ms);
+      }
+      for (auto& [id, reply] : out.takes) {
+        if (id == takes) last = reply.value();
+      }
+    }
+    return last;
+  }
+  std::vector<turn> take(const std::string& worker, take_request request = {}) {
+    request.worker = worker;
+    request.capacity = 9;
+    return send(std::move(request)).turns;
+  }
+  /// Time passes, in which only this worker is heard.
+  void wait(std::uint64_t ms, const std::string& worker) {
+    for (const auto until_ms = now_ms + ms; now_ms < until_ms;) {
+      now_ms += 250;
+      send({.worker = worker});
+    }
+  }
+  void append(const turn& read, const std::string& records, const std::string& worker = "w") {
+    const auto given = turns_as_json(*s.app, {read}).at(0);
+    const json sent{{"position", given["run"]["position"]},
+                    {"records", json::parse('[' + records + ']')}};
+    s.finish_run(given, sent, worker);
+    commit();
+  }
+  void begin_attempt(const turn& read, const std::string& worker = "w") {
+    append(read, step_record(1, "effect") + ',' + attempt_record(1), worker);
+  }
+
+  live_shard s;
+  const registration_ptr first = s.app;
+  const registration_ptr second = registered(live_app(2));
+  dispatcher turns{1, 100};
+  std::uint64_t now_ms = 10'000;
+  std::uint64_t takes = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a run stays with its owner, which needs no capacity for it") {
+  node_with_runs n;
+  CHECK(n.take("w", {.only_own_runs = true}).empty());
+  n.begin_attempt(n.take("w").at(0));
+  const auto is_elected = GENERATE(true, false);
+  if (is_elected) n.turns.lead(0, n.s.summary.version, n.now_ms);
+  CHECK(n.take("other").empty());
+  const auto held = n.take("w", {.only_own_runs = true}).at(0);
+  CHECK(held.basis.is_for_owner());
+
+  n.s.apply(control_command{actor_action::terminate_run, {"Flow", "a"}});
+  n.commit();
+  CHECK(n.send({.worker = "w", .running = {held.lease}}).cancelled == std::vector{held.lease});
+}
+
+TEST_CASE("a full owner that returns gets its run back, unless another worker has taken it") {
+  node_with_runs n;
+  n.begin_attempt(n.take("w").at(0));
+  n.send({.worker = "w", .is_gone = true});
+  n.wait(2 * dispatcher::gone_ms, "busy");
+  SECTION("it returns") {
+    CHECK(n.take("w", {.only_own_runs = true}).at(0).basis.is_for_owner());
+  }
+  SECTION("another has taken it") {
+    CHECK_FALSE(n.take("other").at(0).basis.is_for_owner());
+    CHECK(n.take("w", {.only_own_runs = true}).empty());
+  }
+}
+
+TEST_CASE("a run leaves an owner that does not ask for it, also in an idle shard") {
+  node_with_runs n;
+  n.append(n.take("w").at(0), step_record(1, "signal"));
+  n.s.send("a", "go");
+  n.commit();
+  n.wait(ownership_ms - 1'000, "w");
+  CHECK(n.take("other").empty());
+  n.send({.worker = "other", .is_gone = true});
+  n.wait(2'000, "w");
+  CHECK(n.take("other").size() == 1);
+}
+
+TEST_CASE("news that a pause has kept from an owner reach it when the pause ends") {
+  node_with_runs n;
+  n.begin_attempt(n.take("w").at(0));
+  REQUIRE(n.take("w").size() == 1);
+  n.s.send("a", "cancel");
+  n.commit();
+  for (const auto action : {actor_action::pause, actor_action::resume}) {
+    n.s.apply(control_command{action, {"Flow", "a"}});
+    n.commit();
+    CHECK(n.take("w").size() == (action == actor_action::pause ? 0 : 1));
+  }
+}
+
+TEST_CASE("a run goes to the active version only if no worker keeps the runs of its own") {
+  node_with_runs n;
+  n.s.apply(declare_command{n.second->encoded_schema, {}, {{"shop", "new"}}});
+  n.commit();
+  const auto keeps_runs = GENERATE(true, false);
+  n.send({.worker = "old", .is_superseded = true, .keeps_runs = keeps_runs});
+  CHECK(n.take("new", {.version = 2}).size() == (keeps_runs ? 0 : 1));
+  CHECK(n.take("old", {.is_superseded = true, .keeps_runs = keeps_runs}).size() ==
+        (keeps_runs ? 1 : 0));
+}
+
+TEST_CASE("a run that keeps ending its workers runs alone, and is then stuck") {
+  node_with_runs n;
+  for (std::uint32_t i = 0; i < run_schedule::losses_until_alone + run_schedule::strikes_max; ++i) {
+    const auto worker = "w" + std::to_string(i);
+    const auto read = n.take(worker).at(0);
+    CHECK(read.is_alone == (i >= run_schedule::losses_until_alone));
+    if (read.is_alone) n.send({.worker = worker, .alone = read.lease});
+    n.append(read, (i == 0 ? step_record(1, "effect") + ',' : "") + attempt_record(1), worker);
+    REQUIRE(n.take(worker).size() == 1);
+    n.send({.worker = worker, .is_gone = true});
+    n.wait(2 * dispatcher::gone_ms, "busy");
+  }
+  CHECK(n.s.status_of("a")["phase"] == "stuck");
+  CHECK(n.take("w").empty());
+}
+
+}  // namespace troupe::durable::worker_test
