@@ -6,7 +6,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/types/worker_versions.hpp"
-#include "durable/workflow/live_schema.hpp"
+#include "durable/workers/engine_choice.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -31,17 +31,6 @@ error compare_with_stored(const registration& own, const versions_reply& all) {
               "; undo this change, or give the app a version above " +
               std::to_string(all.schemas.rbegin()->first),
           {}};
-}
-
-/// The engine belongs to a version, and every later version has it too.
-bool may_have_live_runs(std::uint32_t version, const versions_reply& all, bool has_level_4) {
-  if (all.schemas.empty()) return has_level_4;
-  const auto at_least = all.schemas.lower_bound(version);
-  const bool is_new = at_least == all.schemas.end();
-  const auto stored = decode_schema(is_new ? all.schemas.rbegin()->second : at_least->second);
-  if (!stored || has_live_runs(*stored)) return true;
-  const auto is_workflow = [](const auto& one) { return one.second.is_workflow; };
-  return has_level_4 && (is_new || std::ranges::none_of(stored->actors, is_workflow));
 }
 
 error superseded_by(std::uint32_t active, const schema& own) {

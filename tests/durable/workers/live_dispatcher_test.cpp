@@ -1,5 +1,6 @@
 // Which worker gets a live run, on one node that leads one shard.
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "durable/workers/dispatcher.hpp"
 #include "tests/durable/workers/live_shard.hpp"
@@ -132,6 +133,38 @@ TEST_CASE("a run goes to the active version only if no worker keeps the runs of 
   CHECK(n.take("new", {.version = 2}).size() == (keeps_runs ? 0 : 1));
   CHECK(n.take("old", {.is_superseded = true, .keeps_runs = keeps_runs}).size() ==
         (keeps_runs ? 1 : 0));
+}
+
+TEST_CASE("a scan finds the runs that did not fit into their queue") {
+  constexpr auto queue = queue_of_version(1, false);
+  run_schedule runs;
+  std::set<std::string> rows;
+  const auto is_present = [](const std::string& /*worker*/, bool /*has_attempts*/) { return true; };
+  const auto scan = [&] {
+    while (const auto search = runs.begin_scan()) {
+      found_turns page;
+      auto at = search->queue == queue ? rows.lower_bound(*search->list_from) : rows.end();
+      for (; at != rows.end() && page.listed.size() < page_items_max; ++at) {
+        page.listed.push_back({"Flow", *at});
+      }
+      if (at != rows.end()) page.next = *at;
+      runs.end_search(*search, page, true, is_present, 1);
+    }
+  };
+  for (std::size_t i = 0; i < run_schedule::queued_max + 5; ++i) {
+    const auto& key = *rows.insert(std::to_string(i)).first;
+    static_cast<void>(runs.changed({.run = {"Flow", key}, .queue = queue}, 1));
+    if (i == 0) scan();
+  }
+  // Each run that is read has just ended.
+  const auto takes_all = [](run_queue /*queue*/, std::size_t waiting) { return waiting; };
+  while (const auto search = runs.begin_read(takes_all, is_present)) {
+    for (const auto& one : search->runs) rows.erase(one.run.key);
+    const found_turns none{.searched = static_cast<std::uint32_t>(search->runs.size())};
+    runs.end_search(*search, none, true, is_present, 1);
+    scan();
+  }
+  CHECK(rows.empty());
 }
 
 TEST_CASE("a run that keeps ending its workers runs alone, and is then stuck") {

@@ -4,6 +4,7 @@
 
 #include "durable/reshard/reshard.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workers/engine_choice.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "tests/durable/workers/live_shard.hpp"
 
@@ -98,9 +99,11 @@ TEST_CASE("an append is dropped if a restore has replaced the records that it co
 TEST_CASE("a journal comes in pages, and a page has `more` only if another follows") {
   live_shard s;
   const std::string large(std::size_t{1} << 20U, '1');
-  s.start("a", started_effect(1) + ',' + step_record(2, "call", R"(,"type":"Log","key":"x")"
-                                                                R"(,"name":"add")"
-                                                                R"(,"params":{"line":""})"));
+  s.start("a", started_effect(1) + ',' +
+                   step_record(2, "call",
+                               R"(,"type":"Log","key":"x")"
+                               R"(,"name":"add")"
+                               R"(,"params":{"line":""})"));
   // The owner's own record follows one that fills a page.
   const auto held = s.turn("a");
   s.finish(s.turn_of("x"), json::array({{{"value", large.substr(20)}}}).dump());
@@ -150,7 +153,8 @@ TEST_CASE("one step fails at a journal's limit, and a reserve is left for the ne
   const std::string options(1000, 'x');
   const auto fill = [&](int megabytes) {
     for (int i = 0; i < megabytes; ++i) {
-      append_many(s, [&](auto) { return run_record{.kind = record_kind::options, .value = options}; });
+      append_many(s,
+                  [&](auto) { return run_record{.kind = record_kind::options, .value = options}; });
     }
   };
   const auto state_of = [&](std::uint32_t step, const std::string& record) {
@@ -212,8 +216,9 @@ TEST_CASE("an append that breaks a rule makes the run stuck") {
 }
 
 TEST_CASE("an append without a position makes the run stuck, unless it only releases the run") {
-  for (const auto* const append : {"7", "{}", R"({"position":7})", R"({"position":"AAAA"})",
-                                   R"({"release":true,"records":[{"kind":"options","text":""}]})"}) {
+  for (const auto* const append :
+       {"7", "{}", R"({"position":7})", R"({"position":"AAAA"})",
+        R"({"release":true,"records":[{"kind":"options","text":""}]})"}) {
     CAPTURE(append);
     live_shard s;
     s.send("a", "start");
@@ -402,12 +407,28 @@ TEST_CASE("a run ends on the engine that has started it") {
   CHECK_FALSE(s.apply(declare_command{registered(released)->encoded_schema, {}}).success);
 }
 
+TEST_CASE("a version gets live runs if it is new at level 4, or follows one that has them") {
+  const auto live = registered(live_app(2));
+  versions_reply all;
+  CHECK_FALSE(may_have_live_runs(1, all, false));
+  CHECK(may_have_live_runs(1, all, true));
+  all.schemas[1] = registered(live_app())->without_live_runs->encoded_schema;
+  CHECK_FALSE(may_have_live_runs(1, all, true));
+  CHECK_FALSE(may_have_live_runs(2, all, false));
+  CHECK(may_have_live_runs(2, all, true));
+  all.schemas[2] = live->encoded_schema;
+  CHECK_FALSE(may_have_live_runs(1, all, true));
+  // A node that has just started may not know the level yet.
+  CHECK(may_have_live_runs(2, all, false));
+  CHECK(may_have_live_runs(3, all, false));
+}
+
 TEST_CASE("another node gets the same engine from the text of a registration") {
   const auto live = registered(live_app());
   auto without_workflows = described_app();
   without_workflows["live_runs"] = true;
-  for (const auto& app : {live, registration_ptr(live->without_live_runs),
-                          registered(without_workflows)}) {
+  for (const auto& app :
+       {live, registration_ptr(live->without_live_runs), registered(without_workflows)}) {
     const auto text = json::parse(app->json);
     CHECK(text.contains("live_runs") == (app == live));
     CHECK(registered(text)->hash == app->hash);
@@ -446,8 +467,8 @@ TEST_CASE("live runs and the messages on their way to the engine survive another
   std::string key = "a";
   while (shard_of("Flow", key, 2) != index) key += 'a';
   old.at(index).start(key, step_record(1, "effect", one_permit) + ',' + started_effect(2));
-  old.at(index).append(key, result_record(2, "completed", std::string(5000, '1')) + ',' +
-                                started_effect(3));
+  old.at(index).append(
+      key, result_record(2, "completed", std::string(5000, '1')) + ',' + started_effect(3));
 
   const std::array views{old[0].state.view(), old[1].state.view()};
   persistence::memory_space moved;

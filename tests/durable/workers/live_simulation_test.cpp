@@ -221,13 +221,15 @@ class simulated_runs : simulated_cluster {
   }
 
   void start(int number) {
-    constexpr std::array plans{"eee|o|l", "ll|s|oe", "g|ol|g", "kk|c", "o|o|o|o", "sgc|lll"};
+    // Every fourth run is interrupted, so those hold permits and have children.
+    constexpr std::array plans{"lllk|ll", "eee|o|l", "g|ol|g",  "ccc|cc|ss|cc|ccc",
+                               "llk|sll", "kk|c",    "o|o|o|o", "sgc|oe"};
     const auto key = "r" + std::to_string(number);
-    watch(key, plans.at(below(plans.size())));
+    watch(key, plans.at(static_cast<std::size_t>(number) % plans.size()));
     if (number % 4 != 0) return;
     interrupted_.insert(key);
-    after(below(1500), [this, key, number] {
-      if (number % 8 == 0) return command(key, flow_call(*apps_[0], key, "cancel"));
+    after(below(1500), [this, key] {
+      if (below(2) == 0) return command(key, flow_call(*apps_[0], key, "cancel"));
       command(key, control_command{actor_action::terminate_run, {"Flow", key}});
     });
   }

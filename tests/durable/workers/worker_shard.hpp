@@ -72,7 +72,7 @@ class worker_shard {
   std::uint64_t term = 1;
 
   persistence::memory_space state;
-  commit_summary summary;  ///< of the last entry; empty if that wrote nothing
+  commit_summary summary;         ///< of the last entry; empty if that wrote nothing
   std::size_t written_bytes = 0;  ///< by the last entry
 
  private:
