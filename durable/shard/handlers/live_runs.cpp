@@ -179,10 +179,11 @@ void work_run::finish_run_turn(const finished_turn& done) {
 error work_run::order_run(const actor_address& actor, std::string_view order) {
   const bool is_live = w_.mode.has_workers && is_live_type(active_, actor.type);
   const auto* const type = scope_.app.find_actor(actor.type);
+  const auto* const wake = type == nullptr ? nullptr : type->find_handler(wake_name);
   if (!active_.actors.at(actor.type).is_workflow) {
     return {error_code::invalid_argument, actor.type + " is not a workflow", {}};
   }
-  if (!is_live && type == nullptr) {
+  if (!is_live && wake == nullptr) {
     return {error_code::refused,
             "the runs of " + actor.type +
                 " are on their SDK's own engine, which can only cancel or delete them",
@@ -192,8 +193,8 @@ error work_run::order_run(const actor_address& actor, std::string_view order) {
   handler_run run(scope_, actor, no_caller, handlers_++);
   const work_item item{
       .actor = actor, .name = std::string(live_wake_name), .payload = std::string(order)};
-  const auto result = is_live ? run.invoke_engine(item)
-                              : run.invoke(*type, *type->find_handler(wake_name), {.message = order});
+  const auto result =
+      is_live ? run.invoke_engine(item) : run.invoke(*type, *wake, {.message = order});
   if (result.how != handler_report::result::returned) return result.failure;
   conclude(run, result, {.actor = actor, .name = "(operator)"});
   return {};
