@@ -4,6 +4,7 @@
 //     struct reminder {
 //       TROUPE_FIELDS(reminder)
 //       using signals = troupe::list<paid>;
+//       static constexpr auto cancellation = troupe::cancellation_rule::stop;
 //
 //       static bool run(troupe::workflow& w, const invoice& due) {
 //         if (w.signal<paid>().get_for(std::chrono::days{14})) return true;
@@ -16,8 +17,8 @@
 //
 // The function runs again from its start whenever a wait can end, and gets the recorded results of
 // its earlier steps. It must therefore be deterministic, like any handler. A wait without a result
-// leaves the function by a private exception, so destructors run each time. Never wait in a
-// destructor or another noexcept function: that ends the process.
+// leaves the function by a private exception, so destructors run each time. A wait in a destructor
+// or another noexcept function makes the run stuck; below feature level 4 it ends the process.
 #pragma once
 
 #include <cstdint>
@@ -48,7 +49,14 @@ class step_failed : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Interrupts one wait for a sleep, a signal or a child after the run was cancelled.
+/// With cancellation_rule::stop, every wait throws it after the run was cancelled, except those for
+/// shielded steps and for steps that were in flight. If nothing catches it, the run has failed.
+class run_cancelled : public std::runtime_error {
+ public:
+  run_cancelled() : std::runtime_error("the run was cancelled") {}
+};
+
+/// With cancellation_rule::interrupt, it interrupts one wait for a sleep, a signal or a child.
 class cancelled : public step_failed {
  public:
   cancelled() : step_failed("the run was cancelled") {}
@@ -73,6 +81,8 @@ class any_step {
   void wait() const;
   [[nodiscard]] bool wait_for(durable::any_duration time) const;
   void read(const durable::type_info& type, void* value) const;
+  void add_undo(const durable::type_info* actor, std::string_view key,
+                const durable::type_info& type, const void* message) const;
 
  private:
   friend class workflow;
@@ -87,7 +97,26 @@ class step : public any_step {
  public:
   using any_step::any_step;
 
-  /// Waits for the result. Throws step_failed, cancelled or step_uncertain.
+  // NOLINTBEGIN(modernize-use-nodiscard): the caller may already have the step
+  /// Registers an effect that undoes this step, and returns this step. If the run fails or is
+  /// cancelled, such effects run in reverse order after the function has ended. That includes a
+  /// step whose outcome is unknown, but not one that has failed.
+  template <class Request>
+  step undo(const Request& request) const {
+    add_undo(nullptr, {}, durable::type_of<Request>(), std::addressof(request));
+    return *this;
+  }
+  /// Likewise with a call.
+  template <class Actor, class Message>
+  step undo(std::string_view key, const Message& message) const {
+    static_assert(durable::accepts<Actor, Message>,
+                  "troupe: add this message to the receiver's `api`, `internal` or `signals` list");
+    add_undo(&durable::type_of<Actor>(), key, durable::type_of<Message>(), std::addressof(message));
+    return *this;
+  }
+  // NOLINTEND(modernize-use-nodiscard)
+
+  /// Waits for the result. Throws step_failed, step_uncertain, run_cancelled or cancelled.
   T get() const {  // NOLINT(modernize-use-nodiscard): waiting is often all that is wanted
     wait();
     return value();
@@ -144,10 +173,20 @@ class workflow {
   std::uint64_t random();
   /// Like context::log(), and silent during a replay.
   void log(std::string_view text);
+  /// Whether the journal is 80% full. Below feature level 4, only its steps count.
+  [[nodiscard]] bool should_restart();
+
+  /// Calls `code`, and returns its result. A cancellation does not affect its steps and waits.
+  template <class Code>
+  decltype(auto) shielded(Code&& code) {
+    const shield scope(replay_);
+    return std::forward<Code>(code)();
+  }
 
   /// Sends a message to an actor or run of this app, exactly once. The result is its handler's.
   template <class Actor, class Message>
-  step<durable::result_t<Actor, Message>> call(std::string_view key, const Message& message) {
+  [[nodiscard]] step<durable::result_t<Actor, Message>> call(std::string_view key,
+                                                             const Message& message) {
     return {replay_, post<Actor>(key, message, true)};
   }
   /// Like call(), without a result. If the receiver rejects the message, it is a dead letter.
@@ -159,7 +198,8 @@ class workflow {
   /// Runs the app's effect handler, at least once. To receive what that returns, declare
   /// `using result = T;` in the request.
   template <class Request>
-  step<typename durable::effect_result_of<Request>::type> effect(const Request& request) {
+  [[nodiscard]] step<typename durable::effect_result_of<Request>::type> effect(
+      const Request& request) {
     using result_type = typename durable::effect_result_of<Request>::type;
     return {replay_, start_effect(durable::type_of<Request>(), std::addressof(request),
                                   durable::type_of<result_type>())};
@@ -175,7 +215,7 @@ class workflow {
 
   /// Starts a run of another workflow, or of this one. The step fails if the key is in use.
   template <class Workflow, class Input>
-  auto child(std::string_view key, const Input& input) {
+  [[nodiscard]] auto child(std::string_view key, const Input& input) {
     static_assert(durable::workflow_type<Workflow>,
                   "troupe: pass a workflow to child<>(); use call<>() for an actor");
     static_assert(std::is_same_v<Input, durable::run_input_t<Workflow>>,
@@ -201,13 +241,22 @@ class workflow {
   }
 
   /// Runs the function again with this input, an empty journal and the active version. Queued
-  /// signals and a pending cancellation are kept. Results of unfinished steps are ignored.
+  /// signals and a pending cancellation are kept. Results of unfinished steps are ignored, and undo
+  /// steps are forgotten. Throws run_cancelled where a new step would.
   template <class Input>
   [[noreturn]] void restart(const Input& input) {
     restart_with(durable::type_of<Input>(), std::addressof(input));
   }
 
  private:
+  struct shield {
+    explicit shield(durable::replay& shielded);
+    shield(const shield&) = delete;
+    shield& operator=(const shield&) = delete;
+    ~shield();
+    durable::replay& replay;
+  };
+
   template <class Actor, class Message>
   std::uint32_t post(std::string_view key, const Message& message, bool wants_response) {
     static_assert(durable::accepts<Actor, Message>,

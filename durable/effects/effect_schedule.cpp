@@ -1,10 +1,12 @@
 #include "durable/effects/effect_schedule.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "durable/effects/retry_stop.hpp"
 #include "durable/protocol_fields.hpp"
 
 namespace troupe::durable {
@@ -33,6 +35,12 @@ std::string start_of_error(const std::string& message) {
   auto size = std::min(message.size(), last_error_bytes_max);
   while (size > 0 && (static_cast<unsigned char>(message[size]) & 0xc0U) == 0x80U) --size;
   return message.substr(0, size);
+}
+
+std::uint64_t stopped_id_in(const std::string& request) {
+  std::uint64_t id = 0;
+  std::from_chars(request.data(), request.data() + request.size(), id);
+  return id;
 }
 
 }  // namespace
@@ -114,9 +122,21 @@ void effect_schedule::listed(std::uint64_t from, const result& outcome) {
   unlisted_id_ = page->next;
   has_more_ = page->has_more;
   for (const auto& item : page->items) {
+    if (item.name == retry_stop_name) stop_retries(stopped_id_in(item.payload));
     auto& type = type_named(item.name);
     if (type.active.contains(item.id)) continue;
     type.waiting.add(item.id, codec::checksum64(item.actor.type, item.actor.key));
+  }
+}
+
+/// The effect is older than its stop, so it has been listed unless it has ended.
+void effect_schedule::stop_retries(std::uint64_t id) {
+  for (auto& [name, type] : types_) {
+    const bool is_waiting = !type.waiting.ids_in(id, id + 1).empty();
+    if (is_waiting || type.active.contains(id)) histories_[id].is_stopped = true;
+    if (!is_waiting) continue;
+    type.waiting.remove(id);
+    type.waiting.add_retry(id, 0);
   }
 }
 
@@ -201,9 +221,14 @@ void effect_schedule::advance_attempts(effect_type& type, std::uint64_t now_ms,
                                        driver_output& out) {
   for (auto at = type.active.begin(); at != type.active.end();) {
     auto& [id, effect] = *at;
-    if (effect.at == active_effect::stage::read) start(type.options, effect, now_ms, out);
-    const bool stays =
-        effect.at != active_effect::stage::returned || settle(type, id, effect, now_ms);
+    bool stays = true;
+    if (effect.at == active_effect::stage::returned) {
+      stays = settle(type, id, effect, now_ms);
+    } else if (effect.at == active_effect::stage::read && effect.next.name == retry_stop_name) {
+      stays = settle_stop(type, id, effect, now_ms);
+    } else if (effect.at == active_effect::stage::read) {
+      start(type.options, effect, now_ms, out);
+    }
     at = stays ? std::next(at) : type.active.erase(at);
   }
 }
@@ -219,10 +244,26 @@ void effect_schedule::start(const effect_options& options, active_effect& effect
                               {}};
     return;
   }
+  auto& past = histories_[next.id];
+  if (past.is_stopped) {
+    effect.at = active_effect::stage::ending;
+    const auto last = past.last_error.empty() ? "" : "; the last error: " + past.last_error;
+    effect.outcome.failure = {error_code::refused, "its run has ended its retries" + last, {}};
+    return;
+  }
   effect.at = active_effect::stage::running;
   effect.deadline_ms = now_ms + next.timeout_ms;
-  next.number = ++histories_[next.id].attempts;
+  next.number = ++past.attempts;
   out.attempts.push_back(std::move(next));
+}
+
+/// A stop stays pending as long as its effect, so that the next leader finds it too.
+bool effect_schedule::settle_stop(effect_type& type, std::uint64_t id, active_effect& stop,
+                                  std::uint64_t now_ms) {
+  stop.at = active_effect::stage::ending;
+  if (!histories_.contains(stopped_id_in(std::exchange(stop.next, {}).request))) return true;
+  type.waiting.add_retry(id, now_ms + ms_in(type.options.retry_delay_min));
+  return false;
 }
 
 bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect& effect,
@@ -235,7 +276,7 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
   if (!effect.outcome.should_retry) return true;
 
   const auto& options = type.options;
-  if (now_ms >= effect.created_ms + ms_in(options.retry_period) ||
+  if (past.is_stopped || now_ms >= effect.created_ms + ms_in(options.retry_period) ||
       (options.retries && std::cmp_greater(past.attempts, *options.retries))) {
     failure.message.insert(0, "no attempt succeeded; the last error: ");
     return true;

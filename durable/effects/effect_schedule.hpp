@@ -81,6 +81,7 @@ class effect_schedule {
   struct history {
     std::uint32_t attempts = 0;
     std::string last_error{};
+    bool is_stopped = false;  ///< see retry_stop.hpp
   };
   /// A read or an effect_done_command, by the effect's stage. Without a type, a listing.
   struct in_flight {
@@ -94,7 +95,10 @@ class effect_schedule {
   void was_read(effect_type& type, std::uint64_t id, const result& outcome);
   void start(const effect_options& options, active_effect& effect, std::uint64_t now_ms,
              driver_output& out);
-  /// Returns false if the effect now waits for a retry.
+  void stop_retries(std::uint64_t id);
+  /// These two return false if the effect now waits for a retry.
+  [[nodiscard]] bool settle_stop(effect_type& type, std::uint64_t id, active_effect& stop,
+                                 std::uint64_t now_ms);
   [[nodiscard]] bool settle(effect_type& type, std::uint64_t id, active_effect& effect,
                             std::uint64_t now_ms);
   void advance_attempts(effect_type& type, std::uint64_t now_ms, driver_output& out);
@@ -104,7 +108,7 @@ class effect_schedule {
   std::shared_ptr<effect_slots> slots_;
   std::function<void()> wake_;
   std::map<std::string, effect_type> types_;
-  std::map<std::uint64_t, history> histories_;  ///< of the effects that have had an attempt
+  std::map<std::uint64_t, history> histories_;  ///< after an attempt or a stop
   std::map<std::uint64_t, in_flight> requests_;
 
   std::uint64_t unlisted_id_ = 1;  ///< every pending effect below it is queued or active

@@ -4,9 +4,18 @@
 #include <utility>
 #include <vector>
 
+#include "codec/checksum.hpp"
+#include "durable/workflow/inspection.hpp"
 #include "troupe/context.hpp"
+#include "troupe/outcome.hpp"
 
 namespace troupe::durable {
+
+namespace {
+
+constexpr std::string_view stop_rule_text = "a workflow with cancellation_rule::stop";
+
+}  // namespace
 
 cpp_run::cpp_run(run_store& store)
     : run_engine(store.definition.name, store.state, store.backend, store.journal), store_(store) {
@@ -17,12 +26,38 @@ journal_form cpp_run::new_form() const {
   return backend_.has_level_4() ? journal_form::segmented : journal_form::single_field;
 }
 
+// ---- starting ----------------------------------------------------------------------------------
+
+bool cpp_run::has_stop_rule() const {
+  return handler_in(backend_.active_schema(), store_.definition.name, stop_rule_name) != nullptr;
+}
+
+void cpp_run::record_options() {
+  if (has_stop_rule()) journal_.append({.kind = record_kind::options, .value = stop_options});
+}
+
+encoded_outcome cpp_run::start_with(std::string_view input, const run_parent& parent) {
+  if (state_.phase.empty() && !backend_.has_level_4() && has_stop_rule()) {
+    return reject(needs_level_4(stop_rule_text));
+  }
+  return start(input, codec::checksum64(input), parent);
+}
+
+/// The first pass is left to the timer, so that a loop of restarts does not block the shard.
+void cpp_run::begin_again(std::string_view input, bool keeps_cancellation) {
+  if (!backend_.has_level_4() && has_stop_rule()) {
+    return become_stuck(needs_level_4(stop_rule_text));
+  }
+  if (restart(input, keeps_cancellation)) record_options();
+}
+
 // ---- passes ------------------------------------------------------------------------------------
 
 /// A running run awaits nothing only before the first pass of a journal, or after one that has
 /// started all that a command may.
 void cpp_run::proceed(record_kind arrived, std::string_view signal_name) {
   if (state_.phase != run_phase::running) return;
+  if (arrived == record_kind::start) record_options();
   const auto ends_wait = [&](step_number number) {
     const auto& step = journal_.step(number);
     if (arrived == record_kind::result) return step.state != step_state::pending;
@@ -46,14 +81,38 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
     case end::stuck:
       return become_stuck(std::move(result.text));
     case end::restarted:
-      // The first pass is left to the timer, so that a loop of restarts does not block the shard.
-      restart(result.text, !pass.has_thrown_cancelled());
-      return;
+      return begin_again(result.text, store_.is_stopping() || !pass.has_thrown_cancelled());
     case end::failed:
-      return fail(std::move(result.text));
+      fail(std::move(result.text));
+      break;
     case end::completed:
-      return complete(result.text);
+      complete(result.text);
+      break;
   }
+  if (!is_unfinished()) report_failures(pass.unread_steps());
+}
+
+void cpp_run::report_failures(const std::vector<step_number>& unread) {
+  if (!backend_.has_level_4()) return;
+  const auto is_failure = [&](step_number number) {
+    const auto& step = journal_.step(number);
+    const auto cancelled_at = journal_.cancellation().number;
+    const bool is_uncertain = step.state == step_state::uncertain;
+    // A cancellation is meant to fail children, and to end retries.
+    const bool is_cancelled =
+        cancelled_at != 0 && step.ended.number > cancelled_at && !step.has(record_flag::shielded) &&
+        (step.request.kind == step_kind::child || (is_uncertain && store_.is_stopping()));
+    return (is_uncertain || step.state == step_state::failed) && !is_cancelled;
+  };
+  const auto first = std::ranges::find_if(unread, is_failure);
+  if (first == unread.end()) return;
+  const auto& request = journal_.step(*first).request;
+  auto why =
+      "the workflow has ended without reading the failure of " + describe_step(*first, request);
+  if (const auto others = std::ranges::count_if(unread, is_failure) - 1; others != 0) {
+    why += ", or those of " + std::to_string(others) + " other steps";
+  }
+  backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(*first)));
 }
 
 void cpp_run::continue_run() {
@@ -69,7 +128,7 @@ void cpp_run::continue_run() {
     result = pass.emplace(store_).run();
   }
   if (result.how == pass_result::end::stuck && !result.has_diverged &&
-      pass->retry_uncertain_effects()) {
+      pass->retry_unsettled_steps()) {
     journal_.header().progress = pass->progress();
     result = pass.emplace(store_).run();
   }
@@ -83,6 +142,7 @@ bool cpp_run::repeat_failed_steps() {
       !pass->retry_failed_steps()) {
     return false;
   }
+  journal_.header().parent.id = next_parent_id_;
   set_phase(run_phase::running);
   auto result = pass.emplace(store_).run();
   conclude(*pass, std::move(result));
@@ -111,22 +171,26 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
   // An effect has run before its result can be too large.
   const bool is_uncertain = code == error_code::outcome_unknown ||
                             (code == error_code::too_large && kind == step_kind::effect);
+  const bool has_thrown = response.has_thrown && kind == step_kind::call;
   return end_step(number, is_uncertain ? step_state::uncertain : step_state::failed,
-                  response.failure.message);
+                  response.failure.message, has_thrown ? record_flag::threw : 0);
 }
 
-encoded_outcome cpp_run::end_step(step_number number, step_state how, std::string_view payload) {
+encoded_outcome cpp_run::end_step(step_number number, step_state how, std::string_view payload,
+                                  std::uint32_t flags) {
   const run_record result{.kind = record_kind::result,
+                          .flags = flags,
                           .time_ms = backend_.now_ms(),
                           .step = number,
                           .how = as_how(how),
                           .value = payload};
-  const bool fits = payload.size() <= short_value_bytes_max || journal_.has_room(payload.size());
+  const bool fits = store_.has_room_for_result(payload.size());
   fits ? journal_.append(result) : journal_.append_spilled(result);
   if (!fits && state_.phase == run_phase::running) {
     const auto step = describe_step(number, journal_.step(number).request);
     become_stuck(run_is_full(journal_, "the result of " + step));
   }
+  if (!is_unfinished()) report_failures({number});
   proceed(record_kind::result, {});
   return save();
 }
@@ -136,7 +200,24 @@ void cpp_run::stop_step(step_number number) {
   if (step.request.kind == step_kind::effect) backend_.cancel_effect(step.id);
 }
 
+void cpp_run::review_step(step_number number) {
+  if (store_.is_stopping() && !journal_.step(number).has(record_flag::shielded)) {
+    store_.stop_retries(number);
+  }
+}
+
 // ---- parents and children ----------------------------------------------------------------------
+
+bool cpp_run::has_parent(const child_message& parent) const {
+  const auto& own = journal_.header().parent;
+  return own.id == parent.id && own.type == parent.parent_type && own.key == parent.parent_key;
+}
+
+encoded_outcome cpp_run::retry_for(std::uint64_t request_id) {
+  journal_.header().parent.id = 0;
+  next_parent_id_ = request_id;
+  return retry();
+}
 
 encoded_outcome cpp_run::end_child(const child_message& ended) {
   const auto number = find_pending(ended.id);
@@ -171,8 +252,7 @@ void cpp_run::ask_pending_children() {
 }
 
 encoded_outcome cpp_run::answer_parent(const child_message& parent) {
-  const auto& own = journal_.header().parent;
-  if (own.id != parent.id || own.type != parent.parent_type || own.key != parent.parent_key) {
+  if (!has_parent(parent)) {
     store_.send_to_run(
         parent.parent_type, parent.parent_key, child_ended_name,
         {.id = parent.id, .is_failed = true, .payload = raft::bytes(name() + " was deleted")});

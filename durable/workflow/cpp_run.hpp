@@ -14,6 +14,10 @@ class cpp_run final : public run_engine {
   [[nodiscard]] bool is_child_of(std::uint64_t id) const {
     return is_unfinished() && journal_.header().parent.id == id;
   }
+  [[nodiscard]] bool has_parent(const child_message& parent) const;
+  encoded_outcome start_with(std::string_view input, const run_parent& parent);
+  /// The parent has repeated its step with this request, so it has not acted on the failure.
+  encoded_outcome retry_for(std::uint64_t request_id);
   /// The response to a call, an effect or the start of a child.
   encoded_outcome respond(const handler_input& response);
   /// For a parent that was resumed. An unfinished child will report its end anyway.
@@ -30,15 +34,24 @@ class cpp_run final : public run_engine {
   void set_timer(std::optional<std::int64_t> due_ms) override;
   void stop_child(step_number number, bool terminates) override;
   void stop_step(step_number number) override;
+  void review_step(step_number number) override;
   void report_to_parent() override;
 
   /// The pending step with this ID, or 0.
   [[nodiscard]] step_number find_pending(std::uint64_t id);
-  encoded_outcome end_step(step_number number, step_state how, std::string_view payload);
+  encoded_outcome end_step(step_number number, step_state how, std::string_view payload,
+                           std::uint32_t flags = 0);
+  /// Whether the active version has cancellation_rule::stop.
+  [[nodiscard]] bool has_stop_rule() const;
+  void record_options();
+  void begin_again(std::string_view input, bool keeps_cancellation);
+  /// For steps that the function has not waited for.
+  void report_failures(const std::vector<step_number>& unread);
   void conclude(const replay& pass, pass_result result);
   void ask_pending_children();
 
   run_store& store_;
+  std::uint64_t next_parent_id_ = 0;  ///< during retry_for()
 };
 
 }  // namespace troupe::durable

@@ -99,6 +99,8 @@ actor_definition define_workflow() {
                   "troupe: make the workflow's input a struct with TROUPE_FIELDS(type, fields...)");
   } else if constexpr (!is_instance<typename signals_of<W>::type, list>) {
     static_assert(never<W>, "troupe: declare the signals as `using signals = troupe::list<...>;`");
+  } else if constexpr (has_cancellation_rule<W> && !has_constant_cancellation_rule<W>) {
+    static_assert(never<W>, "troupe: declare `cancellation` as static constexpr");
   } else {
     actor = define_run(W::troupe_name());
     define_public_handler<W, run_input_t<W>, &handle_start>(actor);
@@ -112,6 +114,9 @@ actor_definition define_workflow() {
     define_internal_handler<W, child_message, &handle_start_child>(actor, start_child_name);
     define_internal_handler<W, child_message, &handle_cancel_child>(actor, cancel_child_name);
     define_internal_handler<W, child_message, &handle_child_ended>(actor, child_ended_name);
+    if constexpr (stops_on_cancellation<W>) {
+      define_internal_handler<W, void, &handle_wake>(actor, stop_rule_name);
+    }
   }
   return actor;
 }

@@ -236,6 +236,7 @@ void journal::apply(const run_record& record, record_place place) {
       ended.ended_at = place;
       ended.spilled_bytes = record.number;
       spilled_bytes_ += ended.spilled_bytes;
+      if (record.has(record_flag::at_limit)) totals_.has_reached_limit = true;
       return;
     }
     case record_kind::signal:
@@ -286,6 +287,12 @@ void journal::apply(const run_record& record, record_place place) {
       return;
     case record_kind::termination:
       totals_.is_terminated = true;
+      return;
+    case record_kind::options:
+      totals_.options = record.value;
+      return;
+    case record_kind::near_limit:
+      totals_.near_limit.emplace(record.number, record.step);
       return;
     default:  // the others only concern a worker
       return;

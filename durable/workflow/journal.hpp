@@ -14,8 +14,10 @@
 #include <cstdint>
 #include <forward_list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "durable/workflow/step_set.hpp"
@@ -168,6 +170,11 @@ struct journal_totals {
   bool is_terminated = false;
   step_set pending{};
   record_place result_at{};
+  // Only in a journal that is read whole.
+  std::string_view options{};
+  bool has_reached_limit = false;
+  /// The progress and the number of steps with which the function first learned of it.
+  std::optional<std::pair<std::uint64_t, std::size_t>> near_limit{};
 };
 
 /// Its views point into the stored bytes, which must outlive it, or into its own memory. Its

@@ -69,7 +69,8 @@ struct child_message {
   std::uint64_t id = 0;  ///< of the request that started the child
   std::string parent_type{};
   std::string parent_key{};
-  bool is_failed = false;  ///< in a cancellation: the child is terminated instead
+  /// In a cancellation: the child is terminated instead. In a start: a failed child is retried.
+  bool is_failed = false;
   raft::bytes payload{};  ///< the child's input, result or error
   TROUPE_NAMED_FIELDS(child_message, "troupe_run_child", "id", id, "parent_type", parent_type,
                       "parent_key", parent_key, "is_failed", is_failed, "payload", payload)

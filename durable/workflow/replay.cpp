@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <exception>
+#include <iterator>
 #include <utility>
 
 #include "durable/encoding/schema_builder.hpp"
+#include "durable/workflow/escape.hpp"
 #include "persistence/shortage.hpp"
 #include "troupe/workflow.hpp"
 
@@ -16,11 +18,19 @@ namespace {
 /// Unwinds the workflow's function. No std::exception, so that only `catch (...)` sees it.
 struct end_of_pass {};
 
+/// The handler of a call had a bug. Code that catches it sees a step_failed.
+struct handler_threw : step_failed {
+  handler_threw(const std::string& why, step_number number) : step_failed(why), step(number) {}
+  step_number step;
+};
+
 /// The end of the year 9999, as for any timer.
 constexpr std::int64_t sleep_due_max_ms = 253'402'300'799'999;
 
 /// After the end of a pass. More than destructors can start, so only a loop gets this far.
 constexpr std::size_t ignored_steps_max = 10 * limits_of(journal_form::segmented).steps_max;
+/// Likewise for the exceptions that end a pass. A loop over all steps may swallow one for each.
+constexpr std::size_t ignored_exits_max = 4 * limits_of(journal_form::segmented).steps_max;
 
 pass_result stuck_pass(std::string why) {
   return {.how = pass_result::end::stuck, .text = std::move(why)};
@@ -39,6 +49,17 @@ std::string divergence(const std::string& difference) {
          "; it must be deterministic, and test version() before it changes a step";
 }
 
+bool is_handling_shortage() {
+  try {
+    if (const auto current = std::current_exception()) std::rethrow_exception(current);
+    return false;
+  } catch (const std::exception& e) {
+    return persistence::is_shortage(e);
+  } catch (...) {
+    return false;
+  }
+}
+
 }  // namespace
 
 replay::replay(run_store& store)
@@ -53,16 +74,19 @@ replay::replay(run_store& store)
 // ---- the pass ----------------------------------------------------------------------------------
 
 pass_result replay::run() {
+  using end = pass_result::end;
   const auto marked = journal_.mark();
-  auto returned = call_workflow();
-  if (returned.how != pass_result::end::stuck) start_held_steps();
-  uses_.resize(std::min(uses_.size(), std::size_t{journal_.totals().steps}));  // without the held steps
-  // Whatever the code does after the end of the pass is ignored.
-  auto result = result_ ? *std::move(result_) : std::move(returned);
+  auto result = call_workflow();
+  if (result.how == end::completed && has_unseen_refusal_) result = cancelled_pass();
+  const bool is_undone =
+      result.how == end::failed || (result.how == end::completed && has_thrown_cancelled_);
+  if (is_undone && !undos_.empty()) {
+    result = result_of([&] { return undo_steps(std::move(result)); });
+  }
   result.has_diverged = uses_.size() < recorded_steps_;
   if (!result.has_diverged) return result;
   journal_.roll_back(marked);
-  if (result.how == pass_result::end::stuck) return result;
+  if (result.how == end::stuck) return result;
   const auto next = static_cast<step_number>(uses_.size() + 1);
   result = stuck_pass(
       divergence("it did not reach " + describe_step(next, journal_.step(next).request)));
@@ -71,14 +95,56 @@ pass_result replay::run() {
 }
 
 pass_result replay::call_workflow() {
-  using end = pass_result::end;
-  try {
+  const auto code = [&]() -> pass_result {
+    using end = pass_result::end;
     workflow w(*this);
     auto returned = store_.definition.run(w, journal_.input());
     if (!returned) return {.how = end::failed, .text = std::move(returned).error().message};
     return {.how = end::completed, .text = *std::move(returned)};
+  };
+  // A replica of an earlier release would hang or end instead.
+  if (!store_.backend.has_level_4()) return result_of(code);
+  pass_result result;
+  can_escape_ = true;
+  const auto how = call_with_escape([&] { result = result_of(code); },
+                                    [&] { return is_throwing_ && !is_handling_shortage(); });
+  can_escape_ = false;
+  if (how == function_exit::returned) return result;
+  drop_held_steps();
+  return stuck_pass(how == function_exit::escaped
+                        ? "the workflow catches the exception that ends a wait, in a loop; catch "
+                          "std::exception instead of (...)"
+                        : "the workflow waits or restarts in a destructor or another noexcept "
+                          "function; use undo() or a catch block");
+}
+
+pass_result replay::result_of(const std::function<pass_result()>& code) {
+  auto returned = catch_exceptions(code);
+  if (returned.how != pass_result::end::stuck) start_held_steps();
+  drop_held_steps();
+  // Whatever the code does after the end of the pass is ignored.
+  return std::exchange(result_, std::nullopt).value_or(std::move(returned));
+}
+
+void replay::drop_held_steps() {
+  held_.clear();
+  uses_.resize(std::min(uses_.size(), std::size_t{journal_.totals().steps}));
+}
+
+pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
+  using end = pass_result::end;
+  try {
+    return code();
   } catch (const end_of_pass&) {
     return {};
+  } catch (const run_cancelled&) {
+    return cancelled_pass();
+  } catch (const handler_threw& e) {
+    // `resume` cannot repeat a call on whose failure the code has acted.
+    const bool is_answered = uses_[e.step - 1].thrown_at < uses_.size() - held_.size();
+    if (is_answered) return {.how = end::failed, .text = e.what()};
+    const auto call = describe_step(e.step, journal_.step(e.step).request);
+    return stuck_pass(call + " failed: " + e.what());
   } catch (const step_failed& e) {
     return {.how = end::failed, .text = e.what()};
   } catch (const step_uncertain& e) {
@@ -95,16 +161,31 @@ pass_result replay::call_workflow() {
 
 void replay::end_pass(pass_result result) {
   if (!result_) result_ = std::move(result);
+  leave_function();
+}
+
+void replay::leave_function() {
+  if (can_escape_ && ++ignored_exits_ > ignored_exits_max) escape();
+  is_throwing_ = true;
   throw end_of_pass{};
+}
+
+std::vector<step_number> replay::unread_steps() const {
+  std::vector<step_number> unread;
+  for (step_number number = 1; number <= uses_.size(); ++number) {
+    if (!uses_[number - 1].is_returned) unread.push_back(number);
+  }
+  return unread;
 }
 
 // A step that started after the exception may depend on it, so it must be thrown again. Likewise,
 // the code may have given up on an unread effect at any wait, and compensated in a later step.
 bool replay::retry_steps(bool includes_failed) {
   const auto is_unanswered = [&](step_number number) {
-    const auto state = journal_.step(number).state;
+    const auto& recorded = journal_.step(number);
     return uses_[number - 1].thrown_at == uses_.size() &&
-           (includes_failed || state == step_state::uncertain);
+           (includes_failed || recorded.state == step_state::uncertain ||
+            recorded.has(record_flag::threw));
   };
   bool has_unanswered = false;
   for (step_number number = 1; number <= uses_.size(); ++number) {
@@ -116,21 +197,41 @@ bool replay::retry_steps(bool includes_failed) {
     const auto& use = uses_[number - 1];
     const bool is_uncertain_effect =
         recorded.request.kind == step_kind::effect && recorded.state == step_state::uncertain;
-    if (!is_uncertain_effect && !(includes_failed && recorded.state == step_state::failed)) continue;
+    const bool is_failed =
+        recorded.state == step_state::failed && (use.is_shielded || !store_.is_stopping());
+    const bool has_thrown = recorded.has(record_flag::threw);
+    if (!is_uncertain_effect && !has_thrown && !(includes_failed && is_failed)) continue;
     const bool is_in_last_batch = use.progress == uses_.back().progress;
-    if (!(is_unanswered(number) || is_in_last_batch) || !journal_.has_room(0)) continue;
+    const bool has_room = journal_.form() != journal_form::single_field || journal_.has_room(0);
+    if (!(is_unanswered(number) || is_in_last_batch) || !has_room) continue;
     store_.repeat_step(number, use.is_returned);
     has_retried = true;
   }
   return has_retried;
 }
 
+bool replay::is_beyond_earlier_passes() const {
+  return !result_ && (recorded_steps_ == 0 || progress_ > journal_.header().progress ||
+                      uses_.size() > recorded_steps_);
+}
+
 /// An earlier pass has printed the lines up to the wait at which it ended.
 void replay::log(std::string_view text) {
-  const auto earlier = journal_.header().progress;
-  const bool is_first_pass = recorded_steps_ == 0;
-  const bool is_new = is_first_pass || progress_ > earlier || uses_.size() > recorded_steps_;
-  if (is_new && !result_) store_.backend.log(text);
+  if (is_beyond_earlier_passes()) store_.backend.log(text);
+}
+
+/// The journal's size differs in each pass, so the first pass that finds it large records where.
+bool replay::should_restart() {
+  const auto limits = journal_.limits();
+  if (uses_.size() >= limits.steps_max / 5 * 4) return true;
+  const auto& near_limit = journal_.totals().near_limit;
+  if (!near_limit && is_beyond_earlier_passes() && store_.backend.has_level_4() &&
+      !journal_.has_room(limits.bytes_max / 5)) {
+    journal_.append({.kind = record_kind::near_limit,
+                     .step = static_cast<step_number>(uses_.size()),
+                     .number = progress_});
+  }
+  return near_limit && std::pair(progress_, uses_.size()) >= *near_limit;
 }
 
 // ---- starting steps ----------------------------------------------------------------------------
@@ -141,47 +242,63 @@ bool replay::is_unwinding() const {
 
 // A destructor may be calling, and an exception from it would end the process. So the code goes on
 // until its next wait.
-template <class Start>
-step_number replay::start(const Start& body) {
-  if (!is_unwinding()) start_held_steps();
+step_number replay::start(const std::function<step_number()>& body) {
+  if (!is_unwinding()) {
+    is_throwing_ = false;
+    start_held_steps();
+  }
   try {
     if (!result_) return body();
   } catch (const handler_failure& e) {
     result_ = stuck_pass(e.what());
   }
   if (is_unwinding() || ++ignored_steps_ <= ignored_steps_max) return 0;
-  throw end_of_pass{};
+  leave_function();
 }
 
 void replay::start_held_steps() {
   if (result_) return;
   try {
-    for (const auto& one : std::exchange(held_, {})) start_new_step(one.request, one.due_ms);
+    for (const auto& one : std::exchange(held_, {})) start_new_step(one);
   } catch (const handler_failure& e) {
     result_ = stuck_pass(e.what());
   }
 }
 
-void replay::start_new_step(const step_request& request, std::int64_t due_ms) {
-  store_.start_step(request, due_ms);
+void replay::start_new_step(const held_step& step) {
+  const bool is_child = step.request.kind == step_kind::child;
+  if (is_child && step.is_shielded && journal_.form() == journal_form::single_field) {
+    misuse("a shielded child needs a run that has started at feature level 4");
+  }
+  store_.start_step(step.request, step.due_ms, step.is_shielded);
   const bool is_cancelled = journal_.cancellation().number != 0 && !has_thrown_cancelled_;
-  if (request.kind == step_kind::child && is_cancelled) {
-    store_.stop_child(journal_.step(journal_.totals().steps));
+  const auto& started = journal_.step(journal_.totals().steps);
+  if (is_child && is_cancelled && !step.is_shielded && started.state == step_state::pending) {
+    store_.stop_child(started);
   }
 }
 
+step_request replay::keep(step_request request) {
+  request.key = journal_.keep(std::string(request.key));
+  request.arguments = journal_.keep(std::string(request.arguments));
+  return request;
+}
+
 step_number replay::repeat_or_start(const step_request& request, std::int64_t due_ms) {
+  if (refuses_steps()) {
+    has_unseen_refusal_ = true;
+    if (++refused_steps_ > ignored_steps_max) result_ = cancelled_pass();
+    return 0;
+  }
   const auto number = static_cast<step_number>(uses_.size() + 1);
+  const bool is_shielded = shields_ != 0;
   if (number > recorded_steps_ && is_unwinding()) {
-    auto kept = request;  // its name and type belong to the app
-    kept.key = journal_.keep(std::string(request.key));
-    kept.arguments = journal_.keep(std::string(request.arguments));
-    held_.push_back({kept, due_ms});
+    held_.push_back({keep(request), due_ms, is_shielded});
   } else if (number > recorded_steps_ && store_.has_started_enough()) {
     result_ = pass_result{};  // the run's timer continues it
     return 0;
   } else if (number > recorded_steps_) {
-    start_new_step(request, due_ms);
+    start_new_step({request, due_ms, is_shielded});
   } else if (!journal_.step(number).is_repeated_by(request)) {
     const auto& recorded = journal_.step(number).request;
     const auto now = describe_request(request);
@@ -189,43 +306,71 @@ step_number replay::repeat_or_start(const step_request& request, std::int64_t du
                                                              ? " now has other arguments"
                                                              : " is now " + now)));
   }
-  uses_.push_back({.progress = progress_});
+  uses_.push_back({.progress = progress_, .is_shielded = is_shielded});
   return number;
+}
+
+step_request replay::message_request(step_kind kind, const type_info& actor, std::string_view key,
+                                     const type_info& type) const {
+  const auto* receiver = store_.app.find_actor(actor.name);
+  const auto* handler = receiver == nullptr ? nullptr : receiver->find_handler(type);
+  if (handler == nullptr) {
+    misuse("app " + store_.app.name + " has no type " + type_text(actor) + " that handles " +
+           type_text(type) + "; add it to actors<...>() or workflows<...>()");
+  }
+  require_key("the receiver's key", key);
+  return {kind, kind == step_kind::child ? receiver->name : handler->name, receiver->name, key};
+}
+
+/// A new version cannot change what a handler returns, except by adding fields. So a recorded
+/// result fits the type that reads it if that is the handler's.
+step_request replay::effect_request(const type_info& type, const type_info& result) const {
+  const step_request request{.kind = step_kind::effect, .name = type.name};
+  const bool is_new = uses_.size() >= recorded_steps_;
+  if (!is_new && !store_.backend.has_level_4()) return request;
+  const auto* defined = store_.app.find_effect(type.name);
+  if (defined == nullptr || (is_new && &defined->request() != &type)) {
+    misuse("app " + store_.app.name + " has no effect " + type_text(type) + "; add effect<" +
+           type_text(type) + ">(handler)");
+  }
+  const auto& returned = defined->result();
+  if (result.kind != type_kind::nothing && &returned != &result &&
+      type_text(returned) != type_text(result)) {
+    misuse("the handler of effect " + type_text(type) + " returns " + type_text(returned) +
+           ", but the request's `result` is " + type_text(result) + "; make them the same");
+  }
+  return request;
 }
 
 step_number replay::post(step_kind kind, const type_info& actor, std::string_view key,
                          const type_info& type, const void* message) {
   return start([&] {
-    const auto* receiver = store_.app.find_actor(actor.name);
-    const auto* handler = receiver == nullptr ? nullptr : receiver->find_handler(type);
-    if (handler == nullptr) {
-      misuse("app " + store_.app.name + " has no type " + type_text(actor) + " that handles " +
-             type_text(type) + "; add it to actors<...>() or workflows<...>()");
-    }
-    require_key("the receiver's key", key);
+    auto request = message_request(kind, actor, key, type);
     const auto arguments = encode_or_fail("the message", type, message);
-    const std::string_view name = kind == step_kind::child ? receiver->name : handler->name;
-    return repeat_or_start({kind, name, receiver->name, key, arguments});
+    request.arguments = arguments;
+    return repeat_or_start(request);
   });
 }
 
-step_number replay::effect(const type_info& type, const void* request, const type_info& result) {
+step_number replay::effect(const type_info& type, const void* message, const type_info& result) {
   return start([&] {
-    if (uses_.size() >= recorded_steps_) {
-      const auto* defined = store_.app.find_effect(type.name);
-      if (defined == nullptr || &defined->request() != &type) {
-        misuse("app " + store_.app.name + " has no effect " + type_text(type) + "; add effect<" +
-               type_text(type) + ">(handler)");
-      }
-      const auto& returned = defined->result();
-      if (result.kind != type_kind::nothing && &returned != &result &&
-          type_text(returned) != type_text(result)) {
-        misuse("the handler of effect " + type_text(type) + " returns " + type_text(returned) +
-               ", but the request's `result` is " + type_text(result) + "; make them the same");
-      }
-    }
-    const auto arguments = encode_or_fail("the effect", type, request);
-    return repeat_or_start({.kind = step_kind::effect, .name = type.name, .arguments = arguments});
+    auto request = effect_request(type, result);
+    const auto arguments = encode_or_fail("the effect", type, message);
+    request.arguments = arguments;
+    return repeat_or_start(request);
+  });
+}
+
+void replay::undo(step_number undone, const type_info* actor, std::string_view key,
+                  const type_info& type, const void* message) {
+  if (undone == 0) return;
+  start([&] {
+    auto request = actor == nullptr ? effect_request(type, type_of<void>())
+                                    : message_request(step_kind::call, *actor, key, type);
+    const auto arguments = encode_or_fail("the undo step", type, message);
+    request.arguments = arguments;
+    undos_.push_back({undone, keep(request)});
+    return undone;
   });
 }
 
@@ -258,21 +403,18 @@ void replay::restart(const type_info& type, const void* input) {
       misuse("restart() got a " + type_text(type) + "; pass the workflow's input, a " +
              type_text(expected));
     }
-    end_pass(
-        {.how = pass_result::end::restarted, .text = encode_or_fail("the input", type, input)});
+    if (refuses_steps()) return 0;
+    result_ = {.how = pass_result::end::restarted,
+               .text = encode_or_fail("the input", type, input)};
+    return 0;
   });
-  throw end_of_pass{};
+  if (result_) leave_function();
+  start_held_steps();
+  see_cancellation();
+  throw_cancellation();
 }
 
 // ---- waiting -----------------------------------------------------------------------------------
-
-bool replay::is_interruptible(std::span<const step_number> steps) const {
-  if (journal_.cancellation().number == 0 || has_thrown_cancelled_) return false;
-  return std::ranges::none_of(steps, [&](step_number number) {
-    const auto kind = journal_.step(number).request.kind;
-    return kind == step_kind::call || kind == step_kind::effect || uses_[number - 1].is_returned;
-  });
-}
 
 void replay::consume(const arrival& arrived) {
   ++progress_;
@@ -280,63 +422,86 @@ void replay::consume(const arrival& arrived) {
   now_ms_ = std::max(now_ms_, arrived.time_ms);
 }
 
-// Every pass makes the same choice, because whatever arrives later has a higher number than the
-// winner, and a queued signal that lost can only be replaced by a later one.
-step_number replay::choose(std::span<const step_number> steps) {
-  start_held_steps();
-  if (result_) throw end_of_pass{};
-  if (steps.empty()) end_pass(stuck_pass("race() got no steps"));
-  step_number winner = 0;
-  const journal_signal* winning_signal = nullptr;
-  std::uint32_t first = UINT32_MAX;
+replay::first_result replay::first_result_of(std::span<const step_number> steps) const {
+  first_result first;
   for (const auto number : steps) {
     const auto& recorded = journal_.step(number);
     const bool needs_signal =
         recorded.request.kind == step_kind::signal && recorded.state == step_state::pending;
     const auto* queued = needs_signal ? journal_.first_queued(recorded.request.name) : nullptr;
     const auto place = queued != nullptr ? queued->arrived.number : recorded.place.number;
-    if (place == 0 || place >= first) continue;
-    first = place;
-    winner = number;
-    winning_signal = queued;
+    if (place != 0 && place < first.place) first = {number, place, queued};
   }
-  const auto& cancellation = journal_.cancellation();
-  if (is_interruptible(steps) && cancellation.number < std::max(first, last_consumed_)) {
-    has_thrown_cancelled_ = true;
-    consume(cancellation);
+  return first;
+}
+
+// Every pass makes the same choice, because whatever arrives later has a higher number than the
+// winner, and a queued signal that lost can only be replaced by a later one.
+step_number replay::choose(std::span<const step_number> steps) {
+  start_held_steps();
+  if (result_) leave_function();
+  if (steps.empty()) end_pass(stuck_pass("race() got no steps"));
+  const bool has_refused = std::ranges::count(steps, 0U) != 0;
+  auto first = has_refused ? first_result{} : first_result_of(steps);
+  const auto cancelled_at = journal_.cancellation().number;
+  const bool is_cancelled =
+      cancelled_at != 0 && cancelled_at < std::max(first.place, last_consumed_);
+  std::vector<step_number> remaining;
+  if (is_cancelled && store_.is_stopping()) {
+    std::ranges::copy_if(steps, std::back_inserter(remaining),
+                         [&](step_number number) { return outlasts_cancellation(number); });
+    steps = remaining;
+    first = first_result_of(steps);
+  }
+  if (is_cancelled && (store_.is_stopping() ? steps.empty() : is_interruptible(steps))) {
+    see_cancellation();
     return 0;
   }
-  if (winner == 0) {
+  if (first.step == 0) {
     std::vector awaited(steps.begin(), steps.end());
     std::ranges::sort(awaited);
     awaited.erase(std::unique(awaited.begin(), awaited.end()), awaited.end());
     end_pass({.awaited = std::move(awaited)});
   }
-  if (winning_signal != nullptr) {
-    const auto index = static_cast<std::uint64_t>(winning_signal - journal_.signals().data());
-    journal_.append({.kind = record_kind::take, .step = winner, .number = index + 1});
+  if (first.signal != nullptr) {
+    const auto index = static_cast<std::uint64_t>(first.signal - journal_.signals().data());
+    journal_.append({.kind = record_kind::take, .step = first.step, .number = index + 1});
   }
-  uses_[winner - 1].is_returned = true;
-  consume(journal_.step(winner).place);
-  return winner;
+  uses_[first.step - 1].is_returned = true;
+  consume(journal_.step(first.step).place);
+  return first.step;
+}
+
+/// A sleep or signal that has failed at the limit must not look as if it had ended.
+void replay::throw_if_failed_wait(step_number number) {
+  const auto& recorded = journal_.step(number);
+  const auto kind = recorded.request.kind;
+  if (kind != step_kind::sleep && kind != step_kind::signal) return;
+  if (recorded.state != step_state::failed) return;
+  uses_[number - 1].is_returned = true;
+  read(number, type_of<void>(), nullptr);
 }
 
 step_number replay::wait(std::span<const step_number> steps) {
   const auto winner = choose(steps);
-  if (winner == 0) throw cancelled();
+  if (winner == 0) throw_cancellation();
+  throw_if_failed_wait(winner);
   return winner;
 }
 
 bool replay::wait_for(step_number step, std::chrono::milliseconds time) {
-  const auto deadline = sleep(time, deadline_name);
+  // A deadline that is refused loses no work.
+  const bool has_deadline = !refuses_steps();
+  const auto deadline = has_deadline ? sleep(time, deadline_name) : 0;
   const auto winner = choose(std::array{step, deadline});
-  if (journal_.step(deadline).state == step_state::pending) {
+  if (has_deadline && journal_.step(deadline).state == step_state::pending) {
     journal_.append({.kind = record_kind::result,
                      .time_ms = store_.backend.now_ms(),
                      .step = deadline,
                      .how = as_how(step_state::abandoned)});
   }
-  if (winner == 0) throw cancelled();
+  if (winner == 0) throw_cancellation();
+  if (has_deadline) throw_if_failed_wait(deadline);
   return winner == step;
 }
 
@@ -344,9 +509,17 @@ void replay::read(step_number step, const type_info& type, void* value) {
   const auto& recorded = journal_.step(step);
   if (recorded.state == step_state::pending) end_pass({.awaited = {step}});  // it is being retried
   consume(recorded.ended);
+  if (is_ended_by_cancellation(step)) {
+    see_cancellation();
+    throw_cancellation();
+  }
   const auto payload = journal_.payload_of(step);
   auto& thrown_at = uses_[step - 1].thrown_at;
-  if (recorded.state != step_state::completed && thrown_at == 0) thrown_at = uses_.size();
+  if (recorded.state != step_state::completed) {
+    is_throwing_ = true;
+    if (thrown_at == 0) thrown_at = uses_.size();
+  }
+  if (recorded.has(record_flag::threw)) throw handler_threw(std::string(payload), step);
   if (recorded.state == step_state::failed) throw step_failed(std::string(payload));
   if (recorded.state == step_state::uncertain) {
     throw step_uncertain(describe_step(step, recorded.request) +

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -32,13 +33,15 @@ class replay {
 
   /// Call it once. Throws only if this machine is out of memory or file descriptors.
   pass_result run();
-  /// After a run() that ended stuck: starts the uncertain effects again on which the code has not
-  /// acted. Returns whether there were any.
-  bool retry_uncertain_effects() { return retry_steps(false); }
+  /// After a run() that ended stuck: starts the uncertain effects, and the calls whose handler
+  /// threw, again if the code has not acted on them. Returns whether there were any.
+  bool retry_unsettled_steps() { return retry_steps(false); }
   /// Likewise after a run() that ended failed, and also for failed steps.
   bool retry_failed_steps() { return retry_steps(true); }
   [[nodiscard]] std::uint64_t progress() const { return progress_; }
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
+  /// Those that no wait has returned.
+  [[nodiscard]] std::vector<step_number> unread_steps() const;
 
   [[nodiscard]] const std::string& key() const { return store_.backend.key(); }
   [[nodiscard]] std::uint32_t version() const { return store_.state.version; }
@@ -46,13 +49,21 @@ class replay {
   std::uint64_t random() { return store_.derive('r', random_numbers_++); }
   void log(std::string_view text);
 
+  bool should_restart();
+  void enter_shield() { ++shields_; }
+  void leave_shield() { --shields_; }
+
+  // These return 0 for a step that does not start, after a cancellation or the end of the pass.
   /// For a call, a send or a child.
   step_number post(step_kind kind, const type_info& actor, std::string_view key,
                    const type_info& type, const void* message);
-  step_number effect(const type_info& type, const void* request, const type_info& result);
+  step_number effect(const type_info& type, const void* message, const type_info& result);
   step_number sleep(std::chrono::milliseconds time, std::string_view name = {});
   step_number signal(const type_info& type);
   [[noreturn]] void restart(const type_info& type, const void* input);
+  /// Registers a call, or an effect if `actor` is null.
+  void undo(step_number undone, const type_info* actor, std::string_view key, const type_info& type,
+            const void* message);
 
   /// Returns the step whose result arrived first.
   step_number wait(std::span<const step_number> steps);
@@ -65,6 +76,7 @@ class replay {
   struct step_use {
     std::uint64_t progress = 0;  ///< when it started
     bool is_returned = false;  ///< by a wait
+    bool is_shielded = false;
     /// How many steps had started when it first threw; 0 if it has not.
     std::size_t thrown_at = 0;
   };
@@ -73,22 +85,60 @@ class replay {
   struct held_step {
     step_request request;
     std::int64_t due_ms = 0;
+    bool is_shielded = false;
+  };
+
+  struct undo_step {
+    step_number undone = 0;
+    step_request request;
+  };
+
+  /// The first of some steps to have a result.
+  struct first_result {
+    step_number step = 0;
+    std::uint32_t place = UINT32_MAX;
+    const journal_signal* signal = nullptr;  ///< which the step has not taken yet
   };
 
   bool retry_steps(bool includes_failed);
+  /// Whether no earlier pass has come this far.
+  [[nodiscard]] bool is_beyond_earlier_passes() const;
   [[nodiscard]] bool is_unwinding() const;
   void start_held_steps();
-  void start_new_step(const step_request& request, std::int64_t due_ms);
-  /// Returns 0 if the pass has ended.
-  template <class Start>
-  step_number start(const Start& body);
+  void drop_held_steps();
+  void start_new_step(const held_step& step);
+  /// Calls `body` unless the pass has ended. Returns 0 then.
+  step_number start(const std::function<step_number()>& body);
   step_number repeat_or_start(const step_request& request, std::int64_t due_ms = 0);
-  /// Returns 0 if the cancellation interrupts the wait.
+  /// Copies the parts that do not belong to the app.
+  step_request keep(step_request request);
+  /// These two check a request, and return it without its arguments.
+  [[nodiscard]] step_request message_request(step_kind kind, const type_info& actor,
+                                             std::string_view key, const type_info& type) const;
+  [[nodiscard]] step_request effect_request(const type_info& type, const type_info& result) const;
+  [[nodiscard]] first_result first_result_of(std::span<const step_number> steps) const;
+  /// Returns 0 if the wait must throw the cancellation.
   step_number choose(std::span<const step_number> steps);
-  [[nodiscard]] bool is_interruptible(std::span<const step_number> steps) const;
+  void throw_if_failed_wait(step_number number);
   void consume(const arrival& arrived);
   [[noreturn]] void end_pass(pass_result result);
+  /// After the end of the pass.
+  [[noreturn]] void leave_function();
   pass_result call_workflow();
+  /// Runs the function or its undo steps.
+  pass_result result_of(const std::function<pass_result()>& code);
+  pass_result catch_exceptions(const std::function<pass_result()>& code);
+
+  // In replay_cancellation.cpp.
+  static pass_result cancelled_pass();
+  [[nodiscard]] bool refuses_steps() const;
+  [[nodiscard]] bool outlasts_cancellation(step_number number) const;
+  [[nodiscard]] bool is_interruptible(std::span<const step_number> steps) const;
+  [[nodiscard]] bool is_ended_by_cancellation(step_number number) const;
+  /// Under the rule `stop`, it first waits for the steps in flight.
+  void see_cancellation();
+  [[noreturn]] void throw_cancellation();
+  pass_result undo_steps(pass_result ended);
 
   run_store& store_;
   journal& journal_;
@@ -102,7 +152,16 @@ class replay {
   std::uint64_t progress_ = 0;       ///< counts waits and reads
   std::uint64_t random_numbers_ = 0;
   bool has_thrown_cancelled_ = false;
+  std::vector<undo_step> undos_;
+  std::size_t shields_ = 0;          ///< the scopes that the function is in
+  bool has_unseen_refusal_ = false;  ///< of a step, since the last run_cancelled
+  bool can_escape_ = false;          ///< see escape.hpp
+  bool is_throwing_ = false;         ///< a wait has thrown, and no step has started since
+  // These end loops that would never wait.
+  std::size_t cancellation_errors_ = 0;
+  std::size_t refused_steps_ = 0;
   std::size_t ignored_steps_ = 0;
+  std::size_t ignored_exits_ = 0;
 };
 
 }  // namespace troupe::durable

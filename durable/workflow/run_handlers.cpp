@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "codec/checksum.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/workflow/cpp_run.hpp"
 #include "durable/workflow/inspection.hpp"
@@ -19,7 +18,7 @@ child_message child_message_in(const run_call& call) {
 
 encoded_outcome handle_start(const run_call& call) {
   run_store store(call);
-  return cpp_run(store).start(call.input.message, codec::checksum64(call.input.message), {});
+  return cpp_run(store).start_with(call.input.message, {});
 }
 
 encoded_outcome handle_signal(const run_call& call, std::string_view name) {
@@ -51,10 +50,10 @@ encoded_outcome handle_start_child(const run_call& call) {
   const auto parent = child_message_in(call);
   run_store store(call);
   cpp_run run(store);
-  if (parent.id != 0) return run.answer_parent(parent);
-  const auto input = parent.payload.view();
-  return run.start(input, codec::checksum64(input),
-                   {call.input.request_id, parent.parent_type, parent.parent_key});
+  if (parent.id != 0 && !parent.is_failed) return run.answer_parent(parent);
+  if (parent.is_failed && run.has_parent(parent)) return run.retry_for(call.input.request_id);
+  return run.start_with(parent.payload.view(),
+                        {call.input.request_id, parent.parent_type, parent.parent_key});
 }
 
 encoded_outcome handle_cancel_child(const run_call& call) {

@@ -37,6 +37,9 @@ inline constexpr std::string_view wake_name = "troupe_wake";
 inline constexpr std::string_view start_child_name = "troupe_start_child";
 inline constexpr std::string_view cancel_child_name = "troupe_cancel_child";
 inline constexpr std::string_view child_ended_name = "troupe_child_ended";
+/// Never called. It puts cancellation_rule::stop into the schema, so that all replicas begin to use
+/// the rule with the same version, whichever program they run.
+inline constexpr std::string_view stop_rule_name = "troupe_cancellation_stop";
 
 encoded_outcome handle_start(const run_call& call);
 encoded_outcome handle_signal(const run_call& call, std::string_view name);

@@ -30,8 +30,8 @@ enum class record_kind : std::uint8_t {
   start,
   end,
   termination,
-  // Only in a worker's run.
   options,
+  // Only in a worker's run, except for near_limit.
   attempt,
   failure,
   deliver,
@@ -52,6 +52,7 @@ inline constexpr std::uint32_t threw = 8;      ///< the called handler had a bug
 inline constexpr std::uint32_t keeps_place = 16;
 inline constexpr std::uint32_t new_key = 32;
 inline constexpr std::uint32_t relative = 64;  ///< a sleep's `ms` counts from the commit
+inline constexpr std::uint32_t at_limit = 128;  ///< a C++ run's step has failed at the limit
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

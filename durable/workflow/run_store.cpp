@@ -4,6 +4,7 @@
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
+#include "durable/effects/retry_stop.hpp"
 #include "durable/trace_link.hpp"
 #include "troupe/context.hpp"
 
@@ -15,6 +16,10 @@ namespace {
 constexpr std::size_t started_bytes_max = std::size_t{256} << 10U;
 constexpr std::size_t started_step_overhead_bytes = 128;
 
+// What is left after one step has failed at the limit. The last result may have exceeded it.
+constexpr std::size_t spare_steps = 1000;
+constexpr std::size_t spare_bytes = std::size_t{2} << 20U;
+
 template <class Definition>
 const Definition& require_in_program(const Definition* found, std::string_view name) {
   if (found != nullptr) return *found;
@@ -23,6 +28,11 @@ const Definition& require_in_program(const Definition* found, std::string_view n
 }
 
 }  // namespace
+
+std::string needs_level_4(std::string_view what) {
+  return std::string(what) +
+         " needs feature level 4. Upgrade every node, then run troupectl finish-upgrade";
+}
 
 run_store::run_store(const run_call& call)
     : definition(call.definition),
@@ -44,32 +54,60 @@ std::uint64_t run_store::derive(char purpose, std::uint64_t number, std::string_
 
 // ---- steps -------------------------------------------------------------------------------------
 
-void run_store::start_step(const step_request& request, std::int64_t due_ms) {
-  const auto number = journal.totals().steps + 1;
-  const auto steps_max = journal.limits().steps_max;
-  if (number > steps_max) {
+bool run_store::has_room_for_result(std::size_t bytes) const {
+  if (bytes <= short_value_bytes_max) return true;
+  if (journal.form() == journal_form::single_field) return journal.has_room(bytes);
+  return journal.totals().bytes + bytes <= 2 * journal.limits().bytes_max;
+}
+
+bool run_store::fails_at_limit(step_number number, const step_request& request,
+                               bool is_shielded) const {
+  const auto limits = journal.limits();
+  const bool is_single = journal.form() == journal_form::single_field;
+  const bool is_kept = is_single || request.arguments.size() <= shown_bytes_max;
+  const auto bytes = journal.spilled_bytes() + request.name.size() + request.type.size() +
+                     request.key.size() + (is_kept ? request.arguments.size() : 0);
+  if (number <= limits.steps_max && journal.has_room(bytes)) return false;
+  const auto total_bytes = journal.totals().bytes + bytes;
+  if (number > (is_single ? 1 : 2) * limits.steps_max) {
     throw handler_failure(error_code::too_large,
                           describe_step(number, request) + " exceeds the limit of " +
-                              std::to_string(steps_max) + " steps; continue with restart()");
+                              std::to_string(limits.steps_max) + " steps; continue with restart()");
   }
-  const auto bytes = request.name.size() + request.type.size() + request.key.size();
-  const bool is_kept =
-      journal.form() == journal_form::single_field || request.arguments.size() <= shown_bytes_max;
-  if (!journal.has_room(journal.spilled_bytes() + bytes +
-                        (is_kept ? request.arguments.size() : 0))) {
+  if (is_single || total_bytes > 2 * limits.bytes_max) {
     throw handler_failure(error_code::too_large,
                           run_is_full(journal, describe_step(number, request)));
   }
-  started_bytes_ += started_step_overhead_bytes + bytes + request.arguments.size();
+  if (is_shielded || request.kind == step_kind::send) return false;
+  return !journal.totals().has_reached_limit || number > limits.steps_max + 1 + spare_steps ||
+         total_bytes > limits.bytes_max + spare_bytes;
+}
+
+void run_store::start_step(const step_request& request, std::int64_t due_ms, bool is_shielded) {
+  const auto number = journal.totals().steps + 1;
+  const bool fails = fails_at_limit(number, request, is_shielded);
+  started_bytes_ += started_step_overhead_bytes + request.name.size() + request.type.size() +
+                    request.key.size() + request.arguments.size();
   journal.append({.kind = record_kind::step,
+                  .flags = is_shielded ? record_flag::shielded : 0,
                   .time_ms = backend.now_ms(),
                   .how = as_how(request.kind),
-                  .number = dispatch(number, request),
+                  .number = fails ? 0 : dispatch(number, request),
                   .ms = due_ms,
                   .name = request.name,
                   .type = request.type,
                   .key = request.key,
                   .value = request.arguments});
+  if (!fails) return;
+  const auto limits = journal.limits();
+  const auto why = "the run has reached its limit of " + std::to_string(limits.steps_max) +
+                   " steps or " + std::to_string(limits.bytes_max) + " bytes; restart it earlier";
+  journal.append({.kind = record_kind::result,
+                  .flags = record_flag::at_limit,
+                  .time_ms = backend.now_ms(),
+                  .step = number,
+                  .how = as_how(step_state::failed),
+                  .value = why});
 }
 
 bool run_store::has_started_enough() const {
@@ -77,12 +115,13 @@ bool run_store::has_started_enough() const {
 }
 
 std::uint64_t run_store::dispatch(step_number number, const step_request& request,
-                                  std::uint32_t rejections) {
+                                  const journal_step& earlier) {
   if (request.kind == step_kind::sleep || request.kind == step_kind::signal) return 0;
   std::string payload(request.arguments);
   if (request.kind == step_kind::effect) {
     // With the request, because a run that is restored from a backup may take another path.
     auto what = std::string(request.name) + '\0' + payload;
+    const auto rejections = earlier.rejections + (earlier.state == step_state::failed ? 1 : 0);
     if (rejections != 0) what += std::to_string(rejections);
     auto key = hex_of_number(derive('k', number, what)) + hex_of_number(derive('l', number, what));
     return backend.keyed_effect(require_in_program(app.find_effect(request.name), request.name),
@@ -91,8 +130,10 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
   auto name = request.name;
   if (request.kind == step_kind::child) {
     name = start_child_name;
-    payload = encode_value(child_message{.parent_type = std::string(definition.name),
+    payload = encode_value(child_message{.id = earlier.id,
+                                         .parent_type = std::string(definition.name),
                                          .parent_key = backend.key(),
+                                         .is_failed = earlier.id != 0,
                                          .payload = raft::bytes(std::move(payload))});
   }
   const auto& to = require_in_program(app.find_actor(request.type), request.type);
@@ -108,11 +149,17 @@ void run_store::repeat_step(step_number number, bool keeps_place) {
   const auto& step = journal.step(number);
   auto request = step.request;
   request.arguments = journal.arguments_of(number);
-  const auto rejections = step.rejections + (step.state == step_state::failed ? 1 : 0);
   journal.append({.kind = record_kind::repeat,
                   .flags = keeps_place ? record_flag::keeps_place : 0,
                   .step = number,
-                  .number = dispatch(number, request, rejections)});
+                  .number = dispatch(number, request, step)});
+  if (is_stopping() && !step.has(record_flag::shielded)) stop_retries(number);
+}
+
+void run_store::stop_retries(step_number number) {
+  const auto& step = journal.step(number);
+  if (step.request.kind != step_kind::effect || !backend.has_level_4()) return;
+  backend.effect({.name = std::string(retry_stop_name)}, std::to_string(step.id));
 }
 
 void run_store::stop_child(const journal_step& child, bool terminates) {

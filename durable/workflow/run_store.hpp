@@ -11,16 +11,31 @@
 
 namespace troupe::durable {
 
+/// The `options` record of a run with cancellation_rule::stop.
+inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
+
+/// Like level_3_message().
+std::string needs_level_4(std::string_view what);
+
 class run_store {
  public:
   explicit run_store(const run_call& call);
 
-  /// Starts a new step, and appends it. Throws handler_failure beyond a limit.
-  void start_step(const step_request& request, std::int64_t due_ms);
+  /// Starts a new step, and appends it. At the journal's limit the step may fail instead. Throws
+  /// handler_failure if it does not fit at all.
+  void start_step(const step_request& request, std::int64_t due_ms, bool is_shielded);
   /// Starts a step again that has not completed. An uncertain effect keeps its key.
   void repeat_step(step_number number, bool keeps_place);
   /// Whether this handler has started so much that the rest must wait for the next.
   [[nodiscard]] bool has_started_enough() const;
+  /// Whether the step's result fits into the journal, with its reserve.
+  [[nodiscard]] bool has_room_for_result(std::size_t bytes) const;
+  /// Whether the run was cancelled under the rule `stop`.
+  [[nodiscard]] bool is_stopping() const {
+    return journal.cancellation().number != 0 && journal.totals().options == stop_options;
+  }
+  /// Of a pending step, if it is an effect. An attempt that is running still reports its outcome.
+  void stop_retries(step_number number);
   void stop_child(const journal_step& child, bool terminates = false);
   void send_to_run(std::string_view type, std::string_view key, std::string_view handler,
                    const child_message& message);
@@ -37,8 +52,11 @@ class run_store {
   durable::journal journal;
 
  private:
+  [[nodiscard]] bool fails_at_limit(step_number number, const step_request& request,
+                                    bool is_shielded) const;
+  /// `earlier` is the step, if it is repeated.
   std::uint64_t dispatch(step_number number, const step_request& request,
-                         std::uint32_t rejections = 0);
+                         const journal_step& earlier = {});
 
   std::size_t started_bytes_ = 0;
 };

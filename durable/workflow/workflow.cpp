@@ -16,6 +16,23 @@ void any_step::read(const durable::type_info& type, void* value) const {
   replay_->read(number_, type, value);
 }
 
+void any_step::add_undo(const durable::type_info* actor, std::string_view key,
+                        const durable::type_info& type, const void* message) const {
+  replay_->undo(number_, actor, key, type, message);
+}
+
+workflow::shield::shield(durable::replay& shielded) : replay(shielded) {
+  replay.enter_shield();
+}
+
+workflow::shield::~shield() {
+  replay.leave_shield();
+}
+
+bool workflow::should_restart() {
+  return replay_.should_restart();
+}
+
 const std::string& workflow::key() const {
   return replay_.key();
 }

@@ -13,7 +13,29 @@
 #include "durable/workflow/run_handlers.hpp"
 #include "troupe/app.hpp"
 
+namespace troupe {
+
+/// What `cancel` does to a run. A workflow chooses it with
+/// `static constexpr auto cancellation = troupe::cancellation_rule::stop;`.
+enum class cancellation_rule : std::uint8_t {
+  interrupt,  ///< the default: one wait for a sleep, a signal or a child throws `cancelled`
+  stop,       ///< steps in flight end, and all later ones throw run_cancelled; needs level 4
+};
+
+}  // namespace troupe
+
 namespace troupe::durable {
+
+template <class W>
+concept has_cancellation_rule =
+    std::is_same_v<std::remove_cv_t<decltype(W::cancellation)>, cancellation_rule>;
+template <class W>
+concept has_constant_cancellation_rule = requires {
+  typename std::integral_constant<cancellation_rule, W::cancellation>;
+};
+template <class W>
+concept stops_on_cancellation = has_cancellation_rule<W> && has_constant_cancellation_rule<W> &&
+                                (W::cancellation == cancellation_rule::stop);
 
 template <class Function>
 struct run_signature {};

@@ -33,6 +33,8 @@ MISTAKES = {
         "struct s {}; FLOW(RUN using signals = troupe::list<s>;)",
     "give this signal a struct of its own":
         "FLOW(RUN using signals = troupe::list<in>;)",
+    "declare `cancellation` as static constexpr":
+        "FLOW(RUN static inline auto cancellation = troupe::cancellation_rule::stop;)",
     "rename this signal":
         "struct cancel { TROUPE_FIELDS(cancel) }; FLOW(RUN using signals = troupe::list<cancel>;)",
     "add a workflow with workflows<...>()":
@@ -42,14 +44,17 @@ MISTAKES = {
     "add this message to the receiver's":
         'OTHER TYPE(RUN) void g(troupe::workflow& w) { w.send<f>("k", s{}); }',
     "pass the input that the child's run() takes":
-        'OTHER TYPE(RUN) void g(troupe::workflow& w) { w.child<f>("k", s{}); }',
+        'OTHER TYPE(RUN) void g(troupe::workflow& w) { w.child<f>("k", s{}).get(); }',
 }
+DISCARDED_STEPS = """TYPE(RUN) void g(troupe::workflow& w) {
+  w.effect(in{}); w.call<f>("k", in{}); w.child<f>("k", in{});
+}"""
 
 
 def main() -> int:
     compiler = sys.argv[1]
     source = PRELUDE + "".join(f"namespace mistake_{i} {{ {code} }}\n"
-                               for i, code in enumerate(MISTAKES.values()))
+                               for i, code in enumerate(MISTAKES.values())) + DISCARDED_STEPS
     no_limit = ["-ferror-limit=0"] if "clang" in compiler else []
     command = [compiler, "-std=c++20", f"-I{ROOT}", "-fdiagnostics-color=never", "-fsyntax-only",
                *no_limit, "-x", "c++", "-"]
@@ -62,6 +67,8 @@ def main() -> int:
         count = sum(f"troupe: {start}" in error for error in errors)
         if count != 1:
             problems.append(f"{count} errors start with: {start}")
+    if len(re.findall(r"warning: ignoring return value", output)) != 3:
+        problems.append("a discarded step gets no warning")
     print("\n".join(problems))
     return 1 if problems else 0
 

@@ -99,8 +99,7 @@ TEST_CASE("resume ends the wait for a child that was deleted, or whose result wa
   using durable::actor_action;
   const auto control = [&](const char* key, actor_action action) {
     c.sim.run_for(1s);
-    const durable::shard_command command = durable::control_command{action, {"scripted", key}};
-    REQUIRE(c.sim.await(c.sim.shard_group(0).propose(durable::encode(command))));
+    REQUIRE(c.control(action, key).empty());
   };
   c.send(job{});
   control("deleted", actor_action::erase);
@@ -218,13 +217,13 @@ TEST_CASE("code that differs from the journal consumes no signal") {
 
 TEST_CASE("a mistake that the compiler cannot see makes the run stuck with advice") {
   const std::vector<std::pair<std::function<void(workflow&)>, std::string>> mistakes{
-      {[](workflow& w) { w.effect(add{}); }, "add effect<add>(handler)"},
+      {[](workflow& w) { w.effect(add{}).get(); }, "add effect<add>(handler)"},
       {[](workflow& w) { w.signal<add>().get(); }, "add it to `using signals"},
       {[](workflow& w) { w.signal<job>().get(); }, "add it to `using signals"},
       {[](workflow& w) { w.send<tally>("", add{}); }, "the receiver's key has 0 bytes"},
       {[](workflow& w) { w.restart(go{}); }, "pass the workflow's input, a job"},
       {[](workflow& w) { w.race(std::vector<step<void>>()); }, "race() got no steps"},
-      {[](workflow& w) { w.effect(echo{std::string(1'000'000, 'x')}); }, "does not fit"},
+      {[](workflow& w) { w.effect(echo{}).undo(add{}); }, "add effect<add>(handler)"},
       {[](workflow& w) { w.effect(echo{"", 2'000'000}).get(); }, "the limit is 1048576"},
       {[](workflow&) { throw 1; }, "the workflow threw"}};
   scripted_cluster c([&](workflow& w, const job& input) -> std::string {
@@ -248,19 +247,20 @@ TEST_CASE("an effect's handler must return the result that its request declares"
   CHECK_THAT(c.start_and_end(), Contains("returns int32, but the request's `result` is string"));
 }
 
-TEST_CASE("a run has at most 1,000 steps") {
-  scripted_cluster c([](workflow& w, const job& input) {
+TEST_CASE("at level 3 a run has at most 1,000 steps") {
+  const auto body = [](workflow& w, const job& input) {
     for (int i = 0; i < input.count; ++i) w.send<tally>("t", add{1});
     return "";
-  });
+  };
+  scripted_cluster c(body, scripted_app(), at_level(3));
   CHECK_THAT(c.start_and_end({"", GENERATE(1001, INT32_MAX)}),
              Contains("stuck: step 1001 (send add to tally/t) exceeds the limit of 1000 steps"));
   CHECK(c.steps(901).steps.size() == 100);
   CHECK_FALSE(c.steps(901).next);
 }
 
-TEST_CASE("results that do not fit make the run stuck, and are not lost") {
-  scripted_cluster c([](workflow& w, const job& input) {
+TEST_CASE("at level 3 results that do not fit make the run stuck, and are not lost") {
+  const auto body = [](workflow& w, const job& input) {
     if (input.count != 0) return std::to_string(input.count);
     const echo large{"", 600'000};
     std::size_t total = 0;
@@ -268,7 +268,8 @@ TEST_CASE("results that do not fit make the run stuck, and are not lost") {
       total += one.get().size();
     }
     w.restart(job{"", static_cast<int>(total)});
-  });
+  };
+  scripted_cluster c(body, scripted_app(), at_level(3));
   CHECK_THAT(c.start_and_end(), Contains("stuck: the result of step") && Contains("does not fit"));
   REQUIRE(c.sim.drain());
   CHECK(c.sim.pending().dead_letters == 0);
@@ -276,11 +277,12 @@ TEST_CASE("results that do not fit make the run stuck, and are not lost") {
   CHECK(c.end() == "completed: 1800000");
 }
 
-TEST_CASE("an input, a signal or a run's result beyond the limit is not stored") {
-  scripted_cluster c([](workflow& w, const job&) {
+TEST_CASE("at level 3 an input, a signal or a run's result beyond the limit is not stored") {
+  const auto body = [](workflow& w, const job&) {
     w.signal<go>().get();
     return std::string(500'000, 'x');
-  });
+  };
+  scripted_cluster c(body, scripted_app(), at_level(3));
   CHECK_THAT(c.rejection_of(job{std::string(1'000'000, 'x')}), Contains("the input does not fit"));
   c.send(job{std::string(600'000, 'x')});
   CHECK_THAT(c.rejection_of(note{std::string(600'000, 'x')}), Contains("524288 bytes together"));
@@ -292,7 +294,7 @@ TEST_CASE("an input, a signal or a run's result beyond the limit is not stored")
 TEST_CASE("restart keeps queued signals and a pending cancellation, and ignores earlier results") {
   scripted_cluster c([](workflow& w, const job& input) -> std::string {
     if (input.count == 0) {
-      w.effect(echo{"old"});
+      static_cast<void>(w.effect(echo{"old"}));
       static_cast<void>(w.sleep(2s));
       w.effect(echo{"gate"}).get();
       w.restart(job{"", 1});

@@ -5,10 +5,12 @@
 #include <catch2/catch.hpp>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "durable/shard/shard.hpp"
 #include "troupe/testing.hpp"
 #include "troupe/workflow.hpp"
 
@@ -47,6 +49,13 @@ struct scripted {
   static std::string run(workflow& w, const job& input) { return body(w, input); }
 };
 
+/// The same workflow with the other rule.
+struct stopping : scripted {
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): a version of the same type
+  TROUPE_NAMED_FIELDS(stopping, "scripted")
+  static constexpr auto cancellation = cancellation_rule::stop;
+};
+
 struct add {
   int amount = 0;
   TROUPE_FIELDS(add, amount)
@@ -60,7 +69,8 @@ struct tally {
   TROUPE_FIELDS(tally, total)
   using api = list<add, launch>;
 
-  outcome<int> on(context& /*c*/, add m) {
+  outcome<int> on(context& c, add m) {
+    if (m.amount == 13 && c.version() < 2) throw std::logic_error("unlucky");
     if (m.amount < 0) return reject("negative");
     return total += m.amount;
   }
@@ -77,19 +87,44 @@ struct send_at_exit {
   ~send_at_exit() { w.send<tally>(key, add{1}); }
 };
 
-inline app scripted_app(const app_options& options = {}) {
+template <class Workflow = scripted>
+app scripted_app(const app_options& options = {}) {
   return app("jobs", options)
       .actors<tally>()
-      .workflows<scripted>()
-      .effect<echo>(
+      .workflows<Workflow>()
+      .template effect<echo>(
           [](const echo&, const attempt&) { return std::string(); },
           {.retry_delay_min = 200ms, .retry_delay_max = 200ms, .retry_period = 10s});
+}
+
+/// Applies each entry at the level that the variable has then.
+struct shard_at_level : durable::shard {
+  using shard::shard;
+  reply apply(const command& entry, state_batch& batch) override {
+    auto lowered = entry;
+    lowered.level = level;
+    return shard::apply(lowered, batch);
+  }
+  static inline feature_level level = feature_level::level_4;
+};
+
+inline testing::simulation_options at_level(int level, int nodes = 3) {
+  shard_at_level::level = static_cast<feature_level>(level);
+  return {.nodes = nodes, .make_shard = [](const auto& defined, const auto& on_commit, auto index) {
+            return std::make_shared<shard_at_level>(defined, on_commit, durable::shard_limits{},
+                                                    index);
+          }};
+}
+
+/// Repeats the test, because each level has its own form of the journal.
+inline testing::simulation_options at_both_levels() {
+  return at_level(GENERATE(3, 4));
 }
 
 /// The echo of "declined" is rejected, and that of "permanent" throws a permanent_error.
 struct scripted_cluster {
   explicit scripted_cluster(script body, const app& tested = scripted_app(),
-                            const testing::simulation_options& options = {})
+                            const testing::simulation_options& options = at_both_levels())
       : sim(tested, options) {
     scripted::body = std::move(body);
     sim.stub<echo>([this](const echo& e, const attempt&) -> outcome<std::string> {
@@ -128,6 +163,18 @@ struct scripted_cluster {
   std::string start_and_end(const job& input = {}) {
     send(input);
     return end();
+  }
+  /// The texts of the echoes that were attempted, in the order of their first attempts.
+  std::string echoes() {
+    std::string texts;
+    for (const auto& one : sim.effects<echo>()) texts += one.request.text + ' ';
+    return texts;
+  }
+  /// An operator's command. Returns its error.
+  std::string control(durable::actor_action action, const std::string& key = "r") {
+    const durable::shard_command command = durable::control_command{action, {"scripted", key}};
+    const auto done = sim.await(sim.shard_group(0).propose(durable::encode(command)));
+    return done ? "" : done.error().message;
   }
   int total() { return sim.call(sim.ref<tally>("t"), add{}).value(); }
 

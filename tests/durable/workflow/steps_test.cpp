@@ -192,9 +192,9 @@ TEST_CASE("cancellation passes to children, except to those that compensate") {
   scripted_cluster c([](workflow& w, const job& input) -> std::string {
     if (input.count == 1) return w.signal<go>().get_for(5s) ? "signalled" : "slept";
     const auto before = w.child<scripted>("before", job{"", 1});
-    w.child<scripted>("stranger", job{"", 1});  // fails, so that run is no child
+    static_cast<void>(w.child<scripted>("stranger", job{"", 1}));  // fails, so it is no child
     w.effect(echo{"slow"}).get();
-    w.child<scripted>("pending", job{"", 1});
+    static_cast<void>(w.child<scripted>("pending", job{"", 1}));
     try {
       return before.get();
     } catch (const cancelled&) {

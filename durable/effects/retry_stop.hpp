@@ -1,0 +1,14 @@
+// retry_stop: the built-in effect that ends another effect's retries. From level 4.
+//
+// Only a shard's leader knows whether an attempt is running, so a handler cannot end the retries
+// itself without losing that attempt's outcome. It starts this effect, whose request is the other's
+// ID in decimal. The leader gives the other no further attempt, and ends this one after it.
+#pragma once
+
+#include <string_view>
+
+namespace troupe::durable {
+
+inline constexpr std::string_view retry_stop_name = "troupe_stop_retries";
+
+}  // namespace troupe::durable

@@ -1,0 +1,105 @@
+// The parts of a replay that stop a cancelled function, and run its undo steps.
+#include <algorithm>
+#include <array>
+#include <ranges>
+#include <utility>
+
+#include "durable/workflow/replay.hpp"
+#include "troupe/workflow.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+/// A function that catches this many does not mean to stop.
+constexpr std::size_t cancellation_errors_max = 100;
+
+bool does_work(step_kind kind) {
+  return kind == step_kind::call || kind == step_kind::effect || kind == step_kind::child;
+}
+
+}  // namespace
+
+pass_result replay::cancelled_pass() {
+  return {.how = pass_result::end::failed, .text = run_cancelled().what()};
+}
+
+// ---- cancellation ------------------------------------------------------------------------------
+
+/// The steps that were recorded before the cancellation are the same in each pass.
+bool replay::refuses_steps() const {
+  return store_.is_stopping() && shields_ == 0 &&
+         uses_.size() >= journal_.totals().steps_before_cancellation;
+}
+
+bool replay::outlasts_cancellation(step_number number) const {
+  if (number == 0) return false;
+  const auto& use = uses_[number - 1];
+  if (shields_ != 0 || use.is_shielded || use.is_returned) return true;
+  const auto kind = journal_.step(number).request.kind;
+  return does_work(kind) && (kind != step_kind::child || store_.is_stopping());
+}
+
+bool replay::is_interruptible(std::span<const step_number> steps) const {
+  return !has_thrown_cancelled_ &&
+         std::ranges::none_of(steps, [&](auto number) { return outlasts_cancellation(number); });
+}
+
+bool replay::is_ended_by_cancellation(step_number number) const {
+  const auto& recorded = journal_.step(number);
+  return store_.is_stopping() && !uses_[number - 1].is_shielded &&
+         recorded.state == step_state::uncertain &&
+         recorded.ended.number > journal_.cancellation().number;
+}
+
+void replay::see_cancellation() {
+  if (store_.is_stopping()) {
+    std::vector<step_number> in_flight;
+    for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+      if (number > uses_.size() || uses_[number - 1].is_shielded) continue;
+      if (does_work(journal_.step(number).request.kind)) in_flight.push_back(number);
+    }
+    if (!in_flight.empty()) end_pass({.awaited = std::move(in_flight)});
+  }
+  has_thrown_cancelled_ = true;
+  has_unseen_refusal_ = false;
+  consume(journal_.cancellation());
+}
+
+void replay::throw_cancellation() {
+  is_throwing_ = true;
+  if (!store_.is_stopping()) throw cancelled();
+  if (++cancellation_errors_ > cancellation_errors_max) end_pass(cancelled_pass());
+  throw run_cancelled();
+}
+
+// ---- undo steps --------------------------------------------------------------------------------
+
+pass_result replay::undo_steps(pass_result ended) {
+  const auto why = ended.how == pass_result::end::failed ? ended.text : cancelled_pass().text;
+  std::string failures;
+  shields_ = 1;
+  for (const auto& undo : undos_ | std::views::reverse) {
+    if (undo.undone > uses_.size()) continue;  // a destructor's step that has not started
+    const auto& undone = journal_.step(undo.undone);
+    if (!does_work(undone.request.kind) && !uses_[undo.undone - 1].is_returned) continue;
+    const bool is_new = uses_.size() >= recorded_steps_;
+    if (is_new && undone.state == step_state::pending) store_.stop_retries(undo.undone);
+    wait(std::array{undo.undone});
+    // It may be pending again after `resume`.
+    if (undone.state == step_state::pending) end_pass({.awaited = {undo.undone}});
+    if (undone.state == step_state::failed) continue;
+    const auto number = start([&] { return repeat_or_start(undo.request); });
+    wait(std::array{number});
+    try {
+      read(number, type_of<void>(), nullptr);
+    } catch (const step_failed& e) {
+      if (journal_.step(number).has(record_flag::threw)) throw;
+      failures += "; " + describe_step(number, undo.request) + " failed: " + e.what();
+    }
+  }
+  if (failures.empty()) return ended;
+  return {.how = pass_result::end::failed, .text = why + failures};
+}
+
+}  // namespace troupe::durable
