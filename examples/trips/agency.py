@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A mock travel agency on loopback: agency.py [PORT]. It keeps its records in memory.
 
-    POST /reserve  trip, what   returns a booking; no hotel is free if the trip starts with "full"
-    POST /release  booking
+    POST /reserve  trip, what   no hotel is free if the trip starts with "full"
+    POST /release  trip, what   also refunds the "payment", and refuses one that arrives later
     POST /charge   trip, cents  declines an amount that ends in 99
     GET  /                      the bookings and charges of each trip, as JSON
 
@@ -25,8 +25,8 @@ class Agency(ThreadingHTTPServer):
         super().__init__(address, Handler)
         self.lock = threading.Lock()
         self.responses: dict[str, Response] = {}
-        self.bookings: dict[str, tuple[str, str]] = {}
-        self.charges: list[tuple[str, str]] = []
+        self.bookings: list[tuple[str, str, str]] = []  # the trip, what it is, and its text
+        self.released: set[tuple[str, str]] = set()
 
     def post(self, key: str, path: str, form: dict[str, str]) -> Response:
         with self.lock:
@@ -39,24 +39,28 @@ class Agency(ThreadingHTTPServer):
             case "/reserve", {"trip": trip, "what": what}:
                 if what == "hotel" and trip.startswith("full"):
                     return 422, "sold out"
-                booking = f"{what}-{len(self.responses) + 1}"
-                self.bookings[booking] = (trip, what)
-                return 200, booking
-            case "/release", {"booking": booking}:
-                self.bookings.pop(booking, None)
+                return self._book(trip, what, what)
+            case "/release", {"trip": trip, "what": what}:
+                self.released.add((trip, what))
                 return 200, ""
             case "/charge", {"trip": trip, "cents": cents}:
                 if cents.endswith("99"):
                     return 422, "declined"
-                self.charges.append((trip, f"{cents} cents"))
-                return 200, ""
+                return self._book(trip, "payment", f"{cents} cents")
         return 400, "unknown path or missing field"
+
+    def _book(self, trip: str, what: str, text: str) -> Response:
+        if (trip, what) in self.released:
+            return 422, "released"
+        self.bookings.append((trip, what, text))
+        return 200, ""
 
     def records(self) -> dict[str, list[str]]:
         trips: dict[str, list[str]] = {}
         with self.lock:
-            for trip, item in [*self.bookings.values(), *self.charges]:
-                trips.setdefault(trip, []).append(item)
+            for trip, what, text in self.bookings:
+                if (trip, what) not in self.released:
+                    trips.setdefault(trip, []).append(text)
         return trips
 
 

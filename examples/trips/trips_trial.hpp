@@ -8,18 +8,19 @@
 #include "booking.hpp"
 
 inline void try_trips(troupe::testing::trial& t) {
-  // A model of the agency. Like the real one, it ignores a key that it has seen.
-  std::set<std::string> seen;
-  std::map<std::string, std::string> held;  // the trip of each reservation
-  std::map<std::string, int> charges;       // how often each trip was charged
+  // A model of the agency. Like the real one, it ignores a key that it has seen, and a release also
+  // holds for a request that it has overtaken.
+  using item = std::pair<std::string, std::string>;  // the trip, and what it is
+  std::map<item, std::set<std::string>> booked;      // with the keys of the attempts
+  std::set<item> released;
   t.stub<reserve>([&](const reserve& r, const troupe::attempt& a) {
-    if (seen.insert(a.key).second) held[a.key] = r.trip;
-    return a.key;
+    booked[{r.trip, r.what}].insert(a.key);
   });
-  t.stub<release>([&](const release& r, const troupe::attempt&) { held.erase(r.booking); });
   t.stub<charge>([&](const charge& c, const troupe::attempt& a) {
-    if (seen.insert(a.key).second) ++charges[c.trip];
+    booked[{c.trip, "payment"}].insert(a.key);
   });
+  t.stub<release>(
+      [&](const release& r, const troupe::attempt&) { released.emplace(r.trip, r.what); });
   t.may_fail<reserve>();
   t.may_fail<charge>();
 
@@ -30,11 +31,13 @@ inline void try_trips(troupe::testing::trial& t) {
 
   t.run();
 
-  std::map<std::string, int> reservations;
-  for (const auto& [id, key] : held) ++reservations[key];
+  for (const auto& one : released) booked.erase(one);
   for (const auto& key : keys) {
     const bool is_booked = t.call<booking>(key, troupe::workflow::status{})->result == "booked";
-    t.check("reserved only if booked", reservations[key] == (is_booked ? 2 : 0), key);
-    t.check("charged once if booked", charges[key] == (is_booked ? 1 : 0), key);
+    const auto is_right = [&](const char* what) {
+      return booked[{key, what}].size() == (is_booked ? 1U : 0U);
+    };
+    t.check("reserved only if booked", is_right("flight") && is_right("hotel"), key);
+    t.check("charged once if booked", is_right("payment"), key);
   }
 }

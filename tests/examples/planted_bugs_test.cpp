@@ -59,22 +59,16 @@ namespace early_return {
 struct booking : ::booking {
   TROUPE_FIELDS(booking)
   static std::string run(troupe::workflow& w, const trip& t) {
-    std::vector<std::string> made;
-    try {
-      for (const char* what : {"flight", "hotel"}) {
-        made.push_back(w.effect(reserve{what, w.key()}).get());
-      }
-      if (t.cents > 100'000) {
-        const auto answer = w.signal<approve>().get_for(48h);
-        if (!answer) return "undone";  // the bug
-        if (!answer->ok) throw troupe::step_failed("not approved");
-      }
-      w.effect(charge{w.key(), t.cents}).get();
-      return "booked";
-    } catch (const troupe::step_failed&) {
-      for (const auto& b : made) w.effect(release{b}).get();
-      return "undone";
+    for (const char* what : {"flight", "hotel"}) {
+      w.effect(reserve{what, w.key()}).undo(release{what, w.key()}).get();
     }
+    if (t.cents > 100'000) {
+      const auto answer = w.signal<approve>().get_for(48h);
+      if (!answer) return "undone";  // the bug: a run that completes undoes nothing
+      if (!answer->ok) throw troupe::step_failed("not approved");
+    }
+    w.effect(charge{w.key(), t.cents}).undo(release{"payment", w.key()}).get();
+    return "booked";
   }
 };
 }  // namespace early_return
@@ -83,19 +77,14 @@ namespace abandoned_effect {
 struct booking : ::booking {
   TROUPE_FIELDS(booking)
   static std::string run(troupe::workflow& w, const trip& t) {
-    std::vector<std::string> made;
-    try {
-      for (const char* what : {"flight", "hotel"}) {
-        const auto reserved = w.effect(reserve{what, w.key()}).get_for(5min);
-        if (!reserved) throw troupe::step_failed("too slow");  // the bug: it may still succeed
-        made.push_back(*reserved);
-      }
-      w.effect(charge{w.key(), t.cents}).get();
-      return "booked";
-    } catch (const troupe::step_failed&) {
-      for (const auto& b : made) w.effect(release{b}).get();
-      return "undone";
+    for (const char* what : {"flight", "hotel"}) {
+      const auto reserved = w.effect(reserve{what, w.key()});
+      // The bug: it may still succeed.
+      if (!reserved.get_for(5min)) throw troupe::step_failed("too slow");
+      reserved.undo(release{what, w.key()});
     }
+    w.effect(charge{w.key(), t.cents}).undo(release{"payment", w.key()}).get();
+    return "booked";
   }
 };
 }  // namespace abandoned_effect
@@ -104,19 +93,14 @@ namespace own_retry {
 struct booking : ::booking {
   TROUPE_FIELDS(booking)
   static std::string run(troupe::workflow& w, const trip& t) {
-    std::vector<std::string> made;
-    try {
-      for (const char* what : {"flight", "hotel"}) {
-        made.push_back(w.effect(reserve{what, w.key()}).get());
-      }
-      if (!w.effect(charge{w.key(), t.cents}).get_for(1min)) {
-        w.effect(charge{w.key(), t.cents}).get();  // the bug: a new effect has a new key
-      }
-      return "booked";
-    } catch (const troupe::step_failed&) {
-      for (const auto& b : made) w.effect(release{b}).get();
-      return "undone";
+    for (const char* what : {"flight", "hotel"}) {
+      w.effect(reserve{what, w.key()}).undo(release{what, w.key()}).get();
     }
+    const auto pay = [&] {
+      return w.effect(charge{w.key(), t.cents}).undo(release{"payment", w.key()});
+    };
+    if (!pay().get_for(1min)) pay().get();  // the bug: a new effect has a new key
+    return "booked";
   }
 };
 }  // namespace own_retry

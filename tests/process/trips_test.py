@@ -24,15 +24,15 @@ class Kind(NamedTuple):
     name: str
     cents: int
     decision: tuple | None
-    result: str
+    result: str  # or the error
 
 
 KINDS = [Kind("cheap", 500, None, "booked"),
          Kind("approved", 250_000, ("approve", {"ok": True}), "booked"),
-         Kind("refused", 250_000, ("approve", {"ok": False}), "undone"),
-         Kind("cancelled", 250_000, ("cancel", {}), "undone"),
-         Kind("declined", 499, None, "undone"),
-         Kind("full", 500, None, "undone"),
+         Kind("refused", 250_000, ("approve", {"ok": False}), "not approved"),
+         Kind("cancelled", 250_000, ("cancel", {}), "the run was cancelled"),
+         Kind("declined", 499, None, "declined"),
+         Kind("full", 500, None, "sold out"),
          Kind("at-limit", 100_000, None, "booked")]
 
 
@@ -183,14 +183,16 @@ class TripsTest(unittest.TestCase):
         records = self.agency.records()
         for trip, status in statuses.items():
             kind = self.trips[trip]
-            self.assertEqual((status["phase"], status["result"]), ("completed", kind.result), trip)
+            phase = "completed" if kind.result == "booked" else "failed"
+            self.assertEqual((status["phase"], status["result"] or status["error"]),
+                             (phase, kind.result), trip)
             booked = ["car"] * (status["version"] == 2) + ["flight", "hotel", f"{kind.cents} cents"]
             self.assertEqual(records.pop(trip, []), booked if kind.result == "booked" else [], trip)
         self.assertEqual(records, {})
-        ends = collections.Counter((each["version"], each["result"]) for each in statuses.values())
+        ends = collections.Counter((each["version"], each["phase"]) for each in statuses.values())
         self.assertEqual(len(ends), 4, ends)
         repeats = self.agency.requests - len(self.agency.attempts)
-        print(f"      by version and result: {dict(ends)}; {repeats} repeated requests")
+        print(f"      by version and phase: {dict(ends)}; {repeats} repeated requests")
 
 
 if __name__ == "__main__":

@@ -9,13 +9,11 @@ namespace v2 {
 struct booking {
   TROUPE_FIELDS(booking)
   using signals = troupe::list<approve>;
+  static constexpr auto cancellation = troupe::cancellation_rule::stop;
 
   static std::string run(troupe::workflow& w, const trip& t) {
-    if (w.version() < 2) return ::booking::run(w, t);
-    const auto car = w.effect(reserve{"car", w.key()}).get();
-    auto result = ::booking::run(w, t);
-    if (result != "booked") w.effect(release{car}).get();
-    return result;
+    if (w.version() >= 2) w.effect(reserve{"car", w.key()}).undo(release{"car", w.key()}).get();
+    return ::booking::run(w, t);
   }
 };
 
