@@ -94,9 +94,8 @@ class SetAsideTest(unittest.TestCase):
     BAD_KEY = "bad; $(key)"
     BAD_HANDLER = "handler risky_add of actor counter/bad%3B%20%24%28key%29 of app first"
 
-    def start(self, size, *environment, flags=()):
-        flags = [*TAKES_NO_SHARE, "--threads", "1", *flags]
-        self.cluster = self.enterContext(Cluster(size, flags))
+    def start(self, size, *environment):
+        self.cluster = self.enterContext(Cluster(size, [*TAKES_NO_SHARE, "--threads", "1"]))
         self.nodes = self.cluster.nodes
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
         for node in self.nodes:
@@ -206,12 +205,12 @@ class SetAsideTest(unittest.TestCase):
         self.nodes[2].start()
         self.assert_equal_replicas()
 
-    def test_at_level_3_a_workflow_that_loops_or_terminates_costs_only_its_run(self):
-        self.start(1, "APP_IS_SHARDED=1", flags=["--level-max", "3"])
+    def test_a_workflow_that_loops_or_terminates_costs_only_its_run(self):
+        self.start(1, "APP_IS_SHARDED=1")
         node, = self.nodes
         self.assertEqual(add(node, "second", "before"), 1)
         for kind, key in ("stuck", "loops"), ("suspended", "terminates"):
-            self.provoke("second", "task", key, "start", waits_in_destructor=key == "terminates")
+            self.provoke("second", "task", key, "start", terminates=key == "terminates")
 
             def is_reported(wanted=kind):
                 if not node.is_running():

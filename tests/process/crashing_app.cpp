@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <exception>
 #include <filesystem>
 #include <iostream>
 #include <thread>
@@ -94,8 +95,8 @@ struct counter {
 };
 
 struct job {
-  bool waits_in_destructor = false;
-  TROUPE_FIELDS(job, waits_in_destructor)
+  bool terminates = false;
+  TROUPE_FIELDS(job, terminates)
 };
 
 struct work {
@@ -106,24 +107,10 @@ struct work {
 struct task {
   TROUPE_FIELDS(task)
 
-  struct guard {
-    troupe::workflow& w;
-    ~guard() { w.effect(work{}).get(); }  // NOLINT(bugprone-exception-escape): the mistake
-  };
-
   static void run(troupe::workflow& w, const job& given) {
     w.effect(work{}).get();
-    if (given.waits_in_destructor) {
-      const guard held{w};
-      return w.effect(work{}).get();
-    }
-    for (;;) {
-      try {
-        return w.effect(work{}).get();
-      } catch (...) {
-        w.log("trying again");
-      }
-    }
+    if (given.terminates) std::terminate();
+    for (;;) static_cast<void>(w.random());
   }
 };
 
