@@ -8,6 +8,7 @@ void count_commit(app_counters& counters, const shard_status& before,
   counters.dead_letters_dropped += summary.dead_letters_dropped;
   // A restored state brings its own number of gaps.
   if (!summary.is_reloaded) counters.channel_gaps += summary.status.gaps - before.gaps;
+  for (const auto& ended : summary.ended_runs) ++counters.ended_runs[{ended.type, ended.phase}];
   for (const auto& handled : summary.handlers) {
     auto& runs = counters.handlers[{handled.actor.type, handled.name}];
     switch (handled.how) {
@@ -50,6 +51,7 @@ void add_counters(app_counters& total, const app_counters& more) {
   add_runs(total.handlers, more.handlers);
   add_runs(total.effects, more.effects);
   for (const auto& [name, count] : more.overdue_attempts) total.overdue_attempts[name] += count;
+  for (const auto& [kind, count] : more.ended_runs) total.ended_runs[kind] += count;
   for (const auto delay : {&app_counters::timer_delay, &app_counters::message_delay}) {
     (total.*delay).count += (more.*delay).count;
     (total.*delay).total_ms += (more.*delay).total_ms;

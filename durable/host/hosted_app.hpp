@@ -51,6 +51,7 @@ struct app_counters {
   std::uint64_t channel_gaps = 0;
   /// By effect: the attempts on this node that have passed their deadline, whatever their result.
   std::map<std::string, std::uint64_t> overdue_attempts{};
+  std::map<std::pair<std::string, std::string>, std::uint64_t> ended_runs{};  ///< by type and phase
 };
 
 /// This node's part of an app.

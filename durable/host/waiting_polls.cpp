@@ -167,7 +167,9 @@ void waiting_polls::committed(const commit_summary& summary) {
   for (const auto& handled : summary.handlers) {
     const auto found = handled.has_changed ? by_actor_.find(handled.actor) : by_actor_.end();
     if (found == by_actor_.end()) continue;
-    for (const auto& p : found->second) mark_changed(p);
+    for (const auto& p : found->second) {
+      if (!handled.is_quiet || p->query.revision) mark_changed(p);
+    }
   }
   const bool is_due = has_queue();
   lock.unlock();

@@ -243,6 +243,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   uncommitted_.dead_letters_added += w.summary.dead_letters_added;
   uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
   if (on_commit_) {
+    std::ranges::move(w.summary.ended_runs, std::back_inserter(uncommitted_.ended_runs));
     std::ranges::move(w.summary.paused, std::back_inserter(uncommitted_.paused));
     std::move(w.summary.handlers.begin(), w.summary.handlers.end(),
               std::back_inserter(uncommitted_.handlers));

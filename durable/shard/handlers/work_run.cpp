@@ -118,7 +118,9 @@ void work_run::conclude(handler_run& run, const run_result& result, handler_repo
   report.log = run.take_log();
   report.elapsed_ms = elapsed_ms_;
   if (result.how == handler_report::result::returned) {
+    const auto next_event = w_.record.cursor.event;
     report.has_changed = run.commit(w_, messages_);
+    report.is_quiet = w_.record.cursor.event == next_event;
     report.warning = run.warning();
     written_bytes_ += run.written_bytes() + result.response.size();
     for (const auto id : run.cancelled()) {

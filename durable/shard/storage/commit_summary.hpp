@@ -30,6 +30,13 @@ struct handler_report {
   /// From context::log(), also if the handler failed. Bounded, and without control characters.
   std::vector<std::string> log{};
   std::uint64_t elapsed_ms = 0;  ///< on this machine; 0 without shard::set_handler_clock()
+  bool is_quiet = false;         ///< it published no event, so only polls of the revision wake
+};
+
+/// A workflow's run has completed or failed.
+struct ended_run {
+  std::string type{};
+  std::string phase{};
 };
 
 /// A worker's turn has committed or was stale, or items have left the inbox without one.
@@ -73,6 +80,7 @@ struct commit_summary {
   std::vector<backlog> paused{};  ///< the actors that the shard itself has paused
   served_version version{};
   turn_summary turns{};
+  std::vector<ended_run> ended_runs{};
 };
 
 }  // namespace troupe::durable

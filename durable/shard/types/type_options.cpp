@@ -7,8 +7,12 @@
 #include "codec/checksum.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/types/indexed_fields.hpp"
+#include "durable/shard/types/stored_run.hpp"
+#include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/run_handlers.hpp"
 
 namespace troupe::durable {
 
@@ -64,8 +68,9 @@ void count_run(shard_status& status, const actor_record& record, bool is_added) 
 }
 
 /// `state` is empty if the actor is no run of a workflow.
-void update_run(shard_write& w, const schema& active, const schema_actor& type,
-                actor_record& record, std::string_view state) {
+void update_run(shard_write& w, const schema& active, const std::string& name,
+                const schema_actor& type, actor_record& record, std::string_view state) {
+  const bool may_end = record.run != counted_run::none || record.revision == 0;
   count_run(w.record.status, record, false);
   record.run = counted_run::none;
   record.run_version = 0;
@@ -73,6 +78,9 @@ void update_run(shard_write& w, const schema& active, const schema_actor& type,
   constexpr std::array<std::string_view, 2> names{"phase", "version"};
   const auto values = field_values(active, type, names, state);
   const auto phase = decode_value<std::string>(values[0]);
+  if (may_end && phase && run_phase::is_final(*phase)) {
+    w.summary.ended_runs.push_back({name, *phase});
+  }
   if (!phase || (*phase != "running" && *phase != "stuck")) return;
   const auto version = decode_value<std::uint32_t>(values[1]);
   record.run = *phase == "stuck" ? counted_run::stuck : counted_run::running;
@@ -119,6 +127,11 @@ void adopt_type(shard_write& w, const schema& active, const std::string& name,
   type_options after{
       {}, std::min(type.expiry_ms, calendar_ms_max), type.is_workflow, before.fill_from};
   bool is_changed = after.expiry_ms != before.expiry_ms || after.is_workflow != before.is_workflow;
+  if (type.is_workflow && w.mode.has_level_4) {
+    after.retention_ms = active.workflow_retention_ms;
+    // A run handles a longer retention itself, when its timer fires.
+    is_changed = is_changed || before.retention_ms == 0 || after.retention_ms < before.retention_ms;
+  }
   for (const auto& field : type.indexes) {
     if (after.indexes.size() == actor_indexes_max || !indexable_field(active, type, field)) {
       continue;
@@ -133,6 +146,21 @@ void adopt_type(shard_write& w, const schema& active, const std::string& name,
   if (is_changed) has_actors_of(w.batch, name) ? void(after.fill_from = "") : end_fill(after);
   w.record.is_filling = w.record.is_filling || after.fill_from;
   w.batch.put(options_key(name), encode_fields(after));
+}
+
+/// Moves the timer that deletes a finished run, if it is later than the retention allows.
+void shorten_retention(shard_write& w, const actor_address& run, std::string_view state,
+                       std::uint64_t retention_ms) {
+  const auto facts = read_stored_run(state);
+  if (!facts.ended_ms) return;
+  const auto timer = find_timer(w.batch, run, facts.is_live ? live_prefix : wake_timer);
+  // Not in the past, so that a timer that already waits in the inbox stays where it is.
+  const auto due_ms = std::max(*facts.ended_ms + retention_ms, w.now_ms());
+  if (!timer || timer->time_ms <= due_ms) return;
+  auto moved = *timer;
+  moved.time_ms = due_ms;
+  remove_timer(w, *timer);
+  add_timer(w, moved);
 }
 
 /// One bounded step.
@@ -154,6 +182,7 @@ void fill_type(shard_write& w, const schema& active, const std::string& name,
     auto record = decode_row<actor_record>(value);
     update_derived(w, active, unfilled, actor, record, {}, record.state);
     if (const auto row = encode_fields(record); row != value) w.batch.put(key, row);
+    if (options.retention_ms != 0) shorten_retention(w, actor, record.state, options.retention_ms);
     return true;
   });
   if (!options.fill_from) end_fill(options);
@@ -231,7 +260,7 @@ void update_derived(shard_write& w, const schema& active, const type_options& op
   if (type == active.actors.end()) return;
   update_indexes(w, active, type->second, options.indexes, actor.key, old_state, new_state);
   update_idle_check(w, new_state.empty() ? 0 : options.expiry_ms, actor, record);
-  update_run(w, active, type->second, record, options.is_workflow ? new_state : "");
+  update_run(w, active, actor.type, type->second, record, options.is_workflow ? new_state : "");
 }
 
 std::vector<actor_address> take_idle_actors(shard_write& w) {

@@ -1,7 +1,7 @@
 // type_options: keeps what the stored schema's options derive from each actor: its index rows, its
-// row in the idle index, and the counts of workflow runs (docs/specification/actor-format.md). It
-// also sends start messages. Independent of handlers and of the program's own schema. Needs level
-// 3.
+// row in the idle index, the counts of workflow runs, and when finished runs are deleted
+// (docs/specification/actor-format.md). It also sends start messages. Independent of handlers and
+// of the program's own schema. Needs level 3.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +28,7 @@ struct type_options {
   bool is_workflow = false;
   /// The actors from this key on may have been stored under earlier options.
   std::optional<std::string> fill_from{};
+  std::uint64_t retention_ms = 0;  ///< of a workflow's finished runs; 0 below level 4
 };
 
 void fields(auto& f, codec::is<field_index> auto& m) {
@@ -41,6 +42,7 @@ void fields(auto& f, codec::is<type_options> auto& m) {
   f("expiry_ms", m.expiry_ms);
   f("is_workflow", m.is_workflow);
   f("fill_from", m.fill_from, codec::as::optional{codec::as::plain{}});
+  if (final_part(f, m.retention_ms != 0)) f("retention_ms", m.retention_ms);
 }
 
 /// Whether the schema has an option that needs level 3.

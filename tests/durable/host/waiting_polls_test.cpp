@@ -72,6 +72,21 @@ TEST_CASE("a poll repeats its query from the last cursor when its own actor chan
   CHECK(r.polls->size() == 0);
 }
 
+TEST_CASE("a change without an event wakes only a poll of the revision") {
+  rig r;
+  r.add("a");
+  r.reply();
+  r.polls->add({.actor = {"t", "b"}, .revision = 0, .wait_ms = 5'000}, 100'000, 1, [](auto) {});
+  r.reply();
+  for (const auto* key : {"a", "b"}) {
+    r.polls->committed(
+        {.handlers = {{.actor = {"t", key}, .has_changed = true, .is_quiet = true}}});
+  }
+  r.polls->run(2);
+  REQUIRE(r.queries.size() == 1);
+  CHECK(r.queries.front().first.actor.key == "b");
+}
+
 TEST_CASE("polls with the same query share one, but none that was sent before they came") {
   rig r;
   r.add("a");
