@@ -47,6 +47,7 @@ python_checks() {
   sdk_check "python: three ways to install" . python3 tests/sdk/install_test.py
   python_tests python
   sdk_check "python: bank" . "$SDK_BIN/python" tests/sdk/bank_test.py
+  sdk_check "python: operations" . "$SDK_BIN/python" tests/sdk/operations_test.py
 }
 
 build_typescript_sdk() { npm ci --ignore-scripts --no-audit --no-fund && npm run build; }

@@ -106,8 +106,13 @@ bool has_paused_actors(const troupe::response& received) {
 
 void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
                       const query_options& options, completion done) {
-  const auto merge = [limit = query.limit](auto& total, auto more) {
-    durable::merge_pages(total, std::move(more), limit);
+  query_all_shards(app, query, options, query.limit, std::move(done));
+}
+
+void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
+                      const query_options& options, std::uint32_t total_limit, completion done) {
+  const auto merge = [total_limit](auto& total, auto more) {
+    durable::merge_pages(total, std::move(more), total_limit);
   };
   gather_queries<durable::actors_reply>(app, query, options, merge, std::move(done));
 }

@@ -14,6 +14,9 @@ namespace troupe::http {
 /// Reply: actors_reply.
 void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
                       const query_options& options, completion done);
+/// The same, for a page of up to `total_limit` keys, of which each shard gives up to `query.limit`.
+void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
+                      const query_options& options, std::uint32_t total_limit, completion done);
 /// For effects_query and dead_letters_query. Reply: work_reply.
 void query_all_shards(durable::hosted_app& app, const durable::shard_query& query,
                       std::uint32_t limit, const query_options& options, completion done);

@@ -7,6 +7,7 @@
 #include "durable/trace_link.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "http/access/guard.hpp"
+#include "http/actors/run_wait.hpp"
 #include "http/wire/on_strand.hpp"
 #include "http/wire/request_trace.hpp"
 
@@ -21,6 +22,7 @@ constexpr std::string_view unsent_response =
 struct called_handler {
   std::shared_ptr<const durable::schema> active;
   const durable::schema_handler* described;
+  std::optional<std::chrono::seconds> wait{};  ///< that the response confirms
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
@@ -43,6 +45,9 @@ struct called_handler {
       out = answer_of(500, "too_large", std::string(unsent_response) + text.error().message);
     }
     out->headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
+    if (wait) {
+      out->headers.emplace_back("Preference-Applied", "wait=" + std::to_string(wait->count()));
+    }
     return out;
   }
 
@@ -81,7 +86,8 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
     const auto active = app->active_schema(app->shard_of(actor));
     const auto newest = durable::find_public_handler(*active, actor.type, name);
     const bool is_newer = newest && active->version > called.active->version;
-    respond_to_call(call, is_newer ? called_handler{active, *newest} : called, form)(std::move(r));
+    respond_to_call(call, is_newer ? called_handler{active, *newest, called.wait} : called,
+                    form)(std::move(r));
   };
   return [app, shard = app->shard_of(path.actor), timeout = schema_timeout(call->request()),
           respond = std::move(respond)](result r) {
@@ -91,12 +97,21 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
 }
 
 void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
-                      const called_handler& called, std::string message) {
+                      called_handler called, std::string message, const guard& door) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  app->query(app->shard_of(path.actor),
-             durable::actor_query{path.actor, path.name, std::move(message), call->user()},
-             given->options, respond_to_call(call, called, given->form));
+  durable::actor_query query{path.actor, path.name, std::move(message), call->user()};
+  if (path.name == "status" && called.active->actors.at(path.actor.type).is_workflow) {
+    const auto wait = read_run_wait(call->request());
+    if (!wait) return call->respond(wait.error());
+    called.wait = *wait;
+  }
+  if (!called.wait) {
+    return app->query(app->shard_of(path.actor), query, given->options,
+                      respond_to_call(call, called, given->form));
+  }
+  wait_for_run(call, app, std::move(query), given->options, *called.wait, door,
+               respond_by_newest_schema(call, app, path, called, given->form));
 }
 
 void send_actor_command(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
@@ -137,9 +152,10 @@ durable::encoded_outcome message_in(const request& r, const durable::hosted_app&
                                   workers ? workers->stored_fidelity() : durable::fidelity::plain);
 }
 
-/// For an app whose schema may differ from the program's, by which the request was admitted.
+/// An app's schema may differ from the program's, by which the request was admitted.
 struct late_checks {
   const guard* door = nullptr;
+  bool may_differ = false;
   bool may_be_behind = false;  ///< a newer schema may accept what this node's rejects
 };
 
@@ -154,7 +170,7 @@ void reject_call(const exchange_ptr& call, const app_ptr& app, const actor_path&
       [call, app, path, late](const error& failure) {
         // A rejection would be final, although another node may have accepted this call.
         if (failure.code != error_code::ok) return call->respond(answer_of(failure));
-        call->post([call, app, path, late] { call_by_schema(call, app, path, {late.door}); });
+        call->post([=] { call_by_schema(call, app, path, {late.door, late.may_differ}); });
       });
 }
 
@@ -163,8 +179,10 @@ void send_actor_call(const exchange_ptr& call, const app_ptr& app, const actor_p
                      const called_handler& called, late_checks late,
                      durable::encoded_outcome message) {
   if (!message) return reject_call(call, app, path, late, message.error());
-  const auto send = called.described->is_query ? send_actor_query : send_actor_command;
-  send(call, app, path, called, *std::move(message));
+  if (called.described->is_query) {
+    return send_actor_query(call, app, path, called, *std::move(message), *late.door);
+  }
+  send_actor_command(call, app, path, called, *std::move(message));
 }
 
 void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
@@ -173,7 +191,7 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
   const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
   if (!described && late.may_be_behind) return reject_call(call, app, path, late, {});
   const bool is_query = described && (*described)->is_query;
-  if (late.door != nullptr && !late.door->confirm(call, need_of_call(is_query))) return;
+  if (late.may_differ && !late.door->confirm(call, need_of_call(is_query))) return;
   if (!described) return call->respond(answer_of(described.error()));
   const called_handler called{std::move(active), *described};
   if (call->request().body.size() <= inline_json_bytes_max) {
@@ -194,7 +212,7 @@ void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& 
                 const guard& door) {
   const auto& defined = app->definition();
   const bool may_differ = defined.has_workers || defined.oldest_version != defined.version;
-  call_by_schema(call, app, path, {may_differ ? &door : nullptr, defined.has_workers});
+  call_by_schema(call, app, path, {&door, may_differ, defined.has_workers});
 }
 
 }  // namespace troupe::http

@@ -7,6 +7,7 @@
 
 #include "durable/shard/types/indexed_fields.hpp"
 #include "http/actors/across_shards.hpp"
+#include "http/actors/run_listing.hpp"
 
 namespace troupe::http {
 namespace {
@@ -116,7 +117,11 @@ response describe_states(const durable::schema& active, const std::string& type,
 void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  const auto query = read_list_query(*app->active_schema(0), path.actor.type, given->query);
+  const auto active = app->active_schema(0);
+  if (given->query.values.find("runs") && is_workflow_in(*active, path.actor.type)) {
+    return list_runs(call, app, path.actor.type, *given);
+  }
+  const auto query = read_list_query(*active, path.actor.type, given->query);
   if (!query) return call->respond(query.error());
   const auto with_states = [app, type = path.actor.type,
                             form = given->form](durable::actors_reply page) {

@@ -8,6 +8,7 @@
 #include "http/actors/across_shards.hpp"
 #include "http/actors/app_operations.hpp"
 #include "http/actors/app_status.hpp"
+#include "http/actors/run_operations.hpp"
 
 namespace troupe::http {
 
@@ -262,6 +263,11 @@ void add_app_routes(router& routes, const app_source& apps) {
   post("purge-actor", control_actor, durable::actor_action::purge);
   post("delete-actor", control_actor, durable::actor_action::erase);
   post("cancel-timer", control_actor, durable::actor_action::cancel_timer);
+  post("cancel-runs", operate_runs, run_operation::cancel);
+  post("resume-runs", operate_runs, run_operation::resume);
+  post("terminate-runs", operate_runs, run_operation::terminate);
+  post("retry-runs", operate_runs, run_operation::retry);
+  post("delete-runs", operate_runs, run_operation::erase);
   post("retry", resolve_dead_letters, true);
   post("drop", resolve_dead_letters, false);
   post("start", start_app, apps.check_start);

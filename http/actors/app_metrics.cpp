@@ -35,6 +35,7 @@ struct local_app : durable::shard_report, durable::app_report {
         if (!handler.is_query) counters.handlers.try_emplace({type, name});
       }
     }
+    add_workflows(defined.schema);
     for (const auto& [name, effect] : defined.effects) {
       counters.effects.try_emplace(name);
       counters.overdue_attempts.try_emplace(name);
@@ -47,7 +48,17 @@ struct local_app : durable::shard_report, durable::app_report {
     }
   }
 
+  void add_workflows(const durable::schema& described) {
+    for (const auto& [type, actor] : described.actors) {
+      if (!actor.is_workflow) continue;
+      for (const auto* phase : {"completed", "failed"}) {
+        counters.ended_runs.try_emplace({type, phase});
+      }
+    }
+  }
+
   void add_worker_handlers(const durable::schema& active) {
+    add_workflows(active);
     for (const auto& [type, actor] : active.actors) {
       counters.handlers.try_emplace({type, "response"});
       for (const auto& [name, handler] : actor.handlers) {
@@ -129,8 +140,10 @@ constexpr metrics::metric_of<local_app> worker_app_table[] = {
      [](const local_app& r) { return r.active_workers(); }},
     {"troupe_app_waiting_actors", "Actors that have work and wait for a turn.", gauge,
      [](const local_app& r) { return number(total_turns_of(r.turns).waiting_actors); }},
-    {"troupe_app_retrying_actors", "Actors that wait for the end of a retry's pause.", gauge,
+    {"troupe_app_retrying_actors", "Actors and runs that retry a handler or a step.", gauge,
      [](const local_app& r) { return number(total_turns_of(r.turns).retrying_actors); }},
+    {"troupe_app_longest_retry_seconds", "How long the oldest retried step or handler has failed.",
+     gauge, [](const local_app& r) { return seconds_of(total_turns_of(r.turns).retried_ms); }},
     {"troupe_app_running_turns", "Turns and queries that workers have from this node.", gauge,
      [](const local_app& r) { return number(r.turns.running_turns); }},
     {"troupe_app_turns_finished_total", "Turns and queries that ended with a result.", counter,
@@ -212,6 +225,28 @@ void add_overdue_attempts(const named_reports& reports, std::vector<metrics::Met
   all.push_back(std::move(ever));
 }
 
+void add_runs(const named_reports& reports, std::vector<metrics::MetricFamily>& all) {
+  auto unfinished = metrics::gauges("troupe_app_runs", "Unfinished runs of workflows.");
+  metrics::MetricFamily ended{
+      "troupe_app_runs_ended_total", "Runs of workflows that completed or failed.", counter, {}};
+  for (const auto& [app, report] : reports) {
+    for (const auto& runs : report.status.runs) {
+      for (const auto& [phase, count] :
+           {std::pair{"running", runs.running}, std::pair{"stuck", runs.stuck}}) {
+        metrics::add(unfinished,
+                     {{"app", app}, {"phase", phase}, {"version", std::to_string(runs.version)}},
+                     number(count));
+      }
+    }
+    for (const auto& [kind, count] : report.counters.ended_runs) {
+      metrics::add(ended, {{"app", app}, {"type", kind.first}, {"phase", kind.second}},
+                   number(count));
+    }
+  }
+  all.push_back(std::move(unfinished));
+  all.push_back(std::move(ended));
+}
+
 void add_outcomes(metrics::MetricFamily& family, metrics::labels with,
                   const durable::run_counts& runs) {
   with.push_back({"outcome", {}});
@@ -241,6 +276,7 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
                              &durable::queue_size::bytes));
   add_pauses(reports, all);
   add_overdue_attempts(reports, all);
+  add_runs(reports, all);
 
   metrics::MetricFamily handlers{
       "troupe_app_handler_runs_total", "Command handlers run as the leader.", counter, {}};

@@ -1,7 +1,6 @@
 #include "http/actors/app_operations.hpp"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <limits>
 #include <set>
@@ -13,29 +12,6 @@
 namespace troupe::http {
 
 namespace {
-
-using parameter_names = std::vector<std::string_view>;
-
-/// These routes destroy work, so a parameter that would be ignored is an error.
-or_refusal<query_string> read_only_these(const request& r, const parameter_names& known) {
-  constexpr std::array<std::string_view, 5> of_any_route{"timeout_ms", "accessToken",
-                                                         "Authorization", "username", "password"};
-  auto query = read_query(r, propose_options{}.timeout);
-  if (!query) return query;
-  std::set<std::string_view> seen;
-  for (const auto& [name, value] : query->values.all()) {
-    if (std::ranges::count(of_any_route, name) != 0) continue;
-    if (std::ranges::count(known, name) == 0) {
-      return malformed_part(name + ": is not a parameter of this request");
-    }
-    if (value.empty()) return malformed_part(name + ": is empty");
-    if (!seen.insert(name).second) return malformed_part(name + ": is given twice");
-  }
-  if (!r.body.empty() && r.body != "{}") {
-    return malformed_part("body: must be empty; send the parameters in the query");
-  }
-  return query;
-}
 
 or_refusal<query_string> read_required(const request& r, const parameter_names& required) {
   auto query = read_only_these(r, required);

@@ -1,7 +1,9 @@
 #include "http/actors/app_request.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/beast/core/string.hpp>
+#include <set>
 
 #include "actors/links/memory_budget.hpp"
 #include "http/wire/paced_response.hpp"
@@ -13,6 +15,26 @@ response not_a_worker_app(const durable::hosted_app& app) {
                     "app " + app.definition().name +
                         " has no workers; the nodes' programs and its pin decide its version",
                     {}});
+}
+
+or_refusal<query_string> read_only_these(const request& r, const parameter_names& known) {
+  constexpr std::array<std::string_view, 5> of_any_route{"timeout_ms", "accessToken",
+                                                         "Authorization", "username", "password"};
+  auto query = read_query(r, propose_options{}.timeout);
+  if (!query) return query;
+  std::set<std::string_view> seen;
+  for (const auto& [name, value] : query->values.all()) {
+    if (std::ranges::count(of_any_route, name) != 0) continue;
+    if (std::ranges::count(known, name) == 0) {
+      return malformed_part(name + ": is not a parameter of this request");
+    }
+    if (value.empty()) return malformed_part(name + ": is empty");
+    if (!seen.insert(name).second) return malformed_part(name + ": is given twice");
+  }
+  if (!r.body.empty() && r.body != "{}") {
+    return malformed_part("body: must be empty; send the parameters in the query");
+  }
+  return query;
 }
 
 or_refusal<std::uint64_t> read_number(const query_string& query, const char* name,
@@ -32,20 +54,30 @@ or_refusal<std::uint32_t> read_page_limit(const query_string& query) {
 }
 
 /// RFC 7240: a list of case-insensitive tokens, which may have values and parameters.
-bool prefers(const request& r, std::string_view preference) {
-  return std::ranges::any_of(r.headers, [preference](const auto& header) {
-    if (!boost::beast::iequals({header.first.data(), header.first.size()}, "Prefer")) return false;
-    for (auto rest = header.second; !rest.empty();) {
-      rest.remove_prefix(std::min(rest.size(), rest.find_first_not_of(" \t,")));
-      const auto token = rest.substr(0, rest.find_first_of(" \t,;="));
-      if (boost::beast::iequals({token.data(), token.size()},
-                                {preference.data(), preference.size()})) {
-        return true;
+std::optional<std::string_view> preference_in(const request& r, std::string_view preference) {
+  const auto is = [](std::string_view a, std::string_view b) {
+    return boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
+  };
+  for (auto [name, rest] : r.headers) {
+    if (!is(name, "Prefer")) continue;
+    const auto skip = [&rest](std::string_view any_of) {
+      rest.remove_prefix(std::min(rest.size(), rest.find_first_not_of(any_of)));
+    };
+    while (!rest.empty()) {
+      skip(" \t,");
+      if (is(rest.substr(0, rest.find_first_of(" \t,;=")), preference)) {
+        rest.remove_prefix(preference.size());
+        skip(" \t=\"");
+        return rest.substr(0, rest.find_first_of(" \t,;\""));
       }
       rest.remove_prefix(std::min(rest.size(), rest.find(',')));
     }
-    return false;
-  });
+  }
+  return std::nullopt;
+}
+
+bool prefers(const request& r, std::string_view preference) {
+  return preference_in(r, preference).has_value();
 }
 
 or_refusal<durable::json_form> read_json_form(const request& r, const query_string& query) {

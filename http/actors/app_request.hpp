@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -27,6 +28,11 @@ inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
 
 response not_a_worker_app(const durable::hosted_app& app);
 
+using parameter_names = std::vector<std::string_view>;
+/// For a route that must not ignore anything: rejects unknown, empty and repeated parameters, and a
+/// body.
+or_refusal<query_string> read_only_these(const request& r, const parameter_names& known);
+
 /// The parameter `name`, or `otherwise` if it is absent.
 or_refusal<std::uint64_t> read_number(const query_string& query, const char* name,
                                       std::uint64_t min, std::uint64_t max,
@@ -35,6 +41,8 @@ or_refusal<std::uint64_t> read_number(const query_string& query, const char* nam
 /// Reads `limit`, whose default is 100.
 or_refusal<std::uint32_t> read_page_limit(const query_string& query);
 
+/// The value of this token in the header Prefer, which may be empty; nullopt without the token.
+std::optional<std::string_view> preference_in(const request& r, std::string_view preference);
 /// Whether the header Prefer has this token.
 bool prefers(const request& r, std::string_view preference);
 

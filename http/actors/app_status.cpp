@@ -124,6 +124,7 @@ nlohmann::ordered_json describe_turns(const durable::shard_turns& turns) {
           {"retried_ms", turns.retried_ms},
           {"retried_actor", turns.retried_ms == 0 ? nlohmann::ordered_json()
                                                   : describe_actor_address(turns.retried)},
+          {"retry_error", text_or_null(turns.retry_error)},
           {"held_actors", turns.held_actors},
           {"held_actor", turns.held_actors == 0 ? nlohmann::ordered_json()
                                                 : describe_actor_address(turns.held.actor)},
@@ -207,6 +208,7 @@ durable::shard_turns total_turns_of(const durable::turns_report& report) {
     if (one.retried_ms <= total.retried_ms) continue;
     total.retried_ms = one.retried_ms;
     total.retried = one.retried;
+    total.retry_error = one.retry_error;
   }
   return total;
 }

@@ -2,12 +2,23 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from actor_operations_test import wait_for_level_3
+from metrics_test import scraped
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
 APP = "shipping"
+RUNS = f"/actors/v1/{APP}/shipment"
+
+
+def ask(node, method, target, body=None, **headers):
+    client = node.client()
+    try:
+        return client.request(method, target, body, headers)
+    finally:
+        client.close()
 
 
 class WorkflowCommandsTest(unittest.TestCase):
@@ -67,9 +78,85 @@ class WorkflowCommandsTest(unittest.TestCase):
         self.assertEqual(self.cluster.ctl_json("actor", "list", APP, "shipment", "--prefix", "z"),
                          {"keys": []})
 
+    def test_a_status_query_waits_for_the_end_of_a_run_that_starts_later(self):
+        node = self.cluster.nodes[1]
+        self.assertNotIn("Preference-Applied", ask(node, "POST", f"{RUNS}/w/status").headers)
+        early = ask(node, "POST", f"{RUNS}/w/status", Prefer="exact-json, wait=0")
+        self.assertEqual((early.headers["Preference-Applied"], early.json()["phase"]),
+                         ("wait=0", ""))
+        self.assertEqual(ask(node, "POST", f"{RUNS}/w/status", Prefer="wait=soon").status, 400)
+
+        def wait_for(key, *then):
+            waiting = f'troupe_app_waiting_polls{{app="{APP}"}} 1'
+            with ThreadPoolExecutor() as pool:
+                held = pool.submit(ask, node, "POST", f"{RUNS}/{key}/status", Prefer="wait=999")
+                wait_until(lambda: waiting in scraped(node), "the poll")
+                for command, *more in then:
+                    self.workflow(command, key, *more)
+                self.assertEqual(held.result().headers["Preference-Applied"], "wait=60")
+                return held.result().json()
+
+        ended = wait_for("w", ["start", '{"item":"cup"}'], ["signal", "approve", '{"by":"ann"}'])
+        self.assertEqual(ended["result"], "box of cup, approved by ann")
+        self.assertEqual(ask(node, "POST", f"{RUNS}/w/status", Prefer="wait=60").json(), ended)
+        self.assertEqual(wait_for("w2", ["start"], ["delete"])["phase"], "")
+
+    def test_a_retried_effect_shows_its_error_until_its_run_is_deleted(self):
+        self.workflow("start", "p", '{"item":"piano"}')
+        self.wait_shown("p", "attempts: no box is large enough")
+        self.assertIn("deleted shipment/p", self.workflow("delete", "p"))
+        self.assertEqual(self.keys("--prefix", "p"), [])
+
+    def test_runs_are_selected_by_version_and_time_and_changed_in_pages(self):
+        node = self.cluster.nodes[2]
+        keys = [f"m{number:02}" for number in range(30)]
+        for key in keys + ["n"]:
+            self.assertEqual(ask(node, "POST", f"{RUNS}/{key}/start", "{}").status, 200)
+        runs = node.get_json(f"{RUNS}?runs=list&prefix=m")["runs"]
+        self.assertEqual([run["key"] for run in runs], keys)
+        middle = runs[10]["started_ms"]
+        for name, matches in [("after", middle.__le__), ("before", middle.__gt__)]:
+            page = node.get_json(f"{RUNS}?runs=list&prefix=m&started_{name}_ms={middle}")
+            self.assertEqual([run["key"] for run in page["runs"]],
+                             [run["key"] for run in runs if matches(run["started_ms"])])
+        self.assertEqual(self.keys("--prefix", "m", "--version", "2"), [])
+        self.assertEqual(self.keys("--prefix", "m", "--started-before", "1d"), [])
+        self.assertEqual(self.keys("--prefix", "m", "--started-after", "2020-01-01", "--limit",
+                                   "12"), keys[:12])
+
+        page = ask(node, "POST", f"/admin/v1/apps/{APP}/terminate-runs?type=shipment&prefix=m"
+                                 "&limit=4").json()
+        self.assertEqual(page, {"count": 4, "failures": [], "interrupted": False, "next": "m04"})
+        some = self.cluster.try_ctl("workflow", "terminate", APP, "--prefix", "m", "--limit", "6")
+        self.assertEqual((some.returncode, some.stdout.decode().splitlines()), (1, [
+            "runs terminated: 6",
+            "not terminated: 4, such as shipment/m00: the run has already failed"]))
+        self.assertEqual(
+            self.cluster.ctl_json("workflow", "count", APP, "--prefix", "m")["counts"],
+            [{"type": "shipment", "version": 1, "phase": phase, "count": count}
+             for phase, count in [("failed", 10), ("running", 20)]])
+        self.assertIn("runs cancelled: 20",
+                      self.workflow("cancel", "--prefix", "m", "--phase", "running"))
+        self.assertIn("runs deleted: 30", self.workflow("delete", "--prefix", "m"))
+        self.assertEqual(self.keys("--prefix", "m"), [])
+        self.assertIn("1 (active)", self.cluster.ctl("workflow", "versions", APP))
+        self.assertIn("shipment/n is failed: an operator", self.workflow("terminate", "n"))
+        self.workflow("delete", "n")
+
+    def test_a_route_for_runs_rejects_a_selection_that_it_would_ignore(self):
+        for query in ("", "&all=false", "&all=true&phase=stuck", "&key=a&phase=stuck", "&prefix=",
+                      "&phase=done", "&version=x", "&prefix=a&prefix=b", "&prefix=a&pahse=stuck"):
+            with self.subTest(query):
+                target = f"/admin/v1/apps/{APP}/delete-runs?type=shipment{query}"
+                self.assertEqual(ask(self.cluster.nodes[0], "POST", target).status, 400)
+
     def test_a_mistake_is_named(self):
         for words, named in [(("workflow", "show", APP, "shipment", "nobody"), "no run"),
                              (("workflow", "cancel", APP, "depot", "main"), "no workflow depot"),
+                             (("workflow", "delete", APP, "depot", "main"), "no workflow depot"),
+                             (("workflow", "delete", APP, "shipment", "b"), "no run shipment/b"),
+                             (("workflow", "delete", APP, "shipment"), "a filter or --all"),
+                             (("workflow", "delete", APP, "--started-before", "2025-04-31"), "age"),
                              (("workflow", "list", APP, "shipment", "--phase", "done"), "done"),
                              (("actor", "list", APP, "shipment", "--where", "error=x"), "error"),
                              (("actor", "list", APP, "shipment", "--where", "phase"), "FIELD=")]:

@@ -28,12 +28,14 @@ TABLES = {
     "requests": "troupe_request",
     "queues": "troupe_queue_",
     "stages": "troupe_write_stage_",
-    "workers": "troupe_app_(workers|waiting_actors|retrying_actors|running_turns|turn)",
+    "workers": "troupe_app_(workers|(waiting|retrying)_actors|longest_retry|running_turns|turn)",
     "apps": "troupe_app_",
     "nacos": "nacos_|troupe_(grpc|health|push|ephemeral|clock)",
 }
 # A healthy single node has no series that shows these labels.
-UNSEEN_LABELS = {"troupe_group_problem": ["group", "kind"], "troupe_placement_moves": ["reason"]}
+UNSEEN_LABELS = {"troupe_group_problem": ["group", "kind"], "troupe_placement_moves": ["reason"],
+                 "troupe_app_runs": ["app", "phase", "version"],
+                 "troupe_app_runs_ended_total": ["app", "type", "phase"]}
 
 
 def labels_of(name: str, text: str) -> list[str] | None:

@@ -102,6 +102,11 @@ struct shipment {
   }
 };
 
+std::string pack_item(const pack& request, const troupe::attempt& /*attempt*/) {
+  if (request.item == "piano") throw std::runtime_error("no box is large enough");
+  return "box of " + request.item;
+}
+
 void call_carrier(dispatch request, const troupe::attempt& attempt) {
   static std::mutex mutex;
   static std::set<std::string> seen;
@@ -115,7 +120,7 @@ troupe::app shipping() {
   return troupe::app("shipping")
       .actors<depot>()
       .workflows<shipment>()
-      .effect<pack>([](const pack& m, const troupe::attempt&) { return "box of " + m.item; })
+      .effect<pack>(&pack_item)
       .effect<dispatch>(&call_carrier, {.retries = 0});
 }
 

@@ -95,6 +95,8 @@ void print_turn_counts(const json& app) {
   if (app.at("retried_actor").is_null()) return;
   std::cout << "retried longest: " << printable(actor_cell(app.at("retried_actor"))) << ", for "
             << seconds_cell(app.at("retried_ms")) << '\n';
+  if (app.value("retry_error", json()).is_null()) return;
+  std::cout << "its error: " << printable(cell(app.at("retry_error"))) << '\n';
 }
 
 void print_workers(const json& app) {

@@ -1,8 +1,11 @@
-// troupectl workflow: lists, shows, starts, signals, cancels and resumes the runs of a workflow.
+// troupectl workflow: lists, counts, shows, starts, signals and repairs the runs of workflows.
+#include <algorithm>
 #include <iostream>
+#include <map>
+#include <tuple>
 
-#include "apps/ctl/actor_requests.hpp"
 #include "apps/ctl/actor_values.hpp"
+#include "apps/ctl/run_selection.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "http/wire/text_forms.hpp"
@@ -19,25 +22,6 @@ raft::expected<json, failure> send_to_run(session& s, actor_arguments given, std
   return send_to_actor(s, given);
 }
 
-/// The given workflow type, or all of the app's if none is given.
-raft::expected<std::vector<std::string>, failure> find_workflows(session& s,
-                                                                 const actor_arguments& given) {
-  const auto target = "/actors/v1/" + http::percent_encode(given.app) + "/openapi.json";
-  const auto document = send_for_values(s, {"GET", target, {}, {}, true});
-  if (!document) return raft::unexpected<failure>(document.error());
-  constexpr std::string_view status = "/{key}/status";
-  std::vector<std::string> types;
-  for (const auto& [path, operations] : document->at("paths").items()) {
-    if (!path.ends_with(status) || !operations.at("post").contains("x-troupe-workflow")) continue;
-    const auto rest = path.substr(0, path.size() - status.size());
-    auto type = rest.substr(rest.rfind('/') + 1);
-    if (given.type.empty() || type == given.type) types.push_back(std::move(type));
-  }
-  if (!types.empty()) return types;
-  return raft::unexpected<failure>(
-      {exit_refused, "app " + given.app + " has no workflow " + printable(given.type)});
-}
-
 /// Before a command, so that an ordinary actor with a handler of the same name never gets it.
 outcome require_workflow(session& s, const actor_arguments& given) {
   const auto types = find_workflows(s, given);
@@ -45,31 +29,119 @@ outcome require_workflow(session& s, const actor_arguments& given) {
   return {};
 }
 
-outcome list_runs(session& s, const actor_arguments& given) {
+std::string page_limit_query(std::uint64_t left, std::uint64_t page_max) {
+  return "&limit=" + std::to_string(std::min(left, page_max));
+}
+
+/// Calls `each` with a run's key, and its phase, version and error. It must count down the limit.
+outcome visit_runs(session& s, run_arguments& wanted, bool needs_times, const actor_visitor& each) {
+  if (!needs_times) {  // nodes of all releases can list these
+    wanted.wants_states = true;
+    if (!wanted.filter.empty()) wanted.conditions = {"phase=" + wanted.filter.at("phase")};
+    return visit_actors(s, wanted, each);
+  }
+  const auto target = [&] {
+    return wanted.type_target() + "?runs=list" + wanted.filter_query() +
+           page_limit_query(wanted.limit, 1'000);
+  };
+  return visit_run_pages(s, "GET", target, [&](const json& page) {
+    for (const auto& run : page.at("runs")) each(run.at("key"), run);
+    return wanted.limit > 0;
+  });
+}
+
+outcome list_runs(session& s, const run_arguments& given) {
   const auto types = find_workflows(s, given);
   if (!types) return raft::unexpected<failure>(types.error());
   auto wanted = given;
-  wanted.wants_states = true;
   auto runs = json::array();
   const bool shows_types = given.type.empty();
-  table lines({shows_types ? "TYPE/KEY" : "KEY", "PHASE", "VERSION", "ERROR"});
+  const bool shows_times = given.filter.size() > given.filter.count("phase");
+  std::vector<std::string> heads{shows_types ? "TYPE/KEY" : "KEY", "PHASE", "VERSION", "ERROR"};
+  if (shows_times) heads.insert(heads.end() - 1, "STARTED");
+  table lines(heads);
   const auto add = [&](const json& key, const json& state) {
     --wanted.limit;
-    json run{{"key", key}};
+    auto run = shows_times ? state : json{{"key", key}};
     if (shows_types) run["type"] = wanted.type;
     for (const auto* field : {"phase", "version", "error"}) {
       run[field] = state.is_object() ? state.value(field, json()) : json();
     }
     if (s.output == output_format::json) return runs.push_back(std::move(run));
-    lines.add({printable((shows_types ? wanted.type + '/' : "") + cell(key)), cell(run["phase"]),
-               cell(run["version"]), printable(cell(run["error"]), 80)});
+    std::vector<std::string> cells{printable((shows_types ? wanted.type + '/' : "") + cell(key)),
+                                   cell(run["phase"]), cell(run["version"])};
+    if (shows_times)
+      cells.push_back(run["started_ms"].is_null() ? "-" : utc_cell(run["started_ms"]));
+    cells.push_back(printable(cell(run["error"]), 80));
+    lines.add(std::move(cells));
   };
   for (const auto& type : *types) {
     if (wanted.limit == 0) break;
     wanted.type = type;
-    if (auto listed = visit_actors(s, wanted, add); !listed) return listed;
+    if (auto listed = visit_runs(s, wanted, shows_times, add); !listed) return listed;
   }
   if (s.output == output_format::json) return report(s, {{"runs", std::move(runs)}}, {});
+  lines.print(std::cout);
+  return {};
+}
+
+outcome count_runs(session& s, const run_arguments& given) {
+  const auto types = find_workflows(s, given);
+  if (!types) return raft::unexpected<failure>(types.error());
+  std::map<std::tuple<std::string, std::uint32_t, std::string>, std::uint64_t> counted;
+  auto wanted = given;
+  const auto target = [&] { return wanted.type_target() + "?runs=count" + given.filter_query(); };
+  const auto add = [&](const json& page) {
+    for (const auto& one : page.at("counts")) {
+      counted[{wanted.type, one.at("version").get<std::uint32_t>(), cell(one.at("phase"))}] +=
+          one.at("count").get<std::uint64_t>();
+    }
+    return true;
+  };
+  for (const auto& type : *types) {
+    wanted.type = type;
+    if (auto done = visit_run_pages(s, "GET", target, add); !done) return done;
+  }
+  auto counts = json::array();
+  table lines({"TYPE", "VERSION", "PHASE", "RUNS"});
+  for (const auto& [kind, count] : counted) {
+    const auto& [type, version, phase] = kind;
+    counts.push_back({{"type", type}, {"version", version}, {"phase", phase}, {"count", count}});
+    lines.add({type, std::to_string(version), printable(phase), std::to_string(count)});
+  }
+  if (s.output == output_format::json) return report(s, {{"counts", std::move(counts)}}, {});
+  lines.print(std::cout);
+  return {};
+}
+
+outcome list_run_versions(session& s, const run_arguments& given) {
+  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+  if (!all) return raft::unexpected<failure>(all.error());
+  const auto& apps = all->at("apps");
+  const auto app = std::find_if(apps.begin(), apps.end(),
+                                [&](const json& one) { return one.at("name") == given.app; });
+  if (app == apps.end()) {
+    return raft::unexpected<failure>({exit_refused, "there is no app " + printable(given.app)});
+  }
+  // Too low a count would suggest that a version's workers can be stopped.
+  if (!app->at("problem").is_null()) {
+    return raft::unexpected<failure>(
+        {exit_refused, "cannot count the runs: " + printable(cell(app->at("problem")))});
+  }
+  auto versions = app->value("workflow_runs", json::array());
+  table lines({"VERSION", "RUNNING", "STUCK", "WORKERS"});
+  for (auto& one : versions) {
+    one["active"] = one.at("version") == app->at("version");
+    one["workers"] = nullptr;
+    if (const auto workers = app->find("workers"); workers != app->end()) {
+      one["workers"] = std::count_if(workers->begin(), workers->end(), [&](const json& worker) {
+        return worker.at("version") == one.at("version");
+      });
+    }
+    lines.add({cell(one.at("version")) + (one.at("active") == true ? " (active)" : ""),
+               cell(one.at("running")), cell(one.at("stuck")), cell(one.at("workers"))});
+  }
+  if (s.output == output_format::json) return report(s, {{"versions", std::move(versions)}}, {});
   lines.print(std::cout);
   return {};
 }
@@ -103,6 +175,11 @@ void print_run(const json& run) {
               << (step.at("due_ms").is_null() ? "" : " until " + utc_cell(step.at("due_ms")))
               << '\n';
   }
+  for (const auto& step : run.at("steps")) {
+    if (step.at("state") != "pending" || step.at("error") == "") continue;
+    std::cout << "step " << step.at("number") << " (" << step_cell(step)
+              << "): " << printable(cell(step.at("error"))) << '\n';
+  }
   if (run.at("steps").empty()) return;
   table lines({"STEP", "WHAT", "STATE", "STARTED", "TOOK", "RESULT"});
   for (const auto& step : run.at("steps")) {
@@ -114,7 +191,42 @@ void print_run(const json& run) {
   lines.print(std::cout);
 }
 
-outcome show_run(session& s, const actor_arguments& given) {
+/// The attempts of a C++ run's effects are not in its journal: only its shard's leader knows them,
+/// and only administrators may ask. So a failure here just leaves them out.
+void add_effect_attempts(session& s, const actor_arguments& given, json& steps) {
+  std::vector<json*> pending;
+  for (auto& step : steps) {
+    const bool is_pending = step.at("state") == "pending" && step.at("error") == "";
+    if (is_pending && step.at("kind") == "effect") pending.push_back(&step);
+  }
+  if (pending.empty()) return;
+  const auto actor = send_for_values(s, {"GET", given.target(), {}, {}, true});
+  if (!actor) return;
+  constexpr int effects_max = 20;
+  for (int asked = 0; const auto& item : actor->at("pending")) {
+    if (item.at("kind") != "effect") continue;
+    const auto step = std::ranges::find_if(pending, [&](const json* one) {
+      const auto& arguments = one->at("arguments");
+      return one->at("name") == item.at("name") &&
+             (arguments.is_null() ||
+              json::parse(cell(arguments), nullptr, false) == item.at("value"));
+    });
+    if (step == pending.end()) continue;
+    const auto target = "/admin/v1/apps/" + http::percent_encode(given.app) +
+                        "/effects?limit=1&from=" + cell(item.at("id"));
+    const auto page = send_for_values(s, {"GET", target, {}, {}, true});
+    if (!page) return;
+    for (const auto& effect : page->at("items")) {
+      if (effect.at("id") != item.at("id") || effect.at("last_error").is_null()) continue;
+      (**step)["error"] = "not done after " + cell(effect.at("attempts")) +
+                          " attempts: " + cell(effect.at("last_error"));
+    }
+    pending.erase(step);
+    if (++asked == effects_max) return;
+  }
+}
+
+outcome show_run(session& s, const run_arguments& given) {
   if (auto found = require_workflow(s, given); !found) return found;
   auto run = send_to_run(s, given, "status");
   if (!run) return raft::unexpected<failure>(run.error());
@@ -130,6 +242,7 @@ outcome show_run(session& s, const actor_arguments& given) {
     steps.insert(steps.end(), page->at("steps").begin(), page->at("steps").end());
     from = page->at("next");
   }
+  add_effect_attempts(s, given, steps);
   if (s.output == output_format::json) return report(s, *run, {});
   print_run(*run);
   return {};
@@ -142,17 +255,126 @@ std::string confirmation_of(const std::string& command) {
 }
 
 /// Prints the phase afterwards, because a resumed run may be stuck again at once.
-outcome command_run(session& s, const actor_arguments& given) {
-  if (auto found = require_workflow(s, given); !found) return found;
-  if (const auto sent = send_to_actor(s, given); !sent) {
-    return raft::unexpected<failure>(sent.error());
-  }
+outcome report_phase(session& s, const run_arguments& given, const std::string& confirmation) {
   const auto run = given.type + '/' + given.key;
   const auto status = send_to_run(s, given, "status");
   if (!status) return report(s, json(), printable(run + " has accepted " + given.name));
   const auto why = status->at("error") == "" ? "" : ": " + cell(status->at("error"));
   const auto phase = run + " is " + cell(status->at("phase")) + why;
-  return report(s, *status, printable(confirmation_of(given.name) + phase));
+  return report(s, *status, printable(confirmation + phase));
+}
+
+outcome command_run(session& s, const run_arguments& given) {
+  if (auto found = require_workflow(s, given); !found) return found;
+  if (const auto sent = send_to_actor(s, given); !sent) {
+    return raft::unexpected<failure>(sent.error());
+  }
+  return report_phase(s, given, confirmation_of(given.name));
+}
+
+std::string operation_target(const run_arguments& given, const std::string& type) {
+  return "/admin/v1/apps/" + http::percent_encode(given.app) + '/' + given.name +
+         "-runs?type=" + http::percent_encode(type);
+}
+
+/// What a command has done to many runs so far.
+struct bulk_outcome {
+  std::uint64_t count = 0;
+  std::uint64_t failed = 0;
+  json failures = json::array();
+  bool is_interrupted = false;
+
+  void add(const std::string& type, const json& page) {
+    count += page.at("count").get<std::uint64_t>();
+    is_interrupted = page.at("interrupted").get<bool>();
+    for (auto one : page.at("failures")) {
+      const auto runs = one.at("count").get<std::uint64_t>();
+      failed += runs;
+      one["type"] = type;
+      const auto same = std::find_if(failures.begin(), failures.end(), [&](const json& known) {
+        return known.at("type") == type && known.at("message") == one.at("message");
+      });
+      if (same == failures.end()) {
+        failures.push_back(std::move(one));
+      } else {
+        (*same)["count"] = same->at("count").get<std::uint64_t>() + runs;
+      }
+    }
+  }
+
+  [[nodiscard]] std::string text(const std::string& command) const {
+    const std::map<std::string, std::string> done{{"cancel", "cancelled"},
+                                                  {"resume", "resumed"},
+                                                  {"terminate", "terminated"},
+                                                  {"retry", "retried"},
+                                                  {"delete", "deleted"}};
+    auto out = "runs " + done.at(command) + ": " + std::to_string(count);
+    for (const auto& one : failures) {
+      out += "\nnot " + done.at(command) + ": " + cell(one.at("count")) + ", such as " +
+             printable(cell(one.at("type")) + '/' + cell(one.at("key")) + ": " +
+                       cell(one.at("message")));
+    }
+    return out;
+  }
+};
+
+outcome operate_on_runs(session& s, const run_arguments& given) {
+  const auto types = find_workflows(s, given);
+  if (!types) return raft::unexpected<failure>(types.error());
+  bulk_outcome all;
+  outcome visited;
+  const auto left = [&] { return all.is_interrupted ? 0 : given.limit - all.count; };
+  for (const auto& type : *types) {
+    if (!visited || left() == 0) break;
+    const auto target = [&] {
+      return operation_target(given, type) + (given.is_all ? "&all=true" : given.filter_query()) +
+             page_limit_query(left(), 500);
+    };
+    visited = visit_run_pages(s, "POST", target, [&](const json& page) {
+      all.add(type, page);
+      return left() > 0;
+    });
+  }
+  static_cast<void>(
+      report(s, {{"count", all.count}, {"failures", all.failures}}, all.text(given.name)));
+  if (!visited || all.failed == 0) return visited;
+  if (!all.is_interrupted) {
+    return raft::unexpected<failure>(
+        {exit_refused, "runs that rejected the command: " + std::to_string(all.failed)});
+  }
+  const bool is_unknown = std::any_of(all.failures.begin(), all.failures.end(), [](const json& f) {
+    return f.at("code") == "outcome_unknown";
+  });
+  return raft::unexpected<failure>({is_unknown ? exit_outcome_unknown : exit_refused,
+                                    "stopped early; repeat the command for the remaining runs"});
+}
+
+outcome operate(session& s, const run_arguments& given) {
+  if (given.key.empty()) return operate_on_runs(s, given);
+  // The run's own handlers need only the permission to write to it.
+  if (given.name == "cancel" || given.name == "resume") return command_run(s, given);
+  const auto target =
+      operation_target(given, given.type) + "&key=" + http::percent_encode(given.key);
+  const auto done = send_for_json(s, {"POST", target, {}, {}, true});
+  if (!done) return raft::unexpected<failure>(done.error());
+  if (given.name != "delete") return report_phase(s, given, {});
+  return report(s, *done, printable("deleted " + given.type + '/' + given.key));
+}
+
+/// Requires exactly one of a key, a filter and --all.
+void add_run_selection(CLI::App& to, run_arguments& given) {
+  auto* key = to.get_option("key")->required(false)->description("the key of one run");
+  auto* all = to.add_flag("--all", given.is_all, "every run")->excludes(key);
+  all->disable_flag_override();
+  for (auto* option : add_run_filter(to, given)) option->excludes(key)->excludes(all);
+  to.add_option("--limit", given.limit, "stop after changing this many runs")
+      ->check(CLI::PositiveNumber)
+      ->excludes(key);
+  to.parse_complete_callback([&given] {
+    if (given.key.empty() && !given.is_all && given.filter_query().empty()) {
+      throw CLI::RequiredError("a key, a filter or --all");
+    }
+  });
 }
 
 }  // namespace
@@ -162,20 +384,25 @@ void add_workflow_commands(CLI::App& app, command& selected) {
       app.add_subcommand("workflow", "inspect and control workflow runs")->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, decltype(&show_run) run) {
     const auto [added, given] = add_command(*workflow, name, help, selected, run);
-    add_address_arguments(*added, *given, run != list_runs);
+    add_address_arguments(*added, *given, run != list_runs && run != count_runs);
     given->name = name;
     if (run == command_run) add_idempotency_option(*added, *given);
+    if (run != command_run && run != show_run) {
+      added->get_option("type")->required(false)->description("the workflow (default: all)");
+    }
+    if (run == operate) add_run_selection(*added, *given);
     return std::pair{added, given};
   };
 
-  const auto list = add("list", "list the runs of a workflow", list_runs);
-  list.first->get_option("type")->required(false)->description("the workflow (default: all)");
-  add_list_options(*list.first, *list.second);
-  const auto set_phase = [given = list.second](const std::string& phase) {
-    given->conditions = {"phase=" + phase};
-  };
-  list.first->add_option_function<std::string>("--phase", set_phase, "only runs in this phase")
-      ->check(CLI::IsMember({"running", "stuck", "completed", "failed"}));
+  const auto [list, listed] = add("list", "list the runs of a workflow", list_runs);
+  add_run_filter(*list, *listed);
+  list->add_option("--limit", listed->limit, "maximum number of keys")->check(CLI::PositiveNumber);
+  const auto [count, counted] = add("count", "count runs by type, version and phase", count_runs);
+  add_run_filter(*count, *counted);
+  const auto [versions, of_app] =
+      add_command(*workflow, "versions", "show the unfinished runs of each version", selected,
+                  list_run_versions);
+  versions->add_option("app", of_app->app, "name of the app")->required();
 
   add("show", "show a run's status and steps", show_run);
   const auto [start, started] = add("start", "start a run", command_run);
@@ -184,8 +411,15 @@ void add_workflow_commands(CLI::App& app, command& selected) {
   signal->add_option("name", signalled->name, "the signal")->required();
   signal->add_option("message", signalled->message,
                      "its fields as JSON; - reads stdin (default {})");
-  add("cancel", "cancel a run, which may then compensate", command_run);
-  add("resume", "retry a stuck run", command_run);
+  for (const auto& [added, given] :
+       {add("cancel", "cancel runs, which may then compensate", operate),
+        add("resume", "continue stuck runs", operate)}) {
+    add_idempotency_option(*added, *given);
+    added->get_option("--idempotency-key")->needs("key");
+  }
+  add("terminate", "end runs at once as failed, without compensation", operate);
+  add("retry", "continue failed runs from the steps that failed", operate);
+  add("delete", "terminate runs, and remove them", operate);
 }
 
 }  // namespace troupe::apps

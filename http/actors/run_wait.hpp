@@ -1,0 +1,23 @@
+// run_wait: holds the query `status` of a workflow's run until the run has ended. It waits in an
+// ordinary poll of the run's events, so steps do not wake it. Independent of the run's engine.
+#pragma once
+
+#include <chrono>
+#include <optional>
+
+#include "http/actors/app_request.hpp"
+
+namespace troupe::http {
+
+class guard;
+
+/// Reads `Prefer: wait=SECONDS`, and lowers it to the longest wait of a poll.
+or_refusal<std::optional<std::chrono::seconds>> read_run_wait(const request& r);
+
+/// Like hosted_app::query() for `status`. Call it on the connection's strand. It completes early if
+/// the run is deleted, and not at all if it has responded that the user has lost the permission.
+void wait_for_run(const exchange_ptr& call, const app_ptr& app, durable::actor_query status,
+                  const query_options& options, std::chrono::seconds wait, const guard& door,
+                  completion done);
+
+}  // namespace troupe::http
