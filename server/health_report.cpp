@@ -17,6 +17,8 @@ using report_in_progress = actors::gather<health::node_report>;
 
 /// These queries only add detail, so a busy shard must not delay the report for long.
 constexpr query_options detail_query{std::chrono::milliseconds{500}, consistency::local};
+/// More than one, so that an effect that merely takes long does not hide one that fails.
+constexpr std::uint32_t examined_effects_max = 16;
 
 health::shard_report health_of_shard(const durable::shard_report& shard) {
   const auto& status = shard.status;
@@ -55,11 +57,17 @@ void add_turns_to(health::shard_report& out, const durable::shard_turns& turns) 
   if (turns.retried_ms != 0) out.retried_actor = turns.retried.type + '/' + turns.retried.key;
 }
 
-health::workers_report health_of_workers(const durable::turns_report& turns) {
+health::workers_report health_of_workers(const durable::turns_report& turns,
+                                         const std::vector<durable::workflow_runs>& runs) {
   health::workers_report out;
   for (const auto& shard : turns.shards) {
     out.version = std::max(out.version, shard.version);
     out.unserved_ms = std::max(out.unserved_ms, shard.unserved_ms);
+    if (!shard.retry_error.empty() && shard.retried_ms >= out.retried_ms) {
+      out.retried_ms = shard.retried_ms;
+      out.retried_run = shard.retried.type + '/' + shard.retried.key;
+      out.retry_error = shard.retry_error;
+    }
     out.held_actors += shard.held_actors;
     if (shard.held_actors == 0) continue;
     out.held_actor = shard.held.actor.type + '/' + shard.held.actor.key;
@@ -69,10 +77,15 @@ health::workers_report health_of_workers(const durable::turns_report& turns) {
     if (worker.problem.empty() || worker.problem == durable::superseded_problem) continue;
     out.hung[worker.name] = worker.problem;
   }
+  const auto missing = std::ranges::find_if(runs, [&](const durable::workflow_runs& one) {
+    return one.stuck != 0 && one.version != out.version &&
+           std::ranges::count(turns.workers, one.version, &durable::worker_report::version) == 0;
+  });
+  if (missing != runs.end()) out.missing_version = missing->version;
   return out;
 }
 
-/// Asks a shard that this node leads for its oldest effect and its longest pauses.
+/// Asks a shard that this node leads for its oldest effects and its longest pauses.
 void add_shard_details(const std::shared_ptr<durable::hosted_app>& app,
                        const durable::shard_report& shard, const std::string& group,
                        const report_in_progress& report) {
@@ -84,11 +97,15 @@ void add_shard_details(const std::shared_ptr<durable::hosted_app>& app,
     const auto page = durable::decode_reply<durable::work_reply>(r->data.view());
     if (!page || page->items.empty()) return;
     edit([&](health::shard_report& out) { out.oldest_effect_ms = page->items.front().time_ms; });
-    app->progress_of_effects({page->items.front().id}, [edit](const auto& by_id) {
-      if (by_id.empty()) return;
+    std::vector<std::uint64_t> ids;
+    for (const auto& effect : page->items) ids.push_back(effect.id);
+    app->progress_of_effects(ids, [edit](const auto& by_id) {
+      const auto worst =
+          std::ranges::max_element(by_id, {}, [](const auto& one) { return one.second.attempts; });
+      if (worst == by_id.end()) return;
       edit([&](health::shard_report& out) {
-        out.oldest_effect_attempts = by_id.begin()->second.attempts;
-        out.oldest_effect_error = by_id.begin()->second.last_error;
+        out.oldest_effect_attempts = worst->second.attempts;
+        out.oldest_effect_error = worst->second.last_error;
       });
     });
   };
@@ -104,7 +121,8 @@ void add_shard_details(const std::shared_ptr<durable::hosted_app>& app,
     });
   };
   if (shard.status.effects.count != 0) {
-    app->query(shard.shard, durable::effects_query{0, 1}, detail_query, add_effect);
+    app->query(shard.shard, durable::effects_query{0, examined_effects_max}, detail_query,
+               add_effect);
   }
   if (!health_of_shard(shard).pauses.empty()) {
     app->query(shard.shard, durable::paused_query{1}, detail_query, add_pauses);
@@ -135,7 +153,7 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
   }
   report.update([&](health::node_report& all) {
     all.apps[name] = std::move(out);
-    if (!turns.shards.empty()) all.workers[name] = health_of_workers(turns);
+    if (!turns.shards.empty()) all.workers[name] = health_of_workers(turns, total.status.runs);
   });
   for (const auto& shard : here.shards) {
     if (shard.is_leading) add_shard_details(app, shard, group_of(shard), report);

@@ -1,6 +1,7 @@
 // What nodes report about their apps of durable actors: one finding per app and fault.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "cluster/health/checks.hpp"
 
@@ -13,6 +14,8 @@ constexpr std::uint64_t work_late_ms_max = 60'000;
 constexpr std::uint64_t effect_age_ms_max = 1'800'000;
 /// An occasional retry is normal.
 constexpr std::uint64_t effect_attempts_max = 3;
+/// So is a short outage of the service that a workflow's step calls.
+constexpr std::uint64_t step_retried_ms_max = 20'000;
 /// Above the difference that cluster time tolerates between two clocks.
 constexpr std::uint64_t time_ahead_ms_max = 10'000;
 /// A shorter pause by a shard is ordinary flow control.
@@ -31,13 +34,13 @@ std::string seconds_text(std::uint64_t ms) {
   return std::to_string(ms / 1'000) + " s";
 }
 
-/// The arguments of `troupectl actor VERB` for an actor that is given as TYPE/KEY.
+/// The arguments of `troupectl NOUN VERB` for an actor that is given as TYPE/KEY.
 std::vector<std::string> actor_command(const char* verb, const std::string& app,
-                                       const std::string& actor) {
+                                       const std::string& actor, const char* noun = "actor") {
   const auto slash = actor.find('/');
   const auto key = actor.substr(slash + 1);
-  if (key.starts_with('-')) return {"actor", verb, "--", app, actor.substr(0, slash), key};
-  return {"actor", verb, app, actor.substr(0, slash), key};
+  if (key.starts_with('-')) return {noun, verb, "--", app, actor.substr(0, slash), key};
+  return {noun, verb, app, actor.substr(0, slash), key};
 }
 
 /// A report may leave the actor out, and no command line can hold a NUL.
@@ -111,6 +114,12 @@ class app_check {
     workers_.version = std::max(workers_.version, one.version);
     workers_.unserved_ms = std::max(workers_.unserved_ms, one.unserved_ms);
     workers_.hung.insert(one.hung.begin(), one.hung.end());
+    if (one.retried_ms > workers_.retried_ms) {
+      workers_.retried_ms = one.retried_ms;
+      workers_.retried_run = one.retried_run;
+      workers_.retry_error = one.retry_error;
+    }
+    if (one.missing_version != 0) missing_versions_.insert(one.missing_version);
     workers_.held_actors += one.held_actors;
     if (one.held_actors == 0) return;
     workers_.held_actor = one.held_actor;
@@ -268,7 +277,8 @@ class app_check {
            remedy().ctl("start more workers, or look for a slow handler: ",
                         {"app", "workers", name_}));
     }
-    if (const auto* late = highest(&shard_report::retried_ms, effect_age_ms_max)) {
+    const auto* late = highest(&shard_report::retried_ms, effect_age_ms_max);
+    if (late != nullptr && late->retried_actor != workers_.retried_run) {
       remedy fix("read the workers' logs, and check the service that it calls");
       if (can_be_named(late->retried_actor)) {
         fix.ctl(". To see the item: ", actor_command("show", name_, late->retried_actor));
@@ -350,7 +360,11 @@ class app_check {
                   node + " ends them"));
     }
     for (const auto& [group, shard] : shards_) {
-      if (shard->oldest_effect_attempts <= effect_attempts_max) continue;
+      // Attempts that time out, or have long pauses, would take minutes to reach the count.
+      const bool is_slow =
+          !shard->oldest_effect_error.empty() && shard->oldest_effect_attempts > 1 &&
+          ms_between(shard->oldest_effect_ms, shard->cluster_time_ms) > step_retried_ms_max;
+      if (shard->oldest_effect_attempts <= effect_attempts_max && !is_slow) continue;
       note(kind_named("effect_failing"),
            "an effect has not succeeded in " + std::to_string(shard->oldest_effect_attempts) +
                " attempts: " + shard->oldest_effect_error,
@@ -365,13 +379,40 @@ class app_check {
     }
   }
 
-  void check_workflows() const {
-    if (const auto stuck = total(&shard_report::stuck_runs); stuck != 0) {
-      note(kind_named("workflow_stuck"), "workflow runs are stuck (" + std::to_string(stuck) + ")",
-           remedy()
-               .ctl("list them: ", {"workflow", "list", name_, "--phase", "stuck"})
-               .say("; fix the cause, then resume each, as in docs/reference/workflows.md"));
+  void check_stuck_runs() const {
+    const auto stuck = total(&shard_report::stuck_runs);
+    if (stuck == 0) return;
+    remedy fix;
+    fix.ctl("list them: ", {"workflow", "list", name_, "--phase", "stuck"});
+    if (!missing_versions_.empty()) {
+      const auto version = std::to_string(*missing_versions_.begin());
+      fix.say("; those that need version " + version + " continue by themselves once you start " +
+              "a worker of that version that keeps its runs, as in " +
+              "docs/how-to/operate-workflows.md. For the others");
     }
+    fix.ctl(missing_versions_.empty() ? "; fix the cause, then: " : ", fix the cause, then: ",
+            {"workflow", "resume", name_, "--phase", "stuck"});
+    note(kind_named("workflow_stuck"), "workflow runs are stuck (" + std::to_string(stuck) + ")",
+         fix);
+  }
+
+  void check_retried_steps() const {
+    if (workers_.retried_ms <= step_retried_ms_max) return;
+    const auto& run = workers_.retried_run;
+    remedy fix("check the service that the step calls, or deploy a fix");
+    if (can_be_named(run)) {
+      fix.ctl(". To see the run: ", actor_command("show", name_, run, "workflow"))
+          .ctl("; to end it: ", actor_command("cancel", name_, run, "workflow"), true);
+    }
+    note(kind_named("effect_failing"),
+         "run " + run + " has retried a step for " + seconds_text(workers_.retried_ms) + ": " +
+             workers_.retry_error,
+         fix);
+  }
+
+  void check_workflows() const {
+    check_stuck_runs();
+    check_retried_steps();
     if (const auto runs = runs_without_support(); !runs.nodes.empty()) {
       const auto version = std::to_string(runs.version);
       note(kind_named("workflow_version"),
@@ -403,6 +444,7 @@ class app_check {
   std::map<std::pair<std::string, node_id>, const overdue_report*> overdue_;
   std::map<node_id, std::uint32_t> oldest_versions_;
   workers_report workers_;
+  std::set<std::uint32_t> missing_versions_;
   bool do_clocks_disagree_ = false;
 };
 

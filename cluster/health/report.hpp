@@ -88,7 +88,7 @@ struct shard_report {
   std::uint64_t next_tick_ms = 0;
   std::uint64_t oldest_outgoing_ms = 0;
   std::uint64_t oldest_effect_ms = 0;
-  std::uint64_t oldest_effect_attempts = 0;
+  std::uint64_t oldest_effect_attempts = 0;  ///< the most of any of the oldest few
   std::string oldest_effect_error{};
   std::uint64_t dead_letters = 0;
   std::uint64_t dead_letters_dropped = 0;
@@ -133,6 +133,12 @@ struct workers_report {
   std::string held_actor{};                   ///< TYPE/KEY of one of them
   std::string held_for{};                     ///< what the active version lacks for it
   std::map<std::string, std::string> hung{};  ///< why each of these workers gets no work
+  // The live run whose step has been retried for the longest time.
+  std::uint64_t retried_ms = 0;
+  std::string retried_run{};  ///< TYPE/KEY
+  std::string retry_error{};
+  /// The oldest version that has stuck runs, is not active and has no worker; 0 if there is none.
+  std::uint32_t missing_version = 0;
 };
 
 // The readiness reasons of a node that cannot write. No group's name has a space.

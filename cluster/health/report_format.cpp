@@ -110,6 +110,10 @@ void fields(auto& f, codec::is<workers_report> auto& m) {
   f("held_actor", m.held_actor, as::binary{});
   f("held_for", m.held_for, as::binary{});
   f("hung", m.hung, map_of(as::binary{}));
+  f("retried_ms", m.retried_ms);
+  f("retried_run", m.retried_run, as::binary{});
+  f("retry_error", m.retry_error, as::binary{});
+  f("missing_version", m.missing_version);
 }
 
 void fields(auto& f, codec::is<machine_report> auto& m) {
@@ -144,7 +148,7 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("apps", m.apps, map_of(as::tuple{6}));
   f("machine", m.machine, as::tuple{11});
   // After the array of 16, which is all that the releases without level 4 can read.
-  if (m.level >= 4) f("workers", m.workers, map_of(as::tuple{6}));
+  if (m.level >= 4) f("workers", m.workers, map_of(as::tuple{10}));
 }
 
 std::string encode_report(const node_report& report) {

@@ -341,6 +341,15 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
   CHECK_THAT(with_value(&s::oldest_outgoing_ms, 89'000'000), Contains("other shards are late"));
   CHECK_THAT(with_value(&s::oldest_effect_ms, 1'000'000), Contains("troupectl app effects shop"));
   CHECK_THAT(with_value(&s::oldest_effect_attempts, 4), Contains("effect_failing"));
+  const auto with_effect_from = [&](std::uint64_t since_ms) {
+    return with([=](auto&, s& x) {
+      x.oldest_effect_ms = since_ms;
+      x.oldest_effect_attempts = 2;
+      x.oldest_effect_error = "timed out";
+    });
+  };
+  CHECK(lines_of(with_effect_from(89'990'000)).empty());
+  CHECK_THAT(only_finding(with_effect_from(89'970'000)), Contains("2 attempts: timed out"));
   CHECK_THAT(with_value(&s::undeclared_results, 4), Contains("active version's schema (4)"));
   CHECK_THAT(with_value(&s::stuck_runs, 2),
              Contains("stuck (2)") && Contains("workflow list shop"));
@@ -416,6 +425,20 @@ TEST_CASE("the leaders' reports on an app's workers are combined") {
   const workers_report held{1, 0, 2, "t/k", "handler t.f"};
   CHECK_THAT(only_finding(with(held, held)),
              Contains("held_work") && Contains("handler t.f, which version 1 lacks (actors: 4"));
+
+  CHECK(lines_of(with({.retried_ms = 20'000, .retried_run = "t/a"})).empty());
+  auto retried = with({.retried_ms = 21'000, .retried_run = "t/a", .retry_error = "slow"},
+                      {.retried_ms = 2'000'000, .retried_run = "t/b", .retry_error = "down"});
+  retried.nodes[1].apps["shop"].shards["shop:0"] = {.retried_ms = 2'000'000,
+                                                    .retried_actor = "t/b"};
+  CHECK_THAT(only_finding(retried), Contains("effect_failing") &&
+                                        Contains("run t/b has retried a step for 2000 s: down") &&
+                                        Contains("troupectl workflow show shop t b"));
+
+  auto stuck = with({.version = 3, .missing_version = 2});
+  stuck.nodes[0].apps["shop"].shards["shop:0"].stuck_runs = 1;
+  CHECK_THAT(only_finding(stuck), Contains("those that need version 2 continue by themselves") &&
+                                      Contains("troupectl workflow resume shop --phase stuck"));
 }
 
 TEST_CASE("a shard's leader is believed over a follower that is behind") {
