@@ -604,7 +604,42 @@ export const actors = {
   },
 };
 
+/** @typedef {"resume" | "retry" | "cancel" | "terminate" | "delete"} RunOperation */
+/**
+ * @typedef {Partial<Record<"prefix" | "phase" | "version" | "started_after_ms" |
+ * "started_before_ms", string>>} RunFilter
+ */
+
 export const runs = {
+  /**
+   * @param {string} app
+   * @param {string} type
+   * @param {Parameters} selection a filter, `from` and `limit`
+   * @returns {Promise<{runs: {key: string}[], next: string | null}>}
+   */
+  list: (app, type, selection) =>
+    json("GET", actorsPath(app, type), { runs: "list", ...selection }),
+  /**
+   * Counts as many as one request may read.
+   * @param {string} app
+   * @param {string} type
+   * @param {RunFilter} filter
+   */
+  async count(app, type, filter) {
+    /** @type {{counts: {count: number}[], next: string | null}} */
+    const page = await json("GET", actorsPath(app, type), { runs: "count", ...filter });
+    const count = page.counts.reduce((sum, one) => sum + one.count, 0);
+    return { count, hasMore: page.next !== null };
+  },
+  /**
+   * @param {string} app
+   * @param {RunOperation} how
+   * @param {Parameters} selection
+   * @returns {Promise<{count: number, failures: {message: string, count: number, key: string}[],
+   * interrupted: boolean, next: string | null}>}
+   */
+  operate: (app, how, selection) =>
+    json("POST", `${appPath(app)}/${how}-runs`, selection, { body: "" }),
   /** @param {Actor} run */
   status: (run) => actors.call(run, "status", "{}", ""),
   /**

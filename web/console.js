@@ -25,6 +25,7 @@ import { servicePage } from "./pages/service.js";
 import { servicesPage } from "./pages/services.js";
 import { shardsPage } from "./pages/shards.js";
 import { startPage } from "./pages/start.js";
+import { workflowsPage } from "./pages/workflows.js";
 import { pathOf } from "./root.js";
 import { session } from "./session.js";
 
@@ -46,6 +47,7 @@ const PAGES = {
   apps: appsPage,
   app: appPage,
   actor: actorPage,
+  workflows: workflowsPage,
   runs: runsPage,
   run: runPage,
   services: servicesPage,
@@ -64,8 +66,8 @@ const PAGES = {
 const SECTION = {
   app: "apps",
   actor: "apps",
-  runs: "apps",
-  run: "apps",
+  runs: "workflows",
+  run: "workflows",
   service: "services",
   config: "configs",
   group: "groups",
@@ -73,6 +75,7 @@ const SECTION = {
 const NAVIGATION = /** @type {const} */ ([
   "start",
   "apps",
+  "workflows",
   "shards",
   "groups",
   "nodes",
@@ -93,7 +96,7 @@ const exists = (name) =>
 
 let hasShards = false;
 
-/** Only apps have shards. */
+/** Only apps have shards and workflows. */
 async function findShards() {
   try {
     hasShards = session.isAdministrator && (await apps.names()).length > 0;
@@ -106,7 +109,8 @@ async function findShards() {
 const isListed = (section) =>
   exists(section) &&
   (section !== "shards" || hasShards) &&
-  (section === "apps"
+  (section !== "workflows" || hasShards || !session.isAdministrator) &&
+  (section === "apps" || section === "workflows"
     ? session.mayUse()
     : session.isAdministrator || !FOR_ADMINISTRATORS.has(section));
 

@@ -108,7 +108,7 @@ class ConsoleWorkersTest(ActorsCase):
         step = {"handlers": {"run": {"kind": "internal"}}}
         self.register("trips", "w", {"actors": {
             "trip": {"is_workflow": True, "fields": fields, "indexes": ["phase"]},
-            "trip_step": step, "dance_step": step}})
+            "trip_step": step, "dance_step": step, "troupe_limit": step}})
         self.go("app/trips")
         self.browser.wait_text("main", label("workflows"))
         self.assertEqual(self.browser.text("select[name=type]").split(), ["dance_step", "trip"])

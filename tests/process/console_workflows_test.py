@@ -40,7 +40,8 @@ class ConsoleWorkflowsTest(WorkflowsCase):
         self.start("s-1042", fault="timeout")
         self.open_run("s-1042", "running")
         self.assertRegex(browser.text(".waits"), r"(?s)approve.*deadline.*\d{4}")
-        self.assertEqual(self.buttons(), [label("run.signal"), label("run.cancel")])
+        self.assertEqual(self.buttons(), [label(f"run.{name}") for name in
+                                          ("signal", "cancel", "terminate", "delete")])
         self.wait_column(3, ["completed", "completed", "pending", "pending"])
         self.screenshot("run-waiting")
 
@@ -58,7 +59,7 @@ class ConsoleWorkflowsTest(WorkflowsCase):
         self.click_in_page(".run button", label("actor.resume"))
         self.confirm()
         browser.wait_text("#result", '"box of lamp, approved by Ann"')
-        self.assertEqual(self.buttons(), [])
+        self.assertEqual(self.buttons(), [label("run.delete")])
         self.assertEqual(json.loads(browser.text("#input")), {"item": "lamp", "fault": "timeout"})
         self.check_timeline(self.tell("s-1042", "steps")["steps"])
         browser.resize(*PHONE)
@@ -127,6 +128,44 @@ class ConsoleWorkflowsTest(WorkflowsCase):
         self.wait_column(1, waiting[20:])
         self.choose("[name=phase]", "completed")
         browser.wait_text("main", label("runs.notFound"))
+
+    def test_the_runs_that_match_a_filter_are_counted_and_terminated(self):
+        browser = self.browser
+        for key in ("bulk-1", "bulk-2", "bulk-3", "bulky"):
+            self.start(key)
+        self.tell("bulk-3", "cancel")
+        self.go("apps")
+        browser.click("header nav a", label("workflows"))
+        browser.wait_text("main", label("runs.byVersion"))
+        self.screenshot("workflows")
+        self.click_in_page("main table a", "shipment")
+        browser.type("main input[type=search]", "bulk-")
+        self.wait_column(2, ["running", "running", "failed"])
+        self.assertEqual(browser.text(".card b").split(), ["2", "0", "0", "1"])
+        browser.type("[name=version]", "9")
+        browser.wait_text("main", label("runs.notFound"))
+        browser.type("[name=version]", "1")
+        self.click_in_page(".bulk button", label("run.terminate"))
+        browser.wait_text("dialog", "bulk-")
+        self.confirm()
+        browser.wait_text(".outcome", label("runs.changed", count=2))
+        browser.wait_text(".outcome .bad", "bulk-3: the run has already failed")
+        self.wait_column(2, ["failed"] * 3)
+        self.screenshot("runs-bulk")
+        self.assertEqual(self.tell("bulky", "status")["phase"], "running")
+
+        self.open_run("bulk-1", "failed")
+        self.click_in_page(".run button", label("run.delete"))
+        self.confirm()
+        browser.wait_text("main", label("run.none"))
+
+    def test_a_retried_effect_shows_its_error(self):
+        self.tell("piano", "start", item="piano")
+        self.open_run("piano", "running")
+        self.browser.wait_text(".steps .why", "no box is large enough")
+        self.click_in_page(".run button", label("run.terminate"))
+        self.confirm()
+        self.browser.wait_text(PHASE, label("run.failed"))
 
     def test_a_rejected_signal_stays_in_its_dialog_and_wrong_addresses_are_explained(self):
         browser = self.browser

@@ -14,6 +14,8 @@ import { actorLink, shortJson } from "./apps.js";
  * number} | {rejected: string}} Found
  */
 
+/** Keeps the permits of the limits that the steps of workflows name. */
+const LIMIT_TYPE = "troupe_limit";
 const PAGE_SIZE = 20;
 /** The server cannot filter by a field without an index, so the console reads this many actors. */
 const SEARCHED_MAX = 200;
@@ -206,7 +208,7 @@ export function actorList(app, { query }, filters) {
     setTypes(declared, descriptions) {
       described = descriptions;
       element.hidden = false;
-      const all = declared.filter((type) => !isStep(type));
+      const all = declared.filter((type) => !isStep(type) && type !== LIMIT_TYPE);
       if ([...types.options].map((option) => option.value).join() !== all.join()) {
         types.replaceChildren(...all.map((type) => h("option", { value: type }, type)));
         const wanted = query.get("type") ?? "";

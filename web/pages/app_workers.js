@@ -54,6 +54,7 @@ export function workersSection(app, pageOf) {
     h("h2", {}, t("turns")),
     app.retried_actor &&
       h("p", {}, t("turns.retried", { time: duration(app.retried_ms) }), link(app.retried_actor)),
+    app.retry_error && h("p", { class: "why" }, long(app.retry_error)),
     table(
       t("turns"),
       [t("actor"), t("turn.handler"), `#${t("turn.age")}`, `#${t("turn.attempt")}`, t("worker")],

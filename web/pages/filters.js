@@ -46,6 +46,24 @@ export function filtersOf({ query, refresh }) {
     /**
      * @param {string} label
      * @param {string} name
+     * @param {"number" | "datetime-local"} type
+     */
+    input: (label, name, type) =>
+      h(
+        "label",
+        {},
+        label,
+        h("input", {
+          type,
+          name,
+          value: query.get(name) ?? "",
+          oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) =>
+            change(name, event.target.value),
+        }),
+      ),
+    /**
+     * @param {string} label
+     * @param {string} name
      */
     check: (label, name) =>
       h(

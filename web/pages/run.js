@@ -1,6 +1,6 @@
 // One run of a workflow: its status, what it waits for, its controls and its steps.
 import { linkTo } from "../address.js";
-import { Rejection, runs } from "../api.js";
+import { actors, apps, Rejection, runs } from "../api.js";
 import { formatExact, parseExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { card, date, duration, h, notice, number } from "../page.js";
@@ -60,6 +60,34 @@ const summaryOf = (status, now) => [
     ),
 ];
 
+const DESCRIBED_EFFECTS_MAX = 20;
+
+/**
+ * The attempts of a C++ run's effects are not in its journal: only its shard's leader knows them.
+ * @param {import("../api.js").Actor} run
+ * @param {import("./run_steps.js").Step[]} steps
+ */
+async function addEffectAttempts(run, steps) {
+  const pending = steps.filter((s) => s.kind === "effect" && s.state === "pending" && !s.error);
+  if (pending.length === 0) return;
+  /** @type {any[]} */
+  const work = (await actors.inspect(run))?.pending ?? [];
+  const effects = work.filter(({ kind }) => kind === "effect").slice(0, DESCRIBED_EFFECTS_MAX);
+  const describe = async (/** @type {any} */ { id, name, value }) => {
+    const at = pending.findIndex(
+      (step) =>
+        step.name === name &&
+        (!step.arguments || formatExact(parseExact(step.arguments)) === formatExact(value)),
+    );
+    if (at < 0) return;
+    const [step] = pending.splice(at, 1);
+    const [found] = (await apps.effects(run.app, String(id), 1)).items;
+    if (String(found?.id) !== String(id) || !found.last_error) return;
+    step.error = t("step.attempts", { count: number(found.attempts), error: found.last_error });
+  };
+  await Promise.all(effects.map(describe));
+}
+
 /**
  * @param {string[]} parts
  * @param {import("../page.js").Context} context
@@ -85,6 +113,7 @@ export function runPage([app = "", type = "", ...rest], context) {
     const from = Math.max(1, Math.floor(Number(context.query.get("from"))) || 1);
     const [status, page] = await Promise.all([runs.status(run), runs.steps(run, from)]);
     if (!status.phase) return null;
+    if (session.isAdministrator) await addEffectAttempts(run, page.steps);
     const times = page.steps.map((/** @type {any} */ step) => step.ended_ms ?? step.started_ms);
     const latest = Math.max(status.ended_ms ?? status.started_ms, ...times);
     return { status, page, now: status.ended_ms ? latest : roundedNow(latest) };

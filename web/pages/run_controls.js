@@ -1,9 +1,11 @@
-// The buttons and dialogs that signal, resume and cancel a workflow's run.
+// The buttons of a workflow's run, and the dialogs that signal, resume and cancel it.
 import { actors } from "../api.js";
 import { ask, confirm } from "../dialog.js";
 import { t } from "../language.js";
 import { button, h } from "../page.js";
 import { structEditor } from "../schema_form.js";
+import { session } from "../session.js";
+import { operationButtons } from "./run_operations.js";
 
 /** @typedef {import("../api.js").Actor} Actor */
 /**
@@ -61,7 +63,6 @@ const askToCancel = (run) =>
   });
 
 /**
- * Nothing for a run that has ended.
  * @param {Actor} run
  * @param {any} status
  * @param {Workflow} workflow
@@ -69,7 +70,10 @@ const askToCancel = (run) =>
  */
 export function runControls(run, status, workflow, refresh) {
   const isStuck = status.phase === "stuck";
-  if (!isStuck && status.phase !== "running") return null;
+  const operations = session.isAdministrator && operationButtons(run, status.phase, refresh);
+  if (!isStuck && status.phase !== "running") {
+    return operations && h("div", { class: "bar" }, operations);
+  }
   const awaited = status.waiting_for.find((/** @type {any} */ step) => step.kind === "signal");
   const signal = () => askForSignal(run, workflow, awaited?.name).then(refresh);
   return h(
@@ -78,5 +82,6 @@ export function runControls(run, status, workflow, refresh) {
     isStuck && button(t("actor.resume"), () => askToResume(run).then(refresh), { quiet: false }),
     workflow.signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited }),
     !status.cancel_requested && button(t("run.cancel"), () => askToCancel(run).then(refresh)),
+    operations,
   );
 }

@@ -1,15 +1,18 @@
 // The runs of one workflow type, and what this page shares with those of one app and one run.
 import { linkTo } from "../address.js";
-import { actors, apps, Rejection, runs } from "../api.js";
+import { apps, Rejection, runs } from "../api.js";
 import { t } from "../language.js";
-import { date, duration, h, long, number, table, tag } from "../page.js";
+import { card, date, duration, h, long, nodesOf, number, table, tag } from "../page.js";
 import { session } from "../session.js";
 import { shortJson } from "./apps.js";
 import { filtersOf } from "./filters.js";
+import { bulkRunButtons } from "./run_operations.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 
 const PAGE_SIZE = 20;
+/** A request reads a bounded number of runs, and may find none that matches. */
+const SEARCHES_MAX = 5;
 const PHASES = ["running", "stuck", "completed", "failed"];
 
 /**
@@ -104,7 +107,7 @@ export const crumbsOf = (app, type) =>
   h(
     "p",
     { class: "crumbs" },
-    h("a", { href: linkTo("apps") }, t("apps")),
+    h("a", { href: linkTo("workflows") }, t("workflows")),
     " / ",
     h("a", { href: linkTo("app", [app]) }, app),
     type && [" / ", h("a", { href: linkTo("runs", [app, type]) }, type)],
@@ -135,11 +138,21 @@ const runRow = ({ app, type, key }, status) => ({
       long(key),
     ),
     stateTag(status.phase),
+    status.version ? number(status.version) : "",
     h("span", { class: "dim" }, date(status.started_ms)),
     status.ended_ms ? duration(status.ended_ms - status.started_ms) : "",
     progressOf(status),
   ],
 });
+
+/**
+ * @param {string?} next
+ * @param {import("../api.js").RunFilter} filter
+ */
+function emptyText(next, filter) {
+  if (next !== null) return t("runs.notFoundYet");
+  return t(Object.keys(filter).length > 0 ? "runs.notFound" : "runs.none");
+}
 
 /**
  * @param {string[]} parts
@@ -166,7 +179,7 @@ export function runsPage([app = "", type = ""], context) {
   };
 
   /**
-   * A list's states would include the runs' whole journals.
+   * A list has neither the results of runs nor what they wait for.
    * @param {string} key
    */
   const readRun = async (key) => {
@@ -178,25 +191,94 @@ export function runsPage([app = "", type = ""], context) {
     }
   };
 
+  /** @returns {import("../api.js").RunFilter} */
+  const currentFilter = () => {
+    /** @param {string} name of a field with a local time */
+    const time = (name) => filters.value(name) && String(Date.parse(filters.value(name)));
+    const all = {
+      prefix: query.get("key") ?? "",
+      phase: filters.value("phase"),
+      version: filters.value("version"),
+      started_after_ms: time("after"),
+      started_before_ms: time("before"),
+    };
+    return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
+  };
+
+  /** @type {{id: string, until: number, counts: Awaited<ReturnType<typeof runs.count>>[]}?} */
+  let counted = null;
+  /**
+   * Counting reads the runs, so a count is kept for a millisecond for each of them.
+   * @param {import("../api.js").RunFilter} filter
+   */
+  const countRuns = async (filter) => {
+    const id = JSON.stringify(filter);
+    if (counted?.id === id && Date.now() < counted.until) return counted.counts;
+    const counts = await Promise.all(
+      PHASES.map((phase) => runs.count(app, type, { ...filter, phase })),
+    );
+    const read = counts.reduce((sum, one) => sum + (one.hasMore ? 10_000 : one.count), 0);
+    counted = { id, until: Date.now() + read, counts };
+    return counts;
+  };
+
+  /** @param {import("../api.js").RunFilter} filter */
+  const findRuns = async (filter) => {
+    let from = query.get("from") || null;
+    for (let searches = 1; ; searches++) {
+      const page = await runs.list(app, type, { ...filter, from, limit: PAGE_SIZE });
+      if (page.runs.length > 0 || page.next === null || searches === SEARCHES_MAX) return page;
+      from = page.next;
+    }
+  };
+
   /** @type {Awaited<ReturnType<typeof describeWorkflow>> | undefined} */
   let described;
   const load = async () => {
     described ??= await describeWorkflow(app, type);
-    const [prefix, phase] = [query.get("key") ?? "", filters.value("phase")];
-    if (!session.mayList(app, type, prefix)) return null;
-    const conditions = phase ? { phase } : {};
-    const page = await actors.list(app, type, prefix, query.get("from"), PAGE_SIZE, conditions);
-    const found = await Promise.all(page.keys.map(readRun));
-    return { found, next: page.next, isFiltered: Boolean(prefix || phase) };
+    const filter = currentFilter();
+    if (!session.mayList(app, type, filter.prefix ?? "")) return null;
+    const [page, counts] = await Promise.all([findRuns(filter), countRuns(filter)]);
+    const found = await Promise.all(page.runs.map(({ key }) => readRun(key)));
+    return { found, next: page.next, filter, counts };
   };
 
-  /** @param {{found: {key: string, status: any}[], next: string?, isFiltered: boolean}} data */
-  const list = ({ found, next, isFiltered }) => [
+  const outcome = h("div", { class: "outcome" });
+  /** @param {import("../page.js").Child} shown */
+  const report = (shown) => {
+    outcome.replaceChildren(...nodesOf([shown]));
+    counted = null;
+    context.refresh();
+  };
+
+  /** @param {NonNullable<Awaited<ReturnType<typeof load>>>} data */
+  const list = ({ found, next, filter, counts }) => [
+    h(
+      "div",
+      { class: "cards" },
+      counts.map(({ count, hasMore }, at) =>
+        card(
+          stateText(PHASES[at]),
+          number(count) + (hasMore ? "+" : ""),
+          PHASES[at] === "stuck" && count > 0,
+        ),
+      ),
+    ),
+    session.isAdministrator &&
+      (found.length > 0 || next !== null) &&
+      bulkRunButtons(app, type, filter, report),
     table(
       t("runs"),
-      [t("actor.key"), t("run.phase"), t("run.started"), `#${t("duration")}`, t("runs.progress")],
+      [
+        t("actor.key"),
+        t("run.phase"),
+        `#${t("version")}`,
+        t("run.started"),
+        `#${t("duration")}`,
+        t("runs.progress"),
+      ],
       found.map(({ key, status }) => runRow({ app, type, key }, status)),
-      t(isFiltered ? "runs.notFound" : "runs.none"),
+      emptyText(next, filter),
     ),
     filters.pageLinks("from", next),
   ];
@@ -213,6 +295,14 @@ export function runsPage([app = "", type = ""], context) {
         filters.text(t("actor.keyOrPrefix"), "key", true),
         h("button", { type: "submit" }, t("actor.open")),
       ),
+      h(
+        "div",
+        { class: "bar" },
+        filters.input(t("version"), "version", "number"),
+        filters.input(t("runs.startedAfter"), "after", "datetime-local"),
+        filters.input(t("runs.startedBefore"), "before", "datetime-local"),
+      ),
+      outcome,
     ],
     load,
     show: (data) => (data ? list(data) : h("p", { class: "dim" }, t("actors.notPermitted"))),
