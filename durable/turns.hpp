@@ -23,8 +23,8 @@ inline constexpr std::uint64_t retry_ms_max = 86'400'000;
 /// The end of the year 9999, so that adding two times cannot overflow.
 inline constexpr std::uint64_t action_ms_max = 253'402'300'799'999;
 
-/// No inbox item has this number. The turn of a live run has it, and one item of the kind `run`. Its
-/// `revision` counts its owner's appends, and its `digest` is the run's head.
+/// No inbox item has this number. The turn of a live run has it, and one item of the kind `run`.
+/// Its `revision` counts its owner's appends, and its `digest` is the run's head.
 inline constexpr std::uint64_t first_item_of_run = UINT64_MAX;
 
 /// What a turn was computed from. Its results commit only if all of it still holds.

@@ -99,13 +99,14 @@ reply entry_run::operator()(const call_command& call) {
     return reply::ok(encode_reply(
         call_reply{.failure = {error_code::refused, "an operator set the actor aside", {}}}));
   }
-  const bool is_queued = w_.mode.has_workers && work_.must_wait({.actor = call.actor, .name = call.name});
+  const bool is_queued =
+      w_.mode.has_workers && work_.must_wait({.actor = call.actor, .name = call.name});
   const auto called =
       is_queued ? work_.queue_call(call, record.row()) : work_.run_call(call, *target);
   if (!called) return failed_reply(called.error());
   auto response = encode_reply(*called);
   is_queued ? record.store_pending(response)
-                 : record.store(response, active_.idempotency_key_ttl_ms);
+            : record.store(response, active_.idempotency_key_ttl_ms);
   work_.deliver_own_messages();
   finish_writing();
   return reply::ok(std::move(response));

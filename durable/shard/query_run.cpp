@@ -140,8 +140,8 @@ class query_run {
   }
 
   reply operator()(const batches_query& query) const {
-    return reply::ok(encode_reply(read_batches(scope_.view, scope_.shard.status, scope_.limits,
-                                               query, scope_.mode)));
+    return reply::ok(encode_reply(
+        read_batches(scope_.view, scope_.shard.status, scope_.limits, query, scope_.mode)));
   }
 
   reply operator()(const paused_query& query) const {

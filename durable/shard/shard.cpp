@@ -356,10 +356,10 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
   };
   const auto stored = decode(view.get(row_key(row_kind::schema)).value_or(""));
   const auto earlier = view.get(row_key(row_kind::earlier_schema));
-  return std::make_shared<checked_schema>(checked_schema{
-      record.schema_hash, stored, conflict_with(*stored, record.status.place), record.status.place,
-      earlier ? decode(*earlier) : nullptr, earlier ? hash_of_schema(*earlier) : 0,
-      has_live_runs(*stored)});
+  return std::make_shared<checked_schema>(
+      checked_schema{record.schema_hash, stored, conflict_with(*stored, record.status.place),
+                     record.status.place, earlier ? decode(*earlier) : nullptr,
+                     earlier ? hash_of_schema(*earlier) : 0, has_live_runs(*stored)});
 }
 
 shard_record shard::load_record(const state_view& view) const {

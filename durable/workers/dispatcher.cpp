@@ -429,9 +429,7 @@ dispatcher::lease& dispatcher::hand_out(waiting_take& take, turn read, std::uint
 }
 
 void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
-  const auto has_space = [&] {
-    return take.places() != 0 && space_of(take) != 0;
-  };
+  const auto has_space = [&] { return take.places() != 0 && space_of(take) != 0; };
   const auto add_queries = [&](std::size_t count_max) {
     for (auto at = queries_.begin(); at != queries_.end() && has_space() && count_max > 0;) {
       if (at->read.basis.version != take.request.version) {

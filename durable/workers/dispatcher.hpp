@@ -6,8 +6,8 @@
 // has the turn. A worker that merely pauses sends nothing and keeps its connections, so each kind
 // of evidence has its own delay; see docs/specification/workers.md#leases.
 //
-// A lease is *in transit* until its worker lists or finishes it, then *confirmed*, and *doomed* once
-// it has a `lost_ms` that only another listing lifts. Invariants:
+// A lease is *in transit* until its worker lists or finishes it, then *confirmed*, and *doomed*
+// once it has a `lost_ms` that only another listing lifts. Invariants:
 //
 //   1. Each lease is that of a query, or is known to its shard's turn_schedule or run_schedule.
 //      Whatever ends one here also tells them, so no work is forgotten.

@@ -46,7 +46,8 @@ bool dispatcher::serves(const waiting_take& take, const led_shard& shard, run_qu
   const auto keeps_them = [version](const auto& one) {
     return one.second.version == version && one.second.keeps_runs && one.second.is_serving();
   };
-  return is_active && !is_exclusive_queue(queue) && std::ranges::none_of(workers_.all(), keeps_them);
+  return is_active && !is_exclusive_queue(queue) &&
+         std::ranges::none_of(workers_.all(), keeps_them);
 }
 
 void dispatcher::read_runs(std::uint64_t now_ms) {

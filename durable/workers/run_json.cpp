@@ -18,9 +18,9 @@ namespace {
 
 /// By record_kind, from 1. The empty ones are not part of the protocol.
 constexpr std::array<std::string_view, 19> record_names{
-    "step",    "result",  "signal",  "",      "cancel", "repeat", "start",      "end",   "",
-    "options", "attempt", "failure", "deliver", "ready",  "wait",   "resume", "near_limit", "event",
-    "restart"};
+    "step", "result", "signal",     "",        "cancel",  "repeat",  "start",
+    "end",  "",       "options",    "attempt", "failure", "deliver", "ready",
+    "wait", "resume", "near_limit", "event",   "restart"};
 constexpr std::array<std::string_view, 6> step_kind_names{"call",  "send",   "effect",
                                                           "sleep", "signal", "child"};
 constexpr std::array<std::string_view, 5> step_state_names{"", "completed", "failed", "uncertain",
@@ -246,7 +246,7 @@ class record_writer {
 
   /// The worker's version may be older than the value, and the function may never need it.
   void write_value(std::string_view member, std::string_view type, std::string_view handler,
-                   schema_type schema_handler::*part, std::string_view bytes) {
+                   schema_type schema_handler::* part, std::string_view bytes) {
     const auto* const found = handler_in(active_, type, handler);
     if (found == nullptr) {
       return add_.text("unreadable", "this version has no handler " + std::string(handler));
@@ -284,7 +284,8 @@ read_records read_append(const json_object& finished, const schema& active, std:
     record_reader reader(active, type, detail);
     for (const auto& one : in.list("records", append_records_max)) {
       const auto record = reader.read({one, "records", &in});
-      if (sent.records.size() + record.size() > append_bytes_max) in.fail("records", "are too large");
+      if (sent.records.size() + record.size() > append_bytes_max)
+        in.fail("records", "are too large");
       sent.records += record;
     }
   } catch (const bad_member& bad) {

@@ -6,7 +6,8 @@
 namespace troupe::durable {
 namespace {
 
-// A turn that no worker has fetched by then is read again: its owner may be gone, or the run paused.
+// A turn that no worker has fetched by then is read again: its owner may be gone, or the run
+// paused.
 constexpr std::uint64_t offered_to_any_ms = 100;
 constexpr std::uint64_t offered_to_owner_ms = 250;
 
@@ -27,7 +28,8 @@ void run_schedule::enqueue(run_table::iterator at, std::uint64_t now_ms, bool is
   enter(work, phase::queued);
   if (!is_first) work.since_ms = now_ms;
   const bool is_for_owner = !work.owner.empty() && !work.is_absent && !work.is_taken_away;
-  auto& waiting = queues_[is_for_owner || work.queue == no_queue ? attempts_queue : work.queue].waiting;
+  auto& waiting =
+      queues_[is_for_owner || work.queue == no_queue ? attempts_queue : work.queue].waiting;
   waiting.insert(is_first ? waiting.begin() : waiting.end(), {at->first, work.ticket});
   if (work.is_absent && work.has_attempts && !work.is_taken_away && !work.owner.empty()) {
     absent_owners_[work.owner].push_back({at->first, work.ticket});

@@ -63,8 +63,8 @@ class run_schedule {
 
   /// The next page of a scan, if one is needed and none is being read.
   [[nodiscard]] std::optional<turn_search> begin_scan();
-  /// All runs with an owner, and as many of each other queue as `take_demand` returns for the number
-  /// that wait. Nullopt if there are none, or a read is in progress.
+  /// All runs with an owner, and as many of each other queue as `take_demand` returns for the
+  /// number that wait. Nullopt if there are none, or a read is in progress.
   [[nodiscard]] std::optional<turn_search> begin_read(
       const std::function<std::size_t(run_queue, std::size_t)>& take_demand,
       const presence& is_present);
@@ -103,9 +103,9 @@ class run_schedule {
     run_queue queue = no_queue;  ///< for when it has no owner; no_queue if that is unknown
     std::string owner{};
     bool has_attempts = false;
-    bool is_absent = false;      ///< its owner
-    bool is_taken_away = false;  ///< from its owner
-    bool is_prepared = false;    ///< it counts in prepared_
+    bool is_absent = false;          ///< its owner
+    bool is_taken_away = false;      ///< from its owner
+    bool is_prepared = false;        ///< it counts in prepared_
     std::uint64_t unfetched_ms = 0;  ///< for how long its owner has ignored its turns
     std::uint64_t lease = 0;
     std::uint64_t lost_lease = 0;  ///< whose worker may only have paused

@@ -11,6 +11,7 @@ namespace {
 
 /// A page must fit into a response.
 constexpr std::uint32_t shown_steps_max = 100;
+constexpr std::size_t examined_steps_max = 1000;  ///< for a status
 
 awaited_step identify_step(step_number number, const journal_step& recorded) {
   const auto& request = recorded.request;
@@ -23,6 +24,20 @@ awaited_step identify_step(step_number number, const journal_step& recorded) {
       recorded.state == step_state::pending && recorded.stage == effect_stage::pausing;
   if (request.kind == step_kind::sleep || is_pausing) shown.due_ms = recorded.due_ms;
   return shown;
+}
+
+/// For a pending signal: when the deadline ended that was started right after it, if nothing is
+/// known to await it again.
+arrival end_of_wait(journal& recorded, step_number number) {
+  if (recorded.step(number).request.kind != step_kind::signal ||
+      number == recorded.totals().steps ||
+      std::ranges::count(recorded.header().awaited, number) != 0) {
+    return {};
+  }
+  const auto& next = recorded.step(number + 1);
+  const bool is_deadline =
+      next.request.kind == step_kind::sleep && next.request.name == deadline_name;
+  return is_deadline ? next.ended : arrival{};
 }
 
 class step_lister {
@@ -47,7 +62,7 @@ class step_lister {
     auto ended = recorded.ended;
     const auto kind = recorded.request.kind;
     if (state == step_state::pending && (kind == step_kind::sleep || kind == step_kind::signal)) {
-      if (kind == step_kind::signal && !is_awaited(number)) ended = end_of_deadline(number);
+      ended = end_of_wait(journal_, number);
       if (ended.number != 0 || run_phase::is_final(state_.phase)) state = step_state::abandoned;
     }
     shown.state = name_of(state);
@@ -56,7 +71,8 @@ class step_lister {
     const auto types = types_of(recorded.request);
     shown.truncated = recorded.has(record_flag::truncated);
     if (!shown.truncated) {
-      shown.arguments = json_text_of(types.arguments, journal_.arguments_of(number), shown.truncated);
+      shown.arguments =
+          json_text_of(types.arguments, journal_.arguments_of(number), shown.truncated);
     }
     if (state == step_state::pending) {
       shown.error = progress_of(number, recorded);
@@ -120,21 +136,6 @@ class step_lister {
       text += recorded.request.key;
     }
     return text;
-  }
-
-  /// A worker ends the waits that it has given up.
-  [[nodiscard]] bool is_awaited(step_number number) const {
-    return journal_.form() == journal_form::indexed ||
-           std::ranges::count(journal_.header().awaited, number) != 0;
-  }
-
-  /// The end of the deadline that get_for() has started right after this step, if there is one.
-  arrival end_of_deadline(step_number number) {
-    if (number == journal_.totals().steps) return {};
-    const auto& next = journal_.step(number + 1);
-    const bool is_deadline =
-        next.request.kind == step_kind::sleep && next.request.name == deadline_name;
-    return is_deadline ? next.ended : arrival{};
   }
 
   const schema& schema_;
@@ -206,9 +207,11 @@ run_summary summary_of(const run_state& state, journal& recorded) {
   // The engine does not know which of them a worker's function awaits.
   const bool awaits_all =
       recorded.form() == journal_form::indexed && state.phase == run_phase::running;
-  const auto awaited = awaits_all ? recorded.totals().pending.first(shown_steps_max) : header.awaited;
+  const auto awaited =
+      awaits_all ? recorded.totals().pending.first(examined_steps_max) : header.awaited;
   for (const auto number : awaited) {
     if (summary.waiting_for.size() == shown_steps_max) break;
+    if (end_of_wait(recorded, number).number != 0) continue;
     summary.waiting_for.push_back(identify_step(number, recorded.step(number)));
   }
   return summary;

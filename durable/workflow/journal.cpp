@@ -248,7 +248,8 @@ void journal::apply(const run_record& record, record_place place) {
     }
     case record_kind::deliver:
       if (record.step == 0) {  // a notice, or a signal that is dropped
-        std::erase_if(signals_, [&](const auto& one) { return one.arrived.number == record.number; });
+        std::erase_if(signals_,
+                      [&](const auto& one) { return one.arrived.number == record.number; });
       }
       if (record.step == 0 || record.number == 0) return;
       return take_signal(record.step, std::ranges::find_if(signals_, [&](const auto& one) {

@@ -305,9 +305,10 @@ void live_run::set_step_timer(step_number number) {
 
 void live_run::ask_for_permit(step_number number) {
   const auto& step = journal_.step(number);
-  shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
-                  .name = std::string(acquire_name),
-                  .payload = encode_value(run_note{tag_of(number), step.permit_requests, step.limit})});
+  shard_.perform(
+      {.to = {std::string(limit_type), std::string(step.request.key)},
+       .name = std::string(acquire_name),
+       .payload = encode_value(run_note{tag_of(number), step.permit_requests, step.limit})});
 }
 
 void live_run::make_ready(step_number number) {
@@ -392,8 +393,8 @@ void live_run::end_step(run_record result) {
 
 void live_run::report_unread(step_number number, std::size_t others) {
   const auto& request = journal_.step(number).request;
-  auto why = "the workflow has ended without reading the failure of " +
-             describe_step(number, request);
+  auto why =
+      "the workflow has ended without reading the failure of " + describe_step(number, request);
   if (others != 0) why += ", or those of " + std::to_string(others) + " other steps";
   backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(number)));
 }
@@ -411,8 +412,8 @@ bool live_run::repeat_steps(bool includes_failed) {
     const auto kind = step.request.kind;
     const bool is_failed = step.state == step_state::failed;
     // A call with an unknown outcome must not run twice.
-    const bool is_repeated = is_failed ? includes_failed || step.has(record_flag::threw)
-                                       : kind == step_kind::effect;
+    const bool is_repeated =
+        is_failed ? includes_failed || step.has(record_flag::threw) : kind == step_kind::effect;
     if (!is_repeated || bytes > repeated_bytes_max) continue;
     if (kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
     live_.unanswered.erase(number);

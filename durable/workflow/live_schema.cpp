@@ -52,7 +52,8 @@ error check_live_workflow(const schema& described, const std::string& name) {
     const char* what;
     const schema_type& type;
     std::string value;
-  } samples[] = {  // NOLINT(modernize-avoid-c-arrays): its element type has no name
+  } samples[] = {
+      // NOLINT(modernize-avoid-c-arrays): its element type has no name
       {"its state", type.state, encode_value(live_state{{running, 1, "a", {}}})},
       {"its event", type.event, encode_value(run_event{running, "a"})},
       {"its status", type.handlers.at("status").result,

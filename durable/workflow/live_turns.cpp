@@ -68,13 +68,13 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
   const bool is_for_owner = is_owned() && live_.worker != absent_worker;
   const auto& header = journal_.header();
   const auto now_ms = static_cast<std::uint64_t>(backend_.now_ms());
-  run_page page{.owner = is_for_owner ? live_.owner : 0,
-                .seed = hex_of_number(header.seed_high) + hex_of_number(header.seed_low),
-                .version = state_.version,
-                .earlier_version = live_.earlier_version,
-                .timeout_ms = std::max(run_turn_timeout_ms,
-                                       is_for_owner ? live_.owned_until_ms - now_ms : 0),
-                .trace = live_.trace};
+  run_page page{
+      .owner = is_for_owner ? live_.owner : 0,
+      .seed = hex_of_number(header.seed_high) + hex_of_number(header.seed_low),
+      .version = state_.version,
+      .earlier_version = live_.earlier_version,
+      .timeout_ms = std::max(run_turn_timeout_ms, is_for_owner ? live_.owned_until_ms - now_ms : 0),
+      .trace = live_.trace};
   auto at = is_for_owner ? live_.seen : journal_position{};
   std::size_t count = 0;
   for (auto index = at.end.segment; index <= journal_.last_segment() && !page.has_more; ++index) {
@@ -209,7 +209,8 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
   if (record.kind != record_kind::deliver) record.time_ms = backend_.now_ms();
   require_rule(record.value.size() <= value_bytes_max, "a value has more than 1048576 bytes");
   if (record.kind == record_kind::step) return start_step(record);
-  require_rule(record.step <= journal_.totals().steps, "a record names a step that has not started");
+  require_rule(record.step <= journal_.totals().steps,
+               "a record names a step that has not started");
   require_rule(record.step != 0 || record.kind == record_kind::options ||
                    record.kind == record_kind::end || record.kind == record_kind::restart ||
                    (record.kind == record_kind::deliver && record.number != 0),
@@ -442,7 +443,8 @@ void live_run::give_up(std::string why, std::uint32_t worker_version) {
 
 void live_run::begin_again(std::string_view input) {
   require_rule(state_.phase == run_phase::running, "the run has restarted after its end");
-  check_part("the input", &handler_in(backend_.active_schema(), run_.type, "start")->message, input);
+  check_part("the input", &handler_in(backend_.active_schema(), run_.type, "start")->message,
+             input);
   const auto pending = journal_.totals().pending.first(SIZE_MAX);
   for (const auto number : pending) {
     require_rule(journal_.step(number).request.kind != step_kind::effect,

@@ -51,7 +51,7 @@ inline constexpr std::uint32_t truncated = 4;  ///< a step's record does not hav
 inline constexpr std::uint32_t threw = 8;      ///< the called handler had a bug
 inline constexpr std::uint32_t keeps_place = 16;
 inline constexpr std::uint32_t new_key = 32;
-inline constexpr std::uint32_t relative = 64;  ///< a sleep's `ms` counts from the commit
+inline constexpr std::uint32_t relative = 64;   ///< a sleep's `ms` counts from the commit
 inline constexpr std::uint32_t at_limit = 128;  ///< a C++ run's step has failed at the limit
 }  // namespace record_flag
 

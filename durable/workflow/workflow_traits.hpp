@@ -30,9 +30,8 @@ template <class W>
 concept has_cancellation_rule =
     std::is_same_v<std::remove_cv_t<decltype(W::cancellation)>, cancellation_rule>;
 template <class W>
-concept has_constant_cancellation_rule = requires {
-  typename std::integral_constant<cancellation_rule, W::cancellation>;
-};
+concept has_constant_cancellation_rule =
+    requires { typename std::integral_constant<cancellation_rule, W::cancellation>; };
 template <class W>
 concept stops_on_cancellation = has_cancellation_rule<W> && has_constant_cancellation_rule<W> &&
                                 (W::cancellation == cancellation_rule::stop);

@@ -13,9 +13,8 @@ inline void try_trips(troupe::testing::trial& t) {
   using item = std::pair<std::string, std::string>;  // the trip, and what it is
   std::map<item, std::set<std::string>> booked;      // with the keys of the attempts
   std::set<item> released;
-  t.stub<reserve>([&](const reserve& r, const troupe::attempt& a) {
-    booked[{r.trip, r.what}].insert(a.key);
-  });
+  t.stub<reserve>(
+      [&](const reserve& r, const troupe::attempt& a) { booked[{r.trip, r.what}].insert(a.key); });
   t.stub<charge>([&](const charge& c, const troupe::attempt& a) {
     booked[{c.trip, "payment"}].insert(a.key);
   });

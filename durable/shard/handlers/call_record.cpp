@@ -159,7 +159,8 @@ std::uint64_t call_record::hash_of_call() const {
 
 /// At level 3, only pending calls and keys from level 2 have a row outside the periods.
 bool call_record::may_have_key_rows() const {
-  return w_.mode.has_workers || w_.record.status.idempotency_keys.count > keys_in_periods(w_.record);
+  return w_.mode.has_workers ||
+         w_.record.status.idempotency_keys.count > keys_in_periods(w_.record);
 }
 
 std::optional<reply> call_record::find_by_lane() {

@@ -44,7 +44,7 @@ class call_record {
   shard_write& w_;
   const schema* active_;
   const call_command& call_;
-  std::string key_;  ///< of the row; empty if the call is not deduplicated
+  std::string key_;            ///< of the row; empty if the call is not deduplicated
   std::string period_key_id_;  ///< only at level 3
   std::uint64_t command_hash_ = 0;
   std::optional<lane_record> lane_;

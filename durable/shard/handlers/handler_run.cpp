@@ -71,8 +71,7 @@ run_result handler_run::invoke(const actor_definition& type, const handler_defin
 run_result handler_run::run_or_fail(const actor_definition& type, const handler_definition& handler,
                                     handler_input input) {
   input.state = record_.state;
-  const bool may_migrate =
-      !type.has_private_migrate || scope_.mode.has_level_4;
+  const bool may_migrate = !type.has_private_migrate || scope_.mode.has_level_4;
   input.migrate_from = may_migrate && record_.version < version() ? record_.version : 0;
   try {
     auto* const decoded = scope_.decoded;
@@ -114,7 +113,8 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   for (const auto& deadline : deadlines_) add_delayed(w, deadline);
   for (const auto& pending : effects_) add_effect(w, pending);
   for (auto& event : events_) append_event(w, actor_, record_, std::move(event));
-  for (const auto& letter : dead_letters_) durable::add_dead_letter(w, letter, letter.reason, false);
+  for (const auto& letter : dead_letters_)
+    durable::add_dead_letter(w, letter, letter.reason, false);
   commit_run_change(w);
 
   const bool exists = record_.revision != 0;
@@ -168,8 +168,7 @@ void handler_run::charge(std::uint64_t added, std::uint64_t replaced) {
   const auto total = written_bytes_ - replaced + added;
   if (total > bytes_max_) {
     throw handler_failure(error_code::too_large,
-                          "the handler writes more than " +
-                              std::to_string(bytes_max_) +
+                          "the handler writes more than " + std::to_string(bytes_max_) +
                               " bytes; split the work into several messages");
   }
   written_bytes_ = total;

@@ -77,8 +77,7 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
   out.basis.items = static_cast<std::uint32_t>(out.items.size());
   std::string keys;
   for (const auto& item : out.items) keys += item.key;
-  out.basis.digest =
-      digest_of(out.state, scope.mode.has_level_4 ? keys : out.items.back().key);
+  out.basis.digest = digest_of(out.state, scope.mode.has_level_4 ? keys : out.items.back().key);
   return out;
 }
 
@@ -90,7 +89,8 @@ raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const a
   if (!target) return raft::unexpected(std::move(target).error());
   const work_item asked{
       .actor = query.actor, .name = query.name, .payload = query.message, .caller = query.caller};
-  if (is_for_engine(scope, asked)) return found_turns{.reply = encode_reply(answer_for_run(scope, asked))};
+  if (is_for_engine(scope, asked))
+    return found_turns{.reply = encode_reply(answer_for_run(scope, asked))};
   found_turns out;
   auto& read = out.turns.emplace_back(turn_without_items(scope, query.actor));
   if (scope.earlier != nullptr) {

@@ -80,7 +80,8 @@ bool work_run::has_budget() const {
 }
 
 bool work_run::must_wait(const work_item& item) {
-  return (w_.mode.has_workers && !is_for_engine(scope_, item)) || durable::must_wait(w_, item.actor);
+  return (w_.mode.has_workers && !is_for_engine(scope_, item)) ||
+         durable::must_wait(w_, item.actor);
 }
 
 void work_run::store() {
@@ -208,13 +209,14 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
       worker_.is_in_step = false;
     }
   }
-  conclude(run, result,
-           {.actor = item.actor,
-            .name = w_.mode.has_workers && item.kind == work_kind::response ? "response" : item.name,
-            .kind = item.kind == work_kind::call ? std::nullopt : std::optional(item.kind),
-            .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
-            .trace = item.trace,
-            .span = span});
+  conclude(
+      run, result,
+      {.actor = item.actor,
+       .name = w_.mode.has_workers && item.kind == work_kind::response ? "response" : item.name,
+       .kind = item.kind == work_kind::call ? std::nullopt : std::optional(item.kind),
+       .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
+       .trace = item.trace,
+       .span = span});
   result.revision = run.revision();
   return result;
 }

@@ -24,8 +24,7 @@ void resync_channel(shard_write& w, std::uint32_t to);
 bool delete_received(shard_write& w, std::span<const channel_position> received);
 /// In a worker app the items get their keys here, so that a channel need not store them.
 batches_reply read_batches(const state_view& view, const shard_status& status,
-                           const shard_limits& limits, const batches_query& query,
-                           shard_mode mode);
+                           const shard_limits& limits, const batches_query& query, shard_mode mode);
 
 // The receiver.
 

@@ -1,11 +1,12 @@
 // Large actors stay decoded between handlers, and no handler can tell.
+#include "durable/shard/storage/decoded_actors.hpp"
+
 #include <catch2/catch.hpp>
 #include <cmath>
 #include <limits>
 #include <stdexcept>
 #include <vector>
 
-#include "durable/shard/storage/decoded_actors.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/app.hpp"

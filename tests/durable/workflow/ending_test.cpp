@@ -103,8 +103,8 @@ TEST_CASE("an attempt that runs during a cancellation reports its outcome, and i
   drive();
   CHECK(attempts.size() == 1);
   CHECK(s.effects().empty());
-  const auto stored = s.read<call_reply>(
-      actor_query{{"scripted", "r"}, "status", std::string(encoded_defaults)});
+  const auto stored =
+      s.read<call_reply>(actor_query{{"scripted", "r"}, "status", std::string(encoded_defaults)});
   const auto status = decode_value<workflow::status_of<scripted>>(stored.value).value();
   CHECK(status.result.value_or(status.error) == (succeeds ? "late" : "the run was cancelled"));
 }
@@ -148,8 +148,7 @@ TEST_CASE("a cancellation does not reach a shielded child, whenever it comes") {
 
 TEST_CASE("a function cannot ignore a cancellation") {
   const std::vector<std::function<void(workflow&)>> ways{
-      [](workflow& w) { w.send<tally>("t", add{1}); },
-      [](workflow& w) { w.restart(job{}); },
+      [](workflow& w) { w.send<tally>("t", add{1}); }, [](workflow& w) { w.restart(job{}); },
       [](workflow& w) {
         for (;;) w.send<tally>("t", add{1});
       },
