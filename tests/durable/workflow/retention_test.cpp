@@ -20,7 +20,7 @@ TEST_CASE("a shorter retention applies to finished runs, and counts from their e
     if (input.count == 1) w.sleep(10h).get();
     return "done";
   };
-  scripted_cluster c(body, scripted_app({.workflow_retention = 24h}));
+  scripted_cluster c(body, scripted_app({.workflow_retention = 24h}), at_level(4));
   const auto phase_of = [&](const char* key) { return c.status(key).phase; };
   REQUIRE(c.sim.call(c.sim.ref<scripted>("old"), job{}));
   REQUIRE(c.sim.call(c.sim.ref<scripted>("asleep"), job{"", 1}));
