@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as immediate } from "node:timers/promises";
-import { App, workflow, type WorkflowContext } from "troupe";
+import { App, Reject, workflow, type WorkflowContext } from "troupe";
 import * as z from "zod";
 import type { RunTurn } from "#lib/worker/protocol.js";
 import { driver } from "#lib/workflow/live/driver.js";
@@ -79,6 +79,17 @@ test("an attempt that is confirmed together with a cancellation does not run", a
   const { records = [] } = (await owner.turn(1, [{ kind: "cancel" }]))!;
   assert.equal(records.find(({ kind }) => kind === "result")?.state, "abandoned");
   assert.equal(records.at(-1)?.error, "the run was cancelled");
+});
+
+test("an undo action that reads its step's variable is told where the result is", async () => {
+  const owner = new Owner(async (w) => {
+    const id: number = await w.run("a", () => 1).undo(() => id);
+    throw new Reject("no");
+  });
+  await owner.turn(0, [START]);
+  await owner.turn(1);
+  const failure = (await owner.turn(2))?.records?.find(({ kind }) => kind === "failure");
+  assert.match(String(failure?.error), /'id' before initialization.*undo\(\(\{ result \}\)/);
 });
 
 test("attempts are appended only for free capacity, and a starved run is released", async () => {

@@ -331,7 +331,10 @@ export class Effects {
     const { atMostOnce, retries = atMostOnce ? 0 : Infinity, ...delays } = step.plan.effect.options;
     const { retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = delays;
     const { retryPeriodMs = RETRY_PERIOD_MS } = delays;
-    const text = shorten(`attempt ${attempts} failed: ${describe(error)}`);
+    const isLateVariable = step.undone !== undefined && error instanceof ReferenceError;
+    const hint = isLateVariable ? "; an undo action sees the variables as they were at `undo`, " +
+      "so take the step's result from its argument: undo(({ result }) => …)" : "";
+    const text = shorten(`attempt ${attempts} failed: ${describe(error)}${hint}`);
     const isFinal = attempts > retries || this.#run.clockMs() - startedMs >= retryPeriodMs;
     const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
     const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
