@@ -559,6 +559,8 @@ def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them(site):
     site.deploy(code(lambda w: False), 2)
     run.signal(Approve(True))
     assert "step 1 (effect old) is now effect new (test_workflows.py:" in settled(run).error
+    run.resume()  # Without a fix, it must not lose its version.
+    assert (settled(run).phase, run.status().version) == ("stuck", 1)
     site.deploy(code(lambda w: w.version == 1), 3)
     run.resume()
     assert run.result() == 1

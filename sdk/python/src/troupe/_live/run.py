@@ -260,7 +260,9 @@ class LiveRun:
             return function
 
         if replay(run["version"]).has_diverged and "earlier_version" in run:
-            self._keeps_version = not replay(run["earlier_version"]).has_diverged
+            # Also if neither fits: the run must still find the workers and code of its version.
+            replay(run["earlier_version"])
+            self._keeps_version = True
 
     def _finish_turn(self) -> None:
         turn = self._turn
