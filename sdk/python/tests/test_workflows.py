@@ -465,6 +465,13 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
     assert (settled(run).error, undone) == ("the run was cancelled", [1])
 
 
+def test_an_undo_step_cannot_use_the_variable_that_its_step_assigns(site):
+    async def flow(w: troupe.Workflow) -> None:
+        room = await w.run("reserve", lambda: "r1").undo(lambda: print(room))
+
+    assert "where room has no value; use troupe.attempt().result" in outcome(site, flow)
+
+
 def test_an_undo_step_may_be_a_call(site):
     def declare(app):
         @app.actor

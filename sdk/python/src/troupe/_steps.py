@@ -153,6 +153,14 @@ class Command(NamedTuple):
                        handler.result)
 
 
+def _unassigned_variable(function: object) -> str | None:
+    if isinstance(function, types.FunctionType):
+        for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
+            if cell == types.CellType():
+                return name
+    return None
+
+
 class Step(abc.ABC, Generic[T]):
     """Work that has started. Await it for its result."""
 
@@ -174,6 +182,9 @@ class Step(abc.ABC, Generic[T]):
     def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:  # type: ignore[misc]
         """Registers a step that undoes this one if the run fails or is cancelled, unless this one
         has failed. It takes the arguments of `w.call`, or those of `w.run` after the name."""
+        if name := _unassigned_variable(action):
+            raise TypeError(f"an undo step sees the variables as they are at undo(), where {name} "
+                            "has no value; use troupe.attempt().result for the step's result")
         self._add_undo(action, args, kwargs)
         return self
 
