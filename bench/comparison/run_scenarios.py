@@ -8,6 +8,7 @@ import secrets
 import sys
 import time
 import uuid
+from collections.abc import Mapping
 from typing import Any
 
 from comparison import cluster_pool, clusters, sdks
@@ -54,13 +55,14 @@ def short_runs(run: Run) -> None:
         order.reverse()
 
 
-def ask(cluster: WorkerCluster, path: str, header: str = "", **message: object) -> Any:
-    return asyncio.run(call(cluster.address, f"/actors/v1/bench/{path}", message, header))
+def ask(cluster: WorkerCluster, path: str, message: Mapping[str, object] | None = None,
+        header: str = "") -> Any:
+    return asyncio.run(call(cluster.address, f"/actors/v1/bench/{path}", message or {}, header))
 
 
 def await_result(cluster: WorkerCluster, path: str, expected: int) -> None:
     for _ in range(WAITS_MAX):
-        status = ask(cluster, f"{path}/status", "Prefer: wait=10\r\n")
+        status = ask(cluster, f"{path}/status", header="Prefer: wait=10\r\n")
         if status["phase"] != "running":
             break
     if status["result"] != expected:
@@ -69,7 +71,7 @@ def await_result(cluster: WorkerCluster, path: str, expected: int) -> None:
 
 def seconds_of(cluster: WorkerCluster, workflow: str, expected: int, **given: object) -> float:
     path, started = f"{workflow}/{uuid.uuid4().hex}", time.monotonic()
-    ask(cluster, f"{path}/start", **given)
+    ask(cluster, f"{path}/start", given)
     await_result(cluster, path, expected)
     return time.monotonic() - started
 
@@ -78,7 +80,7 @@ def take_over(run: Run, cluster: WorkerCluster, short_step_s: float) -> None:
     """The long run also gives the cost of its steps."""
     name, path = cluster.language, f"held/{uuid.uuid4().hex}"
     started = time.monotonic()
-    ask(cluster, f"{path}/start", steps=MANY_STEPS)
+    ask(cluster, f"{path}/start", {"steps": MANY_STEPS})
     for _ in range(WAITS_MAX * 100):
         if ask(cluster, f"{path}/status")["steps"] > MANY_STEPS:
             break
