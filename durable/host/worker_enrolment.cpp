@@ -149,8 +149,9 @@ void worker_host::stand_by(const std::shared_ptr<enrolment>& e, const error& con
 /// Shard 0 is first; see relay::declare().
 void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
   declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  if (has_level_4() || e->app->has_live_runs)
+  if (has_level_4() || e->app->has_live_runs) {
     declare.by = {e->from.account, e->from.worker, false, {}, e->is_extension};
+  }
   send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
     const bool is_stopped = !r && r.error().code == error_code::refused;
     if (is_stopped && e->is_extension && e->outcome.change.empty()) return self->conclude(*e, {});

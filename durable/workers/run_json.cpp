@@ -284,8 +284,9 @@ read_records read_append(const json_object& finished, const schema& active, std:
     record_reader reader(active, type, detail);
     for (const auto& one : in.list("records", append_records_max)) {
       const auto record = reader.read({one, "records", &in});
-      if (sent.records.size() + record.size() > append_bytes_max)
+      if (sent.records.size() + record.size() > append_bytes_max) {
         in.fail("records", "are too large");
+      }
       sent.records += record;
     }
   } catch (const bad_member& bad) {

@@ -70,8 +70,9 @@ outcome list_runs(session& s, const run_arguments& given) {
     if (s.output == output_format::json) return runs.push_back(std::move(run));
     std::vector<std::string> cells{printable((shows_types ? wanted.type + '/' : "") + cell(key)),
                                    cell(run["phase"]), cell(run["version"])};
-    if (shows_times)
+    if (shows_times) {
       cells.push_back(run["started_ms"].is_null() ? "-" : utc_cell(run["started_ms"]));
+    }
     cells.push_back(printable(cell(run["error"]), 80));
     lines.add(std::move(cells));
   };

@@ -113,8 +113,9 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   for (const auto& deadline : deadlines_) add_delayed(w, deadline);
   for (const auto& pending : effects_) add_effect(w, pending);
   for (auto& event : events_) append_event(w, actor_, record_, std::move(event));
-  for (const auto& letter : dead_letters_)
+  for (const auto& letter : dead_letters_) {
     durable::add_dead_letter(w, letter, letter.reason, false);
+  }
   commit_run_change(w);
 
   const bool exists = record_.revision != 0;

@@ -89,8 +89,9 @@ raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const a
   if (!target) return raft::unexpected(std::move(target).error());
   const work_item asked{
       .actor = query.actor, .name = query.name, .payload = query.message, .caller = query.caller};
-  if (is_for_engine(scope, asked))
+  if (is_for_engine(scope, asked)) {
     return found_turns{.reply = encode_reply(answer_for_run(scope, asked))};
+  }
   found_turns out;
   auto& read = out.turns.emplace_back(turn_without_items(scope, query.actor));
   if (scope.earlier != nullptr) {

@@ -173,8 +173,9 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
   const auto first = first_in_inbox(w_.batch, backlog_of(w_, basis.actor));
   if (is_obsolete(w_.batch, first)) return false;
   // An earlier result of this turn has deleted the run, so the engine starts the next.
-  if (backlog_of(w_, basis.actor).first != basis.first && is_for_engine(scope_, first))
+  if (backlog_of(w_, basis.actor).first != basis.first && is_for_engine(scope_, first)) {
     return false;
+  }
   const bool has_value = first.kind == work_kind::call || first.kind == work_kind::request;
   const auto fault =
       given.how != result_kind::returned

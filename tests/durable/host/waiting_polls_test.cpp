@@ -76,7 +76,8 @@ TEST_CASE("a change without an event wakes only a poll of the revision") {
   rig r;
   r.add("a");
   r.reply();
-  r.polls->add({.actor = {"t", "b"}, .revision = 0, .wait_ms = 5'000}, 100'000, 1, [](auto) {});
+  r.polls->add({.actor = {"t", "b"}, .revision = 0, .wait_ms = 5'000}, 100'000, 1,
+               [](const auto&) {});
   r.reply();
   for (const auto* key : {"a", "b"}) {
     r.polls->committed(

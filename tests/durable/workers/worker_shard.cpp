@@ -84,8 +84,9 @@ reply worker_shard::apply_bytes(std::string bytes) {
   auto response = processor_->apply(entry, batch);
   auto changes = batch.take_changes();
   written_bytes = 0;
-  for (const auto& [key, value] : changes)
+  for (const auto& [key, value] : changes) {
     written_bytes += key.size() + (value ? value->size() : 0);
+  }
   if (response.success) state.apply(std::move(changes));
   processor_->committed();
   return response;
