@@ -55,6 +55,7 @@ store_write::store_write(const troupe::command& entry, state_batch& batch,
                          const durable::shard_limits& limits)
     : entry_(entry), w_{batch, limits, load_store(batch)}, event_{entry.index} {
   ++w_.record.status.position;
+  w_.mode = durable::shard_mode::of(w_.record.status.level, false, false);
 }
 
 reply store_write::run(const durable::stamped_command& sent) {
@@ -79,6 +80,7 @@ reply store_write::call(const durable::call_command& sent) {
     if (problem.code != error_code::ok) return durable::failed_reply(std::move(problem));
     // Only the rows of these keys depend on the level.
     w_.record.status.level = std::max(w_.record.status.level, entry_.level);
+    w_.mode = durable::shard_mode::of(w_.record.status.level, false, false);
   }
   durable::call_record stored(w_, sent);
   if (auto repeated = stored.find_reply()) return *std::move(repeated);
