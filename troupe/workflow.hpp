@@ -249,6 +249,7 @@ class workflow {
   }
 
  private:
+  /// @cond
   struct shield {
     explicit shield(durable::replay& shielded);
     shield(const shield&) = delete;
@@ -256,6 +257,7 @@ class workflow {
     ~shield();
     durable::replay& replay;
   };
+  /// @endcond
 
   template <class Actor, class Message>
   std::uint32_t post(std::string_view key, const Message& message, bool wants_response) {
