@@ -156,7 +156,9 @@ class Command(NamedTuple):
 def _unassigned_variable(function: object) -> str | None:
     if isinstance(function, types.FunctionType):
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
-            if cell == types.CellType():
+            try:
+                _ = cell.cell_contents
+            except ValueError:
                 return name
     return None
 
