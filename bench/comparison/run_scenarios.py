@@ -141,7 +141,7 @@ def sleeping_runs(run: Run) -> None:
         report("no runs")
         measured(cluster, CLIENTS, run.apps / "troupe-bench-actors", "calls", "--http",
                  "--endpoints", cluster.address, "--operation", "sleep", "--fill", "--keys",
-                 run.args.runs, "--clients", CLIENTS)
+                 run.args.runs, "--clients", CLIENTS, "--steps", 0)
         cluster.ready_seconds = FILL_SECONDS_MAX
         cluster.wait_until(lambda: timers_in(cluster) == run.args.runs, "all runs sleep")
         report(f"{run.args.runs:,} runs")

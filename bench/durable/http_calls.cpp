@@ -63,6 +63,7 @@ class http_caller {
   void send_next() {
     const auto key = loop_.begin(number_);
     if (!key) return;
+    key_ = *key;
     request_.assign(form_.before_key).append(std::to_string(*key)).append(form_.after_key);
     if (form_.idempotency_key_at != 0) {
       auto* const room = &request_[request_.size() - form_.after_key.size()];
@@ -92,7 +93,7 @@ class http_caller {
 
   void complete() {
     const auto body = response_->body_start();
-    std::uint64_t number = 0;
+    std::uint64_t number = key_;  // stands for the result of a run that has only started
     if (response_->status() != 200 || !body.starts_with(form_.prefix) ||
         (form_.prefix != "null" &&
          std::from_chars(body.data() + form_.prefix.size(), body.data() + body.size(), number).ec !=
@@ -104,6 +105,7 @@ class http_caller {
   }
 
   tcp::socket socket_;
+  std::uint64_t key_ = 0;
   const request_form& form_;
   closed_loop& loop_;
   const std::size_t number_;

@@ -21,7 +21,7 @@ struct call_settings {
   /// native only. restate: an increment of a Restate object, HTTP only.
   /// keyed: an increment with a new random idempotency key, HTTP only.
   /// run: a new run of a workflow, until its result arrives, native only. sleep: the start of a run
-  /// that sleeps, native only. restate-run: like run, on Restate, HTTP only.
+  /// that sleeps. restate-run: like run, on Restate, HTTP only.
   /// put-large: a put of a 16-byte key and 256 random bytes, native only. large_string, large_map:
   /// an increment of that actor, HTTP only. chain: a new actor that sends `steps` requests, one
   /// after another, native only. messages, timers, effects: each client is a token that takes such
