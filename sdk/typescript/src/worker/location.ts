@@ -20,7 +20,7 @@ export function locationIn(stack = "", ownFolder = OWN_FOLDER): string | undefin
 
 /** The source positions of the innermost `count` calls that have led to `callee`. */
 export function callSites(callee: (...args: never[]) => unknown, count: number): number[] {
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- it is only restored
   const { prepareStackTrace, stackTraceLimit } = Error;
   const holder: { stack?: { getPosition(): number }[] } = {};
   Error.prepareStackTrace = (_, sites) => sites;
