@@ -253,7 +253,9 @@ async def loop(w: troupe.Workflow, left: int) -> str:
 def work(path: str, name: str) -> str:
     attempt, orders = troupe.attempt(), Path(f"{path}.{name}")
     append_line(f"{path}.log", f"{attempt.key} {name}")
-    while (text := orders.read_text(encoding="utf-8") if orders.exists() else "") == "hold":
+    for _ in range(60_000):  # Ten minutes, in case its test has ended without releasing it.
+        if (text := orders.read_text(encoding="utf-8") if orders.exists() else "") != "hold":
+            break
         time.sleep(0.01)
     if text == "watch":
         attempt.wait_cancelled()
