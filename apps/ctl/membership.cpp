@@ -131,14 +131,18 @@ bool is_done(const json& shown, const member_changes& changes, const std::string
                      [&](const auto& change) { return is_done(shown, change); });
 }
 
+bool is_settled(const json& shown) {
+  return shown.at("committed").get<bool>() && !shown.at("joint").get<bool>();
+}
+
 presence presence_of(const json& shown, std::uint64_t id, std::uint64_t index) {
   const auto* member = find_member(shown, id);
   if (member == nullptr || member->at("role") == "outgoing") return presence::none;
   const auto& match = member->at("match");
   const bool votes = member->at("role") == "voter";
   const bool is_there = match.is_number_unsigned() && match >= index;
-  if (votes) return is_there ? presence::voting : presence::gone;
-  return is_there ? presence::receiving : presence::silent;
+  if (!is_there) return votes ? presence::gone : presence::silent;
+  return votes && is_settled(shown) ? presence::voting : presence::receiving;
 }
 
 std::uint64_t last_of(const json& shown) {

@@ -46,12 +46,16 @@ nlohmann::json body_of(const member_changes& changes, const std::string& transit
 bool is_done(const nlohmann::json& shown, const member_changes& changes,
              const std::string& transition);
 
+/// Whether the configuration is final. A node shows one as soon as it is in its log, where a new
+/// leader may still replace it.
+bool is_settled(const nlohmann::json& shown);
+
 /// What a group has of a node, as its leader shows it.
 enum class presence : std::uint8_t {
   none,       ///< it is no member
   silent,     ///< a learner that does not answer yet
   gone,       ///< a voter that does not answer: it is away, or refused as its data are others
-  receiving,  ///< a learner that answers
+  receiving,  ///< a learner that answers, or one whose promotion is not yet settled
   voting
 };
 /// Only who has the entry at `index` is there: idle groups are silent, and whoever answered last

@@ -100,7 +100,8 @@ TEST_CASE("only a member that has the newest entry is there") {
   const auto seen = [](const char* role, std::uint64_t match) {
     const json leader{{"id", 1}, {"role", "voter"}, {"match", 9}, {"state", "leader"}};
     const json other{{"id", 2}, {"role", role}, {"match", match}, {"state", "replicate"}};
-    const json shown{{"members", json::array({leader, other})}};
+    const json shown{
+        {"joint", false}, {"committed", true}, {"members", json::array({leader, other})}};
     return presence_of(shown, 2, last_of(shown));
   };
   CHECK(seen("voter", 9) == presence::voting);
@@ -109,6 +110,17 @@ TEST_CASE("only a member that has the newest entry is there") {
   CHECK(seen("learner", 0) == presence::silent);
   CHECK(seen("outgoing", 9) == presence::none);
   CHECK(presence_of(group_of(false, {{1, "voter"}}), 2, 1) == presence::none);
+}
+
+TEST_CASE("a promoted learner counts as a voter only once its promotion has committed") {
+  auto shown = group_of(false, {{2, "voter"}});
+  shown["members"][0]["match"] = 9;
+  CHECK(presence_of(shown, 2, 9) == presence::voting);
+  shown["committed"] = false;
+  CHECK(presence_of(shown, 2, 9) == presence::receiving);
+  shown["committed"] = true;
+  shown["joint"] = true;
+  CHECK(presence_of(shown, 2, 9) == presence::receiving);
 }
 
 TEST_CASE("a change is tried again when it may pass or when its outcome can be looked up") {

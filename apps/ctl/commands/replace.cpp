@@ -118,7 +118,7 @@ class replacement {
       if (!view) return raft::unexpected<failure>(view.error());
       const auto& leader = view->at("leader");
       if (!leader.is_null() && leader.at("id") == given_.id) {
-        found[group] = presence::voting;
+        found[group] = is_settled(*view) ? presence::voting : presence::receiving;
         continue;
       }
       if (view->at("role") != "leader") {
