@@ -155,6 +155,12 @@ struct app_definition {
   [[nodiscard]] const effect_definition* find_effect(std::string_view effect) const;
 };
 
+/// Of a limit; see workflow/permits.hpp. The shard returns it when the effect ends.
+struct effect_permit {
+  std::string limit{};  ///< the key of its actor; empty without a permit
+  std::string tag{};
+};
+
 /// Receives one row of a table; returns false to end the scan.
 using row_visitor = std::function<bool(std::string_view key, std::string_view value)>;
 
@@ -204,7 +210,7 @@ class context_backend {
   virtual std::uint64_t effect(const effect_definition& effect, std::string request) = 0;
   /// Like effect(), with this attempt::key, so that an effect can be started again as a retry.
   virtual std::uint64_t keyed_effect(const effect_definition& effect, std::string request,
-                                     std::string key) = 0;
+                                     std::string key, const effect_permit& permit) = 0;
   virtual void cancel_effect(std::uint64_t id) = 0;
   virtual void publish(std::string event) = 0;
   /// Reports a failure that has no other place. It cannot be retried. Needs level 4.

@@ -14,7 +14,8 @@ struct effect_options {
   /// counts.
   std::chrono::milliseconds timeout = std::chrono::seconds{60};
   /// How often an effect is attempted again after an exception; by default, until `retry_period`
-  /// is over. A new leader counts from 0, so even with 0 an effect may run more than once.
+  /// is over. A new leader counts from 0, so even with 0 an effect may run more than once;
+  /// see `at_most_once`.
   std::optional<int> retries{};
   /// Attempts of this type that run at once on one node, over all shards: 1 to 1,024.
   int concurrency = 16;
@@ -24,6 +25,9 @@ struct effect_options {
   /// An exception is final once the effect is this old: 0 to 30 days. The receiver should keep
   /// attempt::key for 12 hours longer, and for at least 24.
   std::chrono::milliseconds retry_period = std::chrono::hours{12};
+  /// After a failover or restore, an effect that may have started is not attempted again, and its
+  /// outcome is unknown. `retries` is then 0 by default. Costs a commit; needs feature level 4.
+  bool at_most_once = false;
 };
 
 }  // namespace troupe

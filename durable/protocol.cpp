@@ -101,9 +101,11 @@ void fields(auto& f, codec::is<effect_done_command> auto& m) {
   f("key", m.key);
   f("failure", m.failure, as_error{});
   f("value", m.value, codec::as::binary{});
-  if (!final_part(f, m.is_rejection)) return;
+  if (!final_part(f, m.is_rejection || m.is_claim)) return;
   f("is_rejection", m.is_rejection);
-  f.require(m.is_rejection, "is_rejection: must be left out if it is false");
+  if (m.is_rejection) return;
+  f("is_claim", m.is_claim);
+  f.require(m.is_claim, "is_claim: must be left out if it is false");
 }
 
 void fields(auto& f, codec::is<row_type_command> auto& m) {

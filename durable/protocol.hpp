@@ -158,7 +158,7 @@ struct work_item {
   std::uint64_t id = 0;       ///< of the request, timer or effect; a response repeats it
   std::uint64_t time_ms = 0;  ///< when a timer is due; otherwise when the item was created
   actor_address actor{};      ///< the receiver; for a timer or an effect, its owner
-  actor_address sender{};     ///< of a message or request
+  actor_address sender{};     ///< of a message or request; of an effect, the limit that permits it
   std::string name{};         ///< of the receiver's handler, or of the effect
   std::string payload{};
   error failure{};  ///< a response's error
@@ -172,7 +172,7 @@ struct work_item {
 
   std::string trace{};     ///< see trace_link.hpp
   std::string schedule{};  ///< of a repeating timer; see shard/queues/schedule.hpp
-  // Only in a worker app.
+  // Only in a worker app, except for the tag of an effect's permit.
   std::string tag{};        ///< of a request, which its response repeats
   std::string caller{};     ///< of a call
   std::string reply_row{};  ///< the key of a call's lane or idempotency row, if it has one
@@ -182,6 +182,8 @@ struct work_item {
   [[nodiscard]] bool has_thrown() const {
     return kind == work_kind::response && can_retry && dead_letter_id == 0;
   }
+  /// Of a pending effect; see effect_done_command::is_claim.
+  [[nodiscard]] bool is_claimed() const { return kind == work_kind::effect && can_retry; }
   /// A request with a deadline, and each response to it, has deadline_mark as its timer_name.
   [[nodiscard]] bool has_deadline() const {
     return kind != work_kind::timer && !timer_name.empty();
@@ -266,6 +268,9 @@ struct effect_done_command {
   std::string value{};
   /// `failure` is the effect handler's own result, not the end of its retries. Needs level 3.
   bool is_rejection = false;
+  /// The effect does not end, but only the sender may attempt it. Needs level 4. Error: refused, if
+  /// it has ended or was claimed before.
+  bool is_claim = false;
 };
 /// Retries or drops a dead letter. Error: invalid_argument, if it is unknown or cannot be retried.
 struct resolve_command {

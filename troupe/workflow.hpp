@@ -69,6 +69,23 @@ class step_uncertain : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+/// At most `max` effects with this name and key are in progress at once, across the whole app.
+struct step_limit {
+  std::string name{};
+  int max = 1;        ///< 1 to 1,000,000
+  std::string key{};  ///< such as a tenant
+};
+
+/// The actor type that keeps the permits of limits. Add it with app::actors() to use a step_limit.
+struct step_limits {
+  TROUPE_NAMED_FIELDS(step_limits, "troupe_limit")
+};
+
+/// @cond
+template <>
+durable::actor_definition durable::define_actor<step_limits>();
+/// @endcond
+
 /// A step of any result type. Cheap to copy, and valid only inside the workflow's function.
 class any_step {
  public:
@@ -202,7 +219,15 @@ class workflow {
       const Request& request) {
     using result_type = typename durable::effect_result_of<Request>::type;
     return {replay_, start_effect(durable::type_of<Request>(), std::addressof(request),
-                                  durable::type_of<result_type>())};
+                                  durable::type_of<result_type>(), nullptr)};
+  }
+  /// Likewise, but the effect waits for a permit, which it keeps until it has ended.
+  template <class Request>
+  [[nodiscard]] step<typename durable::effect_result_of<Request>::type> effect(
+      const Request& request, const step_limit& limit) {
+    using result_type = typename durable::effect_result_of<Request>::type;
+    return {replay_, start_effect(durable::type_of<Request>(), std::addressof(request),
+                                  durable::type_of<result_type>(), &limit)};
   }
 
   [[nodiscard]] step<void> sleep(durable::any_duration time);
@@ -271,7 +296,7 @@ class workflow {
   std::uint32_t start_child(const durable::type_info& child, std::string_view key,
                             const durable::type_info& type, const void* input);
   std::uint32_t start_effect(const durable::type_info& type, const void* request,
-                             const durable::type_info& returned);
+                             const durable::type_info& returned, const step_limit* limit);
   std::uint32_t expect_signal(const durable::type_info& type);
   std::uint32_t first_of(const std::vector<std::uint32_t>& numbers);
   [[noreturn]] void restart_with(const durable::type_info& type, const void* input);

@@ -45,6 +45,12 @@ std::uint64_t stopped_id_in(const std::string& request) {
 
 }  // namespace
 
+void effect_schedule::active_effect::give_up(std::string why) {
+  at = stage::ending;
+  next = {};
+  outcome.failure = {error_code::refused, std::move(why), {}};
+}
+
 effect_schedule::effect_type::effect_type(const std::string& name, const effect_options& given,
                                           effect_slots& from, std::function<void()> wake)
     : options(given),
@@ -72,7 +78,8 @@ effect_schedule::effect_schedule(std::shared_ptr<const app_definition> app,
 effect_schedule::effect_type& effect_schedule::type_named(const std::string& name) {
   if (const auto known = types_.find(name); known != types_.end()) return known->second;
   const auto* definition = app_->find_effect(name);
-  const auto options = definition == nullptr ? effect_options{} : definition->options;
+  auto options = definition == nullptr ? effect_options{} : definition->options;
+  if (options.at_most_once && !options.retries) options.retries = 0;
   return types_.try_emplace(name, name, options, *slots_, wake_).first->second;
 }
 
@@ -86,6 +93,8 @@ bool effect_schedule::completed(std::uint64_t request_id, const result& outcome)
     listed(id, outcome);
   } else if (type->active.at(id).at == active_effect::stage::reading) {
     was_read(*type, id, outcome);
+  } else if (type->active.at(id).at == active_effect::stage::claiming) {
+    was_claimed(*type, id, outcome);
   } else if (outcome) {
     type->pause.completed(true);
     type->active.erase(id);
@@ -167,6 +176,21 @@ void effect_schedule::was_read(effect_type& type, std::uint64_t id, const result
                  .slot = std::move(effect.next.slot)};
 }
 
+/// A claim whose response was lost is refused when it is repeated, which errs on the safe side.
+void effect_schedule::was_claimed(effect_type& type, std::uint64_t id, const result& outcome) {
+  const bool is_refused = !outcome && outcome.error().code == error_code::refused;
+  type.pause.completed(outcome || is_refused);
+  auto& effect = type.active.at(id);
+  if (outcome) {
+    histories_[id].is_claimed = true;
+    effect.at = active_effect::stage::read;
+  } else if (is_refused) {
+    effect.give_up("the effect runs at most once, and an earlier leader may have run it");
+  } else {
+    effect.at = active_effect::stage::unclaimed;
+  }
+}
+
 void effect_schedule::attempt_finished(std::uint64_t effect_id, attempt_result outcome) {
   for (auto& [name, type] : types_) {
     const auto found = type.active.find(effect_id);
@@ -192,6 +216,15 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
       continue;
     }
     for (auto& [id, effect] : type.active) {
+      if (effect.at == active_effect::stage::unclaimed) {
+        if (status.level < codec::group_level::level_4) {
+          effect.give_up("at_most_once needs feature level 4; run troupectl finish-upgrade");
+        } else {
+          effect.at = active_effect::stage::claiming;
+          send({&type, id}, false,
+               encode(effect_done_command{.id = id, .key = effect.key, .is_claim = true}));
+        }
+      }
       if (effect.at != active_effect::stage::ending) continue;
       effect.at = active_effect::stage::proposed;
       const auto& failure = effect.outcome.failure;
@@ -235,22 +268,21 @@ void effect_schedule::advance_attempts(effect_type& type, std::uint64_t now_ms,
 
 void effect_schedule::start(const effect_options& options, active_effect& effect,
                             std::uint64_t now_ms, driver_output& out) {
-  auto next = std::exchange(effect.next, {});
   if (now_ms >= effect.created_ms + last_attempt_ms(options)) {
-    effect.at = active_effect::stage::ending;
-    effect.outcome.failure = {error_code::refused,
-                              "the effect may or may not have run, and is too old for another "
-                              "attempt: its receiver may have forgotten the key",
-                              {}};
-    return;
+    return effect.give_up(
+        "the effect may or may not have run, and is too old for another attempt: its receiver may "
+        "have forgotten the key");
   }
-  auto& past = histories_[next.id];
+  auto& past = histories_[effect.next.id];
   if (past.is_stopped) {
-    effect.at = active_effect::stage::ending;
     const auto last = past.last_error.empty() ? "" : "; the last error: " + past.last_error;
-    effect.outcome.failure = {error_code::refused, "its run has ended its retries" + last, {}};
+    return effect.give_up("its run has ended its retries" + last);
+  }
+  if (options.at_most_once && !past.is_claimed) {
+    effect.at = active_effect::stage::unclaimed;
     return;
   }
+  auto next = std::exchange(effect.next, {});
   effect.at = active_effect::stage::running;
   effect.deadline_ms = now_ms + next.timeout_ms;
   next.number = ++past.attempts;

@@ -57,7 +57,19 @@ class effect_schedule {
  private:
   /// An effect from the read of its row until its result is stored or it waits for a retry.
   struct active_effect {
-    enum class stage : std::uint8_t { reading, read, running, returned, ending, proposed };
+    enum class stage : std::uint8_t {
+      reading,
+      read,
+      unclaimed,  ///< this and the next only with effect_options::at_most_once
+      claiming,
+      running,
+      returned,
+      ending,
+      proposed,
+    };
+
+    /// Ends it without an attempt, with an unknown outcome.
+    void give_up(std::string why);
 
     stage at = stage::reading;
     effect_attempt next{};  ///< until it runs
@@ -82,6 +94,7 @@ class effect_schedule {
     std::uint32_t attempts = 0;
     std::string last_error{};
     bool is_stopped = false;  ///< see retry_stop.hpp
+    bool is_claimed = false;  ///< by this leader
   };
   /// A read or an effect_done_command, by the effect's stage. Without a type, a listing.
   struct in_flight {
@@ -93,6 +106,7 @@ class effect_schedule {
   [[nodiscard]] std::optional<work_reply> accept_page(std::uint64_t from, const result& outcome);
   void listed(std::uint64_t from, const result& outcome);
   void was_read(effect_type& type, std::uint64_t id, const result& outcome);
+  void was_claimed(effect_type& type, std::uint64_t id, const result& outcome);
   void start(const effect_options& options, active_effect& effect, std::uint64_t now_ms,
              driver_output& out);
   void stop_retries(std::uint64_t id);
@@ -108,7 +122,7 @@ class effect_schedule {
   std::shared_ptr<effect_slots> slots_;
   std::function<void()> wake_;
   std::map<std::string, effect_type> types_;
-  std::map<std::uint64_t, history> histories_;  ///< after an attempt or a stop
+  std::map<std::uint64_t, history> histories_;  ///< after an attempt, a claim or a stop
   std::map<std::uint64_t, in_flight> requests_;
 
   std::uint64_t unlisted_id_ = 1;  ///< every pending effect below it is queued or active

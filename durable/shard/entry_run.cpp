@@ -137,7 +137,15 @@ reply entry_run::operator()(const effect_done_command& done) {
   }
   begin_writing();
   auto effect = find_work(w_.batch, row_kind::effect, done.id);
-  if (!effect || effect->effect_key != done.key) return finish_with_status();
+  const bool is_pending = effect && effect->effect_key == done.key;
+  if (done.is_claim) {
+    if (!is_pending || effect->is_claimed() || !w_.mode.has_level_4) {
+      return failed_reply(error_code::refused, "the effect cannot be claimed");
+    }
+    claim_effect(w_, *std::move(effect));
+    return finish_with_status();
+  }
+  if (!is_pending) return finish_with_status();
   if (!has_inbox_space(w_)) return failed_reply(error_code::overloaded, "the inboxes are full");
   remove_effect(w_, *effect);
   work_.end_effect(

@@ -82,7 +82,9 @@ void simulated_driver::start(effect_attempt effect) {
   later(cluster_.events().random_delay({}, 20), [effect = std::move(effect)](simulated_driver& d) {
     auto& cluster = d.cluster_;
     auto ran = cluster.effects().run(*d.app_, effect, cluster.now());
-    if (cluster.repeats() && cluster.events().one_in({}, 8)) {
+    const auto* const defined = d.app_->find_effect(effect.name);
+    const bool may_repeat = defined == nullptr || !defined->options.at_most_once;
+    if (cluster.repeats() && may_repeat && cluster.events().one_in({}, 8)) {
       ran = cluster.effects().run(*d.app_, effect, cluster.now());
     }
     if (!ran) cluster.fail(ran.error().message);

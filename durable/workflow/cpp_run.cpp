@@ -6,6 +6,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/workflow/inspection.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "troupe/context.hpp"
 #include "troupe/outcome.hpp"
 
@@ -106,13 +107,7 @@ void cpp_run::report_failures(const std::vector<step_number>& unread) {
   };
   const auto first = std::ranges::find_if(unread, is_failure);
   if (first == unread.end()) return;
-  const auto& request = journal_.step(*first).request;
-  auto why =
-      "the workflow has ended without reading the failure of " + describe_step(*first, request);
-  if (const auto others = std::ranges::count_if(unread, is_failure) - 1; others != 0) {
-    why += ", or those of " + std::to_string(others) + " other steps";
-  }
-  backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(*first)));
+  report_unread(*first, static_cast<std::size_t>(std::ranges::count_if(unread, is_failure) - 1));
 }
 
 void cpp_run::continue_run() {
@@ -165,8 +160,11 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
   const auto kind = journal_.step(number).request.kind;
   const auto code = response.failure.code;
   if (code == error_code::ok) {
-    if (kind == step_kind::child) return unchanged();
+    if (kind == step_kind::child || journal_.step(number).awaits_permit()) return unchanged();
     return end_step(number, step_state::completed, response.message);
+  }
+  if (const auto& step = journal_.step(number); step.awaits_permit()) {
+    store_.release_permit(step.request.key, step.id);
   }
   // An effect has run before its result can be too large.
   const bool is_uncertain = code == error_code::outcome_unknown ||
@@ -197,6 +195,7 @@ encoded_outcome cpp_run::end_step(step_number number, step_state how, std::strin
 
 void cpp_run::stop_step(step_number number) {
   const auto& step = journal_.step(number);
+  if (step.awaits_permit()) return store_.release_permit(step.request.key, step.id);
   if (step.request.kind == step_kind::effect) backend_.cancel_effect(step.id);
 }
 
@@ -221,6 +220,13 @@ encoded_outcome cpp_run::retry_for(std::uint64_t request_id) {
 
 encoded_outcome cpp_run::end_child(const child_message& ended) {
   const auto number = find_pending(ended.id);
+  if (ended.parent_type == limit_type) {
+    if (number != 0) {
+      store_.start_permitted_step(number);
+      return save();
+    }
+    store_.release_permit(ended.parent_key, ended.id);
+  }
   if (number == 0) return unchanged();
   return end_step(number, ended.is_failed ? step_state::failed : step_state::completed,
                   ended.payload.view());
@@ -239,10 +245,14 @@ void cpp_run::report_to_parent() {
       {.id = parent.id, .is_failed = is_failed, .payload = raft::bytes(std::move(payload))});
 }
 
-/// An operator may have deleted a child, or purged its result.
+/// An operator may have deleted a child or a limit, or purged its message.
 void cpp_run::ask_pending_children() {
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
     const auto& step = journal_.step(number);
+    if (step.awaits_permit()) {
+      store_.release_permit(step.request.key, step.id);
+      store_.repeat_step(number, false);
+    }
     if (step.request.kind != step_kind::child) continue;
     store_.send_to_run(step.request.type, step.request.key, start_child_name,
                        {.id = step.id,

@@ -22,6 +22,7 @@ class cpp_run final : public run_engine {
   encoded_outcome respond(const handler_input& response);
   /// For a parent that was resumed. An unfinished child will report its end anyway.
   encoded_outcome answer_parent(const child_message& parent);
+  /// A limit also grants a permit in this way.
   encoded_outcome end_child(const child_message& ended);
 
  private:

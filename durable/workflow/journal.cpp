@@ -27,10 +27,12 @@ void fail_as_damaged(std::string_view what) {
 }
 
 bool journal_step::is_repeated_by(const step_request& other) const {
-  if (!has(record_flag::truncated)) return request == other;
-  auto without_arguments = other;
-  without_arguments.arguments = {};
-  return request == without_arguments && check == check_of(other.arguments);
+  if (request.kind != other.kind || request.name != other.name) return false;
+  if (other.kind != step_kind::effect && (request.type != other.type || request.key != other.key)) {
+    return false;
+  }
+  return has(record_flag::truncated) ? check == check_of(other.arguments)
+                                     : request.arguments == other.arguments;
 }
 
 journal::journal(std::string_view stored, context_backend* rows) : rows_(rows) {
@@ -196,6 +198,10 @@ void journal::add_step(const run_record& record, record_place place) {
     unwritten_steps_.insert(number);
   } else {
     added.id = record.number;
+    if (added.request.kind == step_kind::effect && !record.key.empty()) {
+      added.request.limit = static_cast<std::uint32_t>(std::exchange(added.due_ms, 0));
+      added.stage = effect_stage::waiting;
+    }
   }
   if (added.request.kind != step_kind::send) return totals_.pending.insert(number);
   added.state = step_state::completed;
@@ -262,6 +268,7 @@ void journal::apply(const run_record& record, record_place place) {
     case record_kind::repeat: {
       auto& repeated = change_step(record.step);
       repeated.id = record.number;
+      if (repeated.request.limit != 0) repeated.stage = effect_stage::waiting;
       if (!record.has(record_flag::keeps_place)) repeated.place = {};
       if (repeated.state == step_state::failed) ++repeated.rejections;
       repeated.flags &= ~record_flag::threw;
@@ -272,6 +279,11 @@ void journal::apply(const run_record& record, record_place place) {
       spilled_bytes_ -= std::exchange(repeated.spilled_bytes, 0);
       return totals_.pending.insert(record.step);
     }
+    case record_kind::ready:
+      if (form_ == journal_form::indexed) return;
+      change_step(record.step).id = record.number;
+      change_step(record.step).stage = effect_stage::ready;
+      return;
     case record_kind::attempt:
       ++change_step(record.step).attempts;
       return;

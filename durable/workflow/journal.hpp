@@ -62,7 +62,7 @@ struct step_request {
   std::string_view type{};  ///< of the receiver or child
   std::string_view key{};   ///< likewise, or of an effect's limit
   std::string_view arguments{};
-  friend bool operator==(const step_request&, const step_request&) = default;
+  std::uint32_t limit = 0;  ///< of a C++ effect: how many may run at once; 0: any
 };
 
 /// When something reached the run.
@@ -76,7 +76,7 @@ struct record_place {
   std::uint32_t offset = 0;
 };
 
-/// Of a pending effect in a worker's run. The values are stored: never renumber them.
+/// Of a pending effect; in C++ only the first two. The values are stored: never renumber them.
 enum class effect_stage : std::uint8_t {
   ready,    ///< it may have an attempt, and holds a permit if it needs one
   waiting,  ///< it has asked for a permit
@@ -102,8 +102,9 @@ struct journal_step {
   arrival place{};
   std::uint32_t rejections = 0;  ///< after which it was repeated
 
-  // Only in an indexed journal.
   effect_stage stage = effect_stage::ready;
+
+  // Only in an indexed journal.
   std::uint32_t limit = 0;  ///< how many attempts may run at once; 0: any
   std::uint32_t attempts = 0;
   std::uint32_t failed_attempt = 0;  ///< the last one; 0 if none
@@ -112,7 +113,10 @@ struct journal_step {
   record_place ended_at{};  ///< or where it last failed
 
   [[nodiscard]] bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
-  /// Whether a replay has asked for the same.
+  [[nodiscard]] bool awaits_permit() const {
+    return state == step_state::pending && stage == effect_stage::waiting;
+  }
+  /// Whether a replay has asked for the same. An effect's limit may differ.
   [[nodiscard]] bool is_repeated_by(const step_request& other) const;
 };
 

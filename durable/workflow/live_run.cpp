@@ -391,14 +391,6 @@ void live_run::end_step(run_record result) {
   if (!is_unfinished()) report_unread(number);
 }
 
-void live_run::report_unread(step_number number, std::size_t others) {
-  const auto& request = journal_.step(number).request;
-  auto why =
-      "the workflow has ended without reading the failure of " + describe_step(number, request);
-  if (others != 0) why += ", or those of " + std::to_string(others) + " other steps";
-  backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(number)));
-}
-
 // ---- repair ------------------------------------------------------------------------------------
 
 /// The function has not acted on these steps, so it can get another result.

@@ -122,7 +122,6 @@ class live_run final : public run_engine {
   void arm(step_number number);
   void end_step(run_record result);
   bool repeat_steps(bool includes_failed);
-  void report_unread(step_number number, std::size_t others = 0);
 
   // In live_turns.cpp.
   [[nodiscard]] std::uint64_t check_of(const journal_position& position);

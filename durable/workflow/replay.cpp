@@ -8,6 +8,7 @@
 
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/workflow/escape.hpp"
+#include "durable/workflow/permits.hpp"
 #include "persistence/shortage.hpp"
 #include "troupe/workflow.hpp"
 
@@ -352,9 +353,31 @@ step_number replay::post(step_kind kind, const type_info& actor, std::string_vie
   });
 }
 
-step_number replay::effect(const type_info& type, const void* message, const type_info& result) {
+void replay::add_limit(step_request& request, const step_limit& limit) {
+  if (uses_.size() < recorded_steps_) return;
+  if (journal_.form() == journal_form::single_field) {
+    misuse("a step_limit needs a run that has started at feature level 4");
+  }
+  if (!store_.backend.active_schema().actors.contains(limit_type)) {
+    misuse("app " + store_.app.name + " has no limits; add actors<troupe::step_limits>()");
+  }
+  if (limit.max < 1 || std::cmp_greater(limit.max, limit_max)) {
+    misuse("a limit's max must be from 1 to 1,000,000, not " + std::to_string(limit.max));
+  }
+  if (limit.name.empty() || limit.name.find('/') != std::string::npos) {
+    misuse("a limit needs a name without /");
+  }
+  request.type = limit_type;
+  request.key = journal_.keep(limit.key.empty() ? limit.name : limit.name + '/' + limit.key);
+  request.limit = static_cast<std::uint32_t>(limit.max);
+  require_key("a limit's name with its key", request.key);
+}
+
+step_number replay::effect(const type_info& type, const void* message, const type_info& result,
+                           const step_limit* limit) {
   return start([&] {
     auto request = effect_request(type, result);
+    if (limit != nullptr) add_limit(request, *limit);
     const auto arguments = encode_or_fail("the effect", type, message);
     request.arguments = arguments;
     return repeat_or_start(request);
@@ -404,6 +427,13 @@ void replay::restart(const type_info& type, const void* input) {
              type_text(expected));
     }
     if (refuses_steps()) return 0;
+    // Only this journal can start them.
+    auto waiting = journal_.totals().pending.first(SIZE_MAX);
+    std::erase_if(waiting, [&](auto number) { return !journal_.step(number).awaits_permit(); });
+    if (!waiting.empty()) {
+      result_ = {.awaited = std::move(waiting)};
+      return 0;
+    }
     result_ = {.how = pass_result::end::restarted,
                .text = encode_or_fail("the input", type, input)};
     return 0;

@@ -14,6 +14,10 @@
 
 #include "durable/workflow/run_store.hpp"
 
+namespace troupe {
+struct step_limit;
+}
+
 namespace troupe::durable {
 
 struct pass_result {
@@ -57,7 +61,8 @@ class replay {
   /// For a call, a send or a child.
   step_number post(step_kind kind, const type_info& actor, std::string_view key,
                    const type_info& type, const void* message);
-  step_number effect(const type_info& type, const void* message, const type_info& result);
+  step_number effect(const type_info& type, const void* message, const type_info& result,
+                     const step_limit* limit);
   step_number sleep(std::chrono::milliseconds time, std::string_view name = {});
   step_number signal(const type_info& type);
   [[noreturn]] void restart(const type_info& type, const void* input);
@@ -116,6 +121,7 @@ class replay {
   [[nodiscard]] step_request message_request(step_kind kind, const type_info& actor,
                                              std::string_view key, const type_info& type) const;
   [[nodiscard]] step_request effect_request(const type_info& type, const type_info& result) const;
+  void add_limit(step_request& request, const step_limit& limit);
   [[nodiscard]] first_result first_result_of(std::span<const step_number> steps) const;
   /// Returns 0 if the wait must throw the cancellation.
   step_number choose(std::span<const step_number> steps);

@@ -259,6 +259,14 @@ void run_engine::review_steps(step_number from) {
   }
 }
 
+void run_engine::report_unread(step_number number, std::size_t others) {
+  const auto& request = journal_.step(number).request;
+  auto why =
+      "the workflow has ended without reading the failure of " + describe_step(number, request);
+  if (others != 0) why += ", or those of " + std::to_string(others) + " other steps";
+  backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(number)));
+}
+
 // ---- saving ------------------------------------------------------------------------------------
 
 std::optional<std::int64_t> run_engine::next_wake_ms() {

@@ -85,6 +85,8 @@ class run_engine {
   void terminate_steps();
   /// Visits the pending steps, a batch in each command, so that none takes long.
   void review_steps(step_number from = 1);
+  /// Makes a dead letter of a failure that the function has ended without reading.
+  void report_unread(step_number number, std::size_t others = 0);
   encoded_outcome save();
 
   run_state& state_;

@@ -6,6 +6,7 @@
 #include "codec/checksum.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "troupe/context.hpp"
 
 namespace troupe::durable {
@@ -93,7 +94,7 @@ void run_store::start_step(const step_request& request, std::int64_t due_ms, boo
                   .time_ms = backend.now_ms(),
                   .how = as_how(request.kind),
                   .number = fails ? 0 : dispatch(number, request),
-                  .ms = due_ms,
+                  .ms = request.limit == 0 ? due_ms : request.limit,
                   .name = request.name,
                   .type = request.type,
                   .key = request.key,
@@ -114,20 +115,43 @@ bool run_store::has_started_enough() const {
   return journal.form() != journal_form::single_field && started_bytes_ > started_bytes_max;
 }
 
+std::uint64_t run_store::start_effect(step_number number, const step_request& request,
+                                      const journal_step& earlier, const effect_permit& permit) {
+  // With the request, because a run that is restored from a backup may take another path.
+  auto what = (std::string(request.name) + '\0').append(request.arguments);
+  const auto rejections = earlier.rejections + (earlier.state == step_state::failed ? 1 : 0);
+  if (rejections != 0) what += std::to_string(rejections);
+  auto key = hex_of_number(derive('k', number, what)) + hex_of_number(derive('l', number, what));
+  return backend.keyed_effect(require_in_program(app.find_effect(request.name), request.name),
+                              std::string(request.arguments), std::move(key), permit);
+}
+
+void run_store::start_permitted_step(step_number number) {
+  const auto& step = journal.step(number);
+  auto request = step.request;
+  request.arguments = journal.arguments_of(number);
+  const effect_permit permit{std::string(request.key), std::to_string(step.id)};
+  journal.append({.kind = record_kind::ready,
+                  .step = number,
+                  .number = start_effect(number, request, step, permit)});
+}
+
+void run_store::release_permit(std::string_view limit, std::uint64_t request_id) {
+  const auto& to = require_in_program(app.find_actor(limit_type), limit_type);
+  backend.send(to, limit, *to.find_handler(release_name),
+               encode_value(run_note{std::to_string(request_id)}));
+}
+
 std::uint64_t run_store::dispatch(step_number number, const step_request& request,
                                   const journal_step& earlier) {
   if (request.kind == step_kind::sleep || request.kind == step_kind::signal) return 0;
   std::string payload(request.arguments);
-  if (request.kind == step_kind::effect) {
-    // With the request, because a run that is restored from a backup may take another path.
-    auto what = std::string(request.name) + '\0' + payload;
-    const auto rejections = earlier.rejections + (earlier.state == step_state::failed ? 1 : 0);
-    if (rejections != 0) what += std::to_string(rejections);
-    auto key = hex_of_number(derive('k', number, what)) + hex_of_number(derive('l', number, what));
-    return backend.keyed_effect(require_in_program(app.find_effect(request.name), request.name),
-                                std::move(payload), std::move(key));
-  }
   auto name = request.name;
+  if (request.kind == step_kind::effect) {
+    if (request.limit == 0) return start_effect(number, request, earlier, {});
+    name = acquire_name;
+    payload = encode_value(run_note{.max = request.limit});
+  }
   if (request.kind == step_kind::child) {
     name = start_child_name;
     payload = encode_value(child_message{.id = earlier.id,
@@ -159,6 +183,14 @@ void run_store::repeat_step(step_number number, bool keeps_place) {
 void run_store::stop_retries(step_number number) {
   const auto& step = journal.step(number);
   if (step.request.kind != step_kind::effect || !backend.has_level_4()) return;
+  if (step.awaits_permit()) {
+    release_permit(step.request.key, step.id);
+    return journal.append({.kind = record_kind::result,
+                           .time_ms = backend.now_ms(),
+                           .step = number,
+                           .how = as_how(step_state::uncertain),
+                           .value = "its run has stopped waiting for a permit"});
+  }
   backend.effect({.name = std::string(retry_stop_name)}, std::to_string(step.id));
 }
 

@@ -26,6 +26,10 @@ class run_store {
   void start_step(const step_request& request, std::int64_t due_ms, bool is_shielded);
   /// Starts a step again that has not completed. An uncertain effect keeps its key.
   void repeat_step(step_number number, bool keeps_place);
+  /// Starts the effect of a step that has got its permit.
+  void start_permitted_step(step_number number);
+  /// Withdraws a request for a permit, or returns a permit that no step uses.
+  void release_permit(std::string_view limit, std::uint64_t request_id);
   /// Whether this handler has started so much that the rest must wait for the next.
   [[nodiscard]] bool has_started_enough() const;
   /// Whether the step's result fits into the journal, with its reserve.
@@ -54,7 +58,9 @@ class run_store {
  private:
   [[nodiscard]] bool fails_at_limit(step_number number, const step_request& request,
                                     bool is_shielded) const;
-  /// `earlier` is the step, if it is repeated.
+  // `earlier` is the step, if it is repeated.
+  std::uint64_t start_effect(step_number number, const step_request& request,
+                             const journal_step& earlier, const effect_permit& permit);
   std::uint64_t dispatch(step_number number, const step_request& request,
                          const journal_step& earlier = {});
 

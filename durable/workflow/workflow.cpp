@@ -70,8 +70,8 @@ std::uint32_t workflow::start_child(const durable::type_info& child, std::string
 }
 
 std::uint32_t workflow::start_effect(const durable::type_info& type, const void* request,
-                                     const durable::type_info& returned) {
-  return replay_.effect(type, request, returned);
+                                     const durable::type_info& returned, const step_limit* limit) {
+  return replay_.effect(type, request, returned, limit);
 }
 
 std::uint32_t workflow::expect_signal(const durable::type_info& type) {

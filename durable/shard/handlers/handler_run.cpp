@@ -13,6 +13,7 @@
 #include "durable/shard/storage/decoded_actors.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/types/type_options.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "persistence/shortage.hpp"
 
 namespace troupe::durable {
@@ -329,11 +330,11 @@ void handler_run::cancel_timer(std::string_view name) {
 
 std::uint64_t handler_run::effect(const effect_definition& effect, std::string request) {
   return keyed_effect(effect, std::move(request),
-                      hex_of_number(hash('k', next_id_)) + hex_of_number(hash('l', next_id_)));
+                      hex_of_number(hash('k', next_id_)) + hex_of_number(hash('l', next_id_)), {});
 }
 
 std::uint64_t handler_run::keyed_effect(const effect_definition& effect, std::string request,
-                                        std::string key) {
+                                        std::string key, const effect_permit& permit) {
   work_item item{.kind = work_kind::effect,
                  .id = next_id_,
                  .time_ms = scope_.shard.status.now_ms,
@@ -342,6 +343,8 @@ std::uint64_t handler_run::keyed_effect(const effect_definition& effect, std::st
                  .payload = std::move(request),
                  .trace = trace_};
   item.effect_key = std::move(key);
+  if (!permit.limit.empty()) item.sender = {std::string(limit_type), permit.limit};
+  item.tag = permit.tag;
   charge(size_of(item));
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));

@@ -113,8 +113,8 @@ class handler_run final : public live_backend {
                  std::string message) override;
   void cancel_timer(std::string_view name) override;
   std::uint64_t effect(const effect_definition& effect, std::string request) override;
-  std::uint64_t keyed_effect(const effect_definition& effect, std::string request,
-                             std::string key) override;
+  std::uint64_t keyed_effect(const effect_definition& effect, std::string request, std::string key,
+                             const effect_permit& permit) override;
   void cancel_effect(std::uint64_t id) override;
   void publish(std::string event) override;
   void add_dead_letter(std::string_view name, std::string why) override;

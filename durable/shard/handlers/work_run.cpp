@@ -10,6 +10,7 @@
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -479,6 +480,13 @@ std::optional<work_item> work_run::response_to(const effect_result& result) cons
 
 void work_run::end_effect(effect_result result) {
   const auto& status = w_.record.status;
+  if (auto& effect = result.effect; !effect.tag.empty()) {
+    messages_.push({.time_ms = w_.now_ms(),
+                    .actor = std::exchange(effect.sender, {}),
+                    .sender = effect.actor,
+                    .name = std::string(release_name),
+                    .payload = encode_value(run_note{std::exchange(effect.tag, {})})});
+  }
   auto response = response_to(result);
   const bool is_answered = response.has_value();
   if (!is_answered && w_.has_level_3() && status.schema_version < status.version) {

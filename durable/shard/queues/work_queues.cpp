@@ -101,6 +101,11 @@ std::optional<work_item> find_work(const state_view& view, row_kind kind, std::u
   return find_row<work_item>(view, row_key(kind, id));
 }
 
+void claim_effect(shard_write& w, work_item effect) {
+  effect.can_retry = true;
+  w.batch.put(row_key(row_kind::effect, effect.id), encode_fields(effect));
+}
+
 void remove_effect(shard_write& w, const work_item& effect) {
   w.batch.erase(row_key(row_kind::effect, effect.id));
   remove_from(w.record.status.effects, size_of(effect));

@@ -52,7 +52,7 @@ class recording_backend final : public context_backend {
     return 10;
   }
   std::uint64_t keyed_effect(const effect_definition& started, std::string request,
-                             std::string /*key*/) override {
+                             std::string /*key*/, const effect_permit& /*permit*/) override {
     return effect(started, std::move(request));
   }
   void cancel_effect(std::uint64_t id) override {
