@@ -31,3 +31,5 @@ check_linker_flag(CXX "LINKER:--fatal-warnings,-z,pack-relative-relocs" TROUPE_P
 if(TROUPE_PACKS_RELOCATIONS AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "mold")
   target_link_options(trouped PRIVATE "LINKER:-z,pack-relative-relocs")
 endif()
+
+add_subdirectory(simulator)

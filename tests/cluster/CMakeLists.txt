@@ -1,19 +1,13 @@
 # Real nodes in virtual time, from seeds: docs/internals/cluster-simulation.md.
-troupe_unit(world machine memory_states network relay_app world)
+troupe_unit(world relay_app world)
 troupe_unit(operator COLD advice cluster incidents ledger main worker_fleet workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_executable(troupe_simulate_cluster ${sources})
 troupe_compile_together(troupe_simulate_cluster ${sources})
 target_compile_options(troupe_simulate_cluster PRIVATE -Wall -Wextra)
-target_link_libraries(troupe_simulate_cluster PRIVATE troupe::durable RocksDB::rocksdb-shared
+target_link_libraries(troupe_simulate_cluster PRIVATE troupe_simulated_nodes troupe::durable
                       nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actors troupe_simulate_cluster)
-# See machine.cpp.
-foreach(symbol _ZNSt6chrono3_V212steady_clock3nowEv _ZNSt6chrono3_V212system_clock3nowEv
-               _ZNSt13random_device9_M_getvalEv
-               _ZNSt10filesystem5spaceERKNS_7__cxx114pathERSt10error_code statvfs fsync)
-  target_link_options(troupe_simulate_cluster PRIVATE LINKER:--wrap=${symbol})
-endforeach()
 
 add_test(NAME "cluster: 200 seeds lose no write and recover by following the advice"
          COMMAND troupe_simulate_cluster --seeds 1..200)

@@ -63,7 +63,7 @@ void cluster::found(bool enables_placement, bool has_workers) {
 
 void cluster::start(node_id id) {
   const bool joins = joiners.contains(id);
-  w.start(id, installed.at(id), joins ? members : founders_, joins);
+  w.start_program(id, installed.at(id), joins ? members : founders_, joins);
 }
 
 void cluster::restart(node_id id, const program& runs) {

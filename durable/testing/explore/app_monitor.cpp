@@ -62,6 +62,9 @@ void app_monitor::observe(committed_entry entry) {
     events_.add([&described, kept, &ran, old = stored == states_.end() ? "" : stored->second] {
       return describe_handler(described, *kept, ran, old);
     });
+    covered_.note(address_text(ran.actor), ran.actor.type + '.' + ran.name +
+                                               (ran.has_changed ? '+' : '=') +
+                                               std::to_string(static_cast<int>(ran.how)));
     observe_actor(*kept, ran.actor);
     if (++handlers_ > options_.handlers_max) {
       fail({"never drains", "it ran more than " + std::to_string(options_.handlers_max) +

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "durable/testing/explore/coverage.hpp"
 #include "durable/testing/explore/timeline.hpp"
 #include "durable/testing/simulation_hooks.hpp"
 #include "troupe/explore.hpp"
@@ -27,6 +28,7 @@ class app_monitor {
 
   [[nodiscard]] const std::optional<finding>& failure() const { return failure_; }
   [[nodiscard]] int handlers() const { return handlers_; }
+  [[nodiscard]] const coverage& covered() const { return covered_; }
   [[nodiscard]] const std::vector<shard_status>& shards() const { return shards_; }
   /// Encoded.
   [[nodiscard]] const std::map<actor_address, std::string>& states() const { return states_; }
@@ -50,6 +52,7 @@ class app_monitor {
   timeline& events_;
   std::optional<finding> failure_;
   int handlers_ = 0;
+  coverage covered_;
   std::vector<shard_status> shards_;
   std::map<actor_address, std::string> states_;
   std::map<std::string, work_item> timers_;  ///< by row key

@@ -19,10 +19,12 @@ struct action_syntax {
 };
 
 /// In the order of action_kind.
-constexpr std::array<action_syntax, 14> action_syntaxes{{{"call", "tkmj"},
+constexpr std::array<action_syntax, 16> action_syntaxes{{{"call", "tkmj"},
                                                          {"wait", "ia"},
                                                          {"upgrade", "a"},
                                                          {"stall", "ia"},
+                                                         {"kill-worker", "a"},
+                                                         {"pause-worker", "a"},
                                                          {"crash", "na"},
                                                          {"isolate", "na"},
                                                          {"pause", "na"},

@@ -18,6 +18,9 @@ enum class action_kind : std::uint8_t {
   wait,
   upgrade,
   stall,
+  // Only with workers.
+  kill_worker,
+  pause_worker,
   // Node faults.
   crash,
   isolate,

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
-
-#include "durable/encoding/json.hpp"
+#include <utility>
 
 namespace troupe::durable::explorer {
 namespace {
@@ -18,20 +17,23 @@ constexpr std::uint32_t failed_attempts_max = 12;
 /// produces the same few actions in a row (Groce et al., "Swarm Testing", 2012).
 class plan_generator {
  public:
-  plan_generator(const scenario& declared, raft::chance& random, int nodes)
-      : declared_(declared), random_(random), nodes_(static_cast<std::uint32_t>(nodes)) {
-    for (const auto& source : declared.calls) sources_.insert(sources_.end(), weight(), &source);
-    if (sources_.empty() && !declared.calls.empty()) sources_.push_back(&any_of(declared.calls));
+  plan_generator(const plan_space& space, raft::chance& random) : space_(space), random_(random) {
+    for (const auto& source : space.calls) sources_.insert(sources_.end(), weight(), &source);
+    if (sources_.empty() && !space.calls.empty()) sources_.push_back(&any_of(space.calls));
     if (!sources_.empty()) kinds_.assign(12 + random_.below(36), action_kind::call);
     using enum action_kind;
-    for (const auto kind : {crash, isolate, pause, outage}) {
+    for (const auto kind : {crash, isolate, space.has_workers ? pause_worker : pause, outage}) {
       if (random_.below(3) == 0) kinds_.push_back(kind);
     }
-    for (const auto kind : {wait, stall}) kinds_.insert(kinds_.end(), weight(), kind);
-    for (const auto kind : {effect_late, effect_slow, effect_error, effect_lost, effect_repeat}) {
-      if (!declared.last().effects.empty()) kinds_.insert(kinds_.end(), weight() / 2, kind);
+    for (const auto kind : {wait, space.has_workers ? kill_worker : stall}) {
+      kinds_.insert(kinds_.end(), weight(), kind);
     }
-    if (!declared.failing_effects.empty()) kinds_.insert(kinds_.end(), weight(), effect_reject);
+    for (const auto kind : {effect_late, effect_slow, effect_error, effect_lost, effect_repeat}) {
+      if (!space.effects.empty() || applies_to_handlers(kind)) {
+        kinds_.insert(kinds_.end(), weight() / 2, kind);
+      }
+    }
+    if (!space.failing_effects.empty()) kinds_.insert(kinds_.end(), weight(), effect_reject);
     if (kinds_.empty()) kinds_.push_back(wait);
     delay_ms_max_ = any_of(std::array<std::uint32_t, 4>{30, 300, 3'000, 10'000});
   }
@@ -39,7 +41,7 @@ class plan_generator {
   std::vector<action> actions(std::uint32_t count_max) {
     std::vector<action> all(count_max - random_.below(count_max - count_max / 8));
     const auto count = static_cast<std::uint32_t>(all.size());
-    const bool upgrades = declared_.programs.size() > 1 && random_.below(4) != 0;
+    const bool upgrades = space_.may_upgrade && random_.below(4) != 0;
     const auto upgrade_at = upgrades ? random_.below(count) : count;
     for (std::uint32_t i = 0; i < count; ++i) {
       // A wait ends just before a timer, so a call at that moment races with it.
@@ -52,6 +54,11 @@ class plan_generator {
   }
 
  private:
+  [[nodiscard]] bool applies_to_handlers(action_kind kind) const {
+    return !space_.handlers.empty() &&
+           (kind == action_kind::effect_late || kind == action_kind::effect_repeat);
+  }
+
   std::uint32_t weight() { return any_of(std::array<std::uint32_t, 4>{0, 1, 2, 4}); }
 
   template <class Range>
@@ -69,7 +76,9 @@ class plan_generator {
 
   action make(action_kind kind) {
     action made{.kind = kind, .delay_ms = spread(0, delay_ms_max_)};
-    const auto shards = declared_.first().shard_count;
+    const auto shards = space_.shards;
+    // The clocks cannot jump while a worker holds a turn.
+    const auto slowest_ms = space_.has_workers ? node_fault_ms_max : slowness_ms_max;
     using enum action_kind;
     if (kind == call) {
       fill_call(made);
@@ -81,16 +90,20 @@ class plan_generator {
     } else if (kind == stall) {
       made.index = random_.below(shards);
       made.amount = spread(20, slowness_ms_max);
+    } else if (kind == kill_worker || kind == pause_worker) {
+      made.amount = spread(200, (kind == pause_worker ? 2 : 1) * node_fault_ms_max);
     } else if (kind <= outage) {
-      if (kind != outage && random_.below(3) == 0) made.node = 1 + random_.below(nodes_);
+      if (kind != outage && random_.below(3) == 0) made.node = 1 + random_.below(space_.nodes);
       if (kind != outage && made.node == 0) made.index = random_.below(shards);
       made.amount = spread(200, node_fault_ms_max);
     } else if (kind == effect_reject) {
-      made.type = any_of(declared_.failing_effects);
+      made.type = any_of(space_.failing_effects);
     } else {
-      made.type = any_of(declared_.last().effects).first;
+      const bool is_handler =
+          applies_to_handlers(kind) && (space_.effects.empty() || random_.below(2) == 0);
+      made.type = any_of(is_handler ? space_.handlers : space_.effects);
       const bool counts = kind == effect_error || kind == effect_lost;
-      made.amount = counts ? spread(1, failed_attempts_max) : spread(50, slowness_ms_max);
+      made.amount = counts ? spread(1, failed_attempts_max) : spread(50, slowest_ms);
     }
     return made;
   }
@@ -99,32 +112,16 @@ class plan_generator {
     const auto& source = *any_of(sources_);
     const bool collides = random_.below(2) == 0 && std::ranges::count(source.keys, last_key_) > 0;
     if (!collides) last_key_ = any_of(source.keys);
-    made.type = source.actor_type;
+    made.type = source.type;
     made.key = last_key_;
-    const auto to = declared_.receiver_of(source.actor_type, *source.message);
-    made.message = to.handler;
-
-    const auto unfit = [&](const std::string& why) {
-      return misuse{"may_call: a message " + made.message + " does not fit in a plan: " + why};
-    };
-    const auto message = source.make();
-    if (message.failure.code != error_code::ok) throw unfit(message.failure.message);
-    const auto& described = to.app->schema;
-    const auto& type = described.actors.at(made.type).handlers.at(made.message).message;
-    auto json = value_to_json(described, type, message.bytes);
-    if (!json) throw unfit(json.error().message);
-    const auto again = value_from_json(described, type, *json);
-    if (!again || *again != message.bytes) {
-      throw unfit("JSON cannot hold one of its values, such as NaN or invalid UTF-8");
-    }
-    made.json = *std::move(json);
+    made.message = source.message;
+    made.json = source.make_json();
   }
 
-  const scenario& declared_;
+  const plan_space& space_;
   raft::chance& random_;
-  std::uint32_t nodes_;
   // Each appears as often as its weight.
-  std::vector<const call_source*> sources_;
+  std::vector<const plan_space::call*> sources_;
   std::vector<action_kind> kinds_;
   std::uint32_t delay_ms_max_ = 0;
   std::string last_key_;
@@ -132,9 +129,34 @@ class plan_generator {
 
 }  // namespace
 
-std::vector<action> generate_actions(const scenario& declared, raft::chance& random, int nodes,
+std::vector<action> generate_actions(const plan_space& space, raft::chance& random,
                                      int actions_max) {
-  return plan_generator(declared, random, nodes).actions(static_cast<std::uint32_t>(actions_max));
+  return plan_generator(space, random).actions(static_cast<std::uint32_t>(actions_max));
+}
+
+std::vector<action> vary_actions(std::vector<action> base, const std::vector<action>& spare,
+                                 raft::chance& random, int actions_max) {
+  const auto place_in = [&](const std::vector<action>& all) {
+    return static_cast<std::ptrdiff_t>(random.below(static_cast<std::uint32_t>(all.size())));
+  };
+  for (auto changes = 1 + random.below(4); changes > 0; --changes) {
+    const auto at = base.begin() + (base.empty() ? 0 : place_in(base));
+    const auto kind = base.size() < 2 ? 0 : random.below(5);
+    auto added = spare[place_in(spare)];
+    if (kind <= 1 && added.kind != action_kind::upgrade) {
+      // A race needs two calls at the same moment.
+      if (kind == 1) added.delay_ms = std::exchange(at->delay_ms, 0);
+      base.insert(at, std::move(added));
+    } else if (kind == 2) {
+      base.erase(at, at + 1 + std::min<std::ptrdiff_t>(random.below(4), base.end() - at - 1));
+    } else if (kind == 3) {
+      at->delay_ms = 0;
+    } else if (kind == 4) {
+      std::swap(*at, base[place_in(base)]);
+    }
+  }
+  base.resize(std::min(base.size(), static_cast<std::size_t>(actions_max)));
+  return base;
 }
 
 }  // namespace troupe::durable::explorer

@@ -49,6 +49,9 @@ std::string problem_of(const action& one, const scenario& declared, int nodes) {
   if (one.kind == action_kind::upgrade && declared.programs.size() == 1) {
     return "the test does not call may_upgrade()";
   }
+  if (one.kind == action_kind::kill_worker || one.kind == action_kind::pause_worker) {
+    return "the app has no workers";
+  }
   if (std::cmp_greater(one.node, nodes)) return "there is no node " + std::to_string(one.node);
   if (one.kind != action_kind::wait && one.index >= declared.first().shard_count) {
     return "there is no shard " + std::to_string(one.index);

@@ -12,21 +12,10 @@
 
 #include "durable/api/app_client.hpp"
 #include "durable/app_definition.hpp"
+#include "durable/testing/explore/finding.hpp"
 #include "troupe/app.hpp"
 
 namespace troupe::durable::explorer {
-
-/// A mistake in the test or in its plan file, which ends the exploration. It is no std::exception,
-/// so that the test's own handlers let it pass.
-struct misuse {
-  std::string message;
-};
-
-/// Why a run failed.
-struct finding {
-  std::string what;      ///< completes "seed 7 ..."; equal for runs that fail in the same way
-  std::string detail{};  ///< may differ between them
-};
 
 struct call_source {
   std::string actor_type;

@@ -1,9 +1,10 @@
 // trial_run, and the functions of testing::trial.
 #include "durable/testing/explore/trial_run.hpp"
 
+#include <cstdlib>
 #include <utility>
 
-#include "durable/testing/explore/plan_generator.hpp"
+#include "durable/encoding/json.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
@@ -18,14 +19,47 @@ finding finding_of(const testing::failure& thrown) {
   return {diverges ? "makes the replicas diverge" : "fails the simulation", std::move(text)};
 }
 
+std::string json_from(const call_source& source, const app_definition& app,
+                      const std::string& handler) {
+  const auto unfit = [&](const std::string& why) {
+    return misuse{"may_call: a message " + handler + " does not fit in a plan: " + why};
+  };
+  const auto message = source.make();
+  if (message.failure.code != error_code::ok) throw unfit(message.failure.message);
+  const auto& described = app.schema;
+  const auto& type = described.actors.at(source.actor_type).handlers.at(handler).message;
+  auto json = value_to_json(described, type, message.bytes);
+  if (!json) throw unfit(json.error().message);
+  const auto again = value_from_json(described, type, *json);
+  if (!again || *again != message.bytes) {
+    throw unfit("JSON cannot hold one of its values, such as NaN or invalid UTF-8");
+  }
+  return *std::move(json);
+}
+
+plan_space space_of(const scenario& declared, int nodes) {
+  plan_space space{
+      .failing_effects = {declared.failing_effects.begin(), declared.failing_effects.end()},
+      .nodes = static_cast<std::uint32_t>(nodes),
+      .shards = declared.first().shard_count,
+      .may_upgrade = declared.programs.size() > 1};
+  for (const auto& [name, effect] : declared.last().effects) space.effects.push_back(name);
+  for (const auto& source : declared.calls) {
+    const auto to = declared.receiver_of(source.actor_type, *source.message);
+    space.calls.push_back({source.actor_type, source.keys, to.handler,
+                           [&source, to] { return json_from(source, *to.app, to.handler); }});
+  }
+  return space;
+}
+
 }  // namespace
 
-trial_run::trial_run(const exploration& shared, plan given, bool generates)
+trial_run::trial_run(const exploration& shared, trial_order order)
     : shared_(shared),
-      plan_(std::move(given)),
-      generates_(generates),
+      order_(std::move(order)),
       declared_{{shared.tested}},
-      random_(plan_.seed, stub_stream) {
+      random_(order_.given.seed, stub_stream) {
+  used = std::move(order_.given);
   try {
     testing::trial own(*this);
     shared.test(own);
@@ -39,22 +73,23 @@ trial_run::trial_run(const exploration& shared, plan given, bool generates)
     fail({"makes the test throw", e.what()});
   }
   if (!run_) throw misuse{"the test must call trial::run()"};
-  failure_ = run_->monitor().failure();
+  failure = run_->monitor().failure();
+  handlers = run_->monitor().handlers();
+  covered = run_->monitor().covered();
 }
 
 void trial_run::run() {
   if (run_) throw misuse{"the test must call trial::run() only once"};
   declared_.check();
-  if (generates_) {
+  if (order_.choose) {
     // Stubs must get the same numbers when the plan is given.
-    const auto for_stubs = std::exchange(random_, raft::chance(plan_.seed, plan_stream));
-    plan_.actions =
-        generate_actions(declared_, random_, shared_.options.nodes, shared_.options.actions);
+    const auto for_stubs = std::exchange(random_, raft::chance(used.seed, plan_stream));
+    used.actions = order_.choose(space_of(declared_, shared_.options.nodes), random_);
     random_ = for_stubs;
   }
-  run_.emplace(declared_, shared_.options, events_);
+  run_.emplace(declared_, shared_.options, events);
   try {
-    run_->run(plan_);
+    run_->run(used);
   } catch (const testing::failure& e) {
     fail(finding_of(e));
   }
@@ -74,6 +109,17 @@ void trial_run::fail(finding found) {
 }  // namespace troupe::durable::explorer
 
 namespace troupe::testing {
+
+void explore(const std::string& name, const app& tested, const std::function<void(trial&)>& test,
+             const explore_options& options) {
+  namespace explorer = durable::explorer;
+  explorer::exploration shared{nullptr, test, options};
+  const char* const path = std::getenv("TROUPE_PLAN");
+  explorer::search(name, options, path == nullptr ? "" : path, [&](explorer::trial_order order) {
+    if (!shared.tested) shared.tested = std::make_shared<const explorer::program>(tested);
+    return std::make_unique<explorer::trial_run>(shared, std::move(order));
+  });
+}
 
 durable::explorer::scenario& trial::declare(std::string_view function) {
   if (own_.run_) {

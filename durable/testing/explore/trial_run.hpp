@@ -7,30 +7,22 @@
 #include <optional>
 
 #include "durable/testing/explore/plan_run.hpp"
+#include "durable/testing/explore/search.hpp"
 #include "raft/seed.hpp"
 
 namespace troupe::durable::explorer {
 
 /// What all runs of one explore() share.
 struct exploration {
-  const std::string& name;
   std::shared_ptr<const program> tested;
   const std::function<void(testing::trial&)>& test;
   const testing::explore_options& options;
 };
 
-class trial_run {
+class trial_run final : public trial_result {
  public:
-  /// Runs the test. With `generates`, the seed of `given` chooses its actions. Throws misuse, and
-  /// passes on the test's exceptions that are no std::exception.
-  trial_run(const exploration& shared, plan given, bool generates);
-  trial_run(const trial_run&) = delete;
-  trial_run& operator=(const trial_run&) = delete;
-
-  [[nodiscard]] const plan& used_plan() const { return plan_; }
-  [[nodiscard]] const std::optional<finding>& failure() const { return failure_; }
-  [[nodiscard]] const timeline& events() const { return events_; }
-  [[nodiscard]] int handlers() { return run_ ? run_->monitor().handlers() : 0; }
+  /// Runs the test. Throws misuse, and passes on the test's exceptions that are no std::exception.
+  trial_run(const exploration& shared, trial_order order);
 
  private:
   friend class testing::trial;
@@ -43,14 +35,11 @@ class trial_run {
   void fail(finding found);
 
   const exploration& shared_;
-  plan plan_;
-  bool generates_;
+  trial_order order_;
   scenario declared_;
   raft::chance random_;
-  timeline events_;
   std::optional<plan_run> run_;
   bool has_drained_ = false;
-  std::optional<finding> failure_;
 };
 
 }  // namespace troupe::durable::explorer

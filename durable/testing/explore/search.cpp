@@ -1,16 +1,15 @@
-// The search, the report and the plan file of testing::explore().
-#include "troupe/explore.hpp"
+#include "durable/testing/explore/search.hpp"
 
 #include <algorithm>
 #include <cctype>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <set>
 #include <sstream>
 
 #include "durable/testing/explore/shrinking.hpp"
-#include "durable/testing/explore/trial_run.hpp"
+#include "troupe/explore.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
@@ -21,6 +20,15 @@ constexpr std::uintmax_t plan_file_bytes_max = 64U << 20U;
 /// Shrinking ends after this many handlers. A run counts at least `run_cost_handlers`.
 constexpr int shrink_handlers_max = 200'000;
 constexpr int run_cost_handlers = 50;
+/// From this seed on, every other plan varies an earlier one that has reached something new.
+constexpr int first_varied_seed = 50;
+constexpr std::size_t kept_plans_max = 200;
+
+struct search_task {
+  const std::string& name;
+  const testing::explore_options& options;
+  const trial_runner& run;
+};
 
 void check_exploration(const std::string& name, const testing::explore_options& options) {
   const auto require = [](const std::string& what, std::int64_t value, std::int64_t lowest,
@@ -67,22 +75,22 @@ std::string shell_word(const std::string& text) {
   return quoted + '\'';
 }
 
-std::string explanation_of(const trial_run& failed, std::size_t lines_max) {
-  const auto& detail = failed.failure()->detail;
-  return failed.events().text(lines_max) + (detail.empty() ? "" : "failed: " + detail + '\n');
+std::string explanation_of(const trial_result& failed, std::size_t lines_max) {
+  const auto& detail = failed.failure->detail;
+  return failed.events.text(lines_max) + (detail.empty() ? "" : "failed: " + detail + '\n');
 }
 
-std::string headline_of(const trial_run& failed) {
-  return "seed " + std::to_string(failed.used_plan().seed) + ' ' + failed.failure()->what;
+std::string headline_of(const trial_result& failed) {
+  return "seed " + std::to_string(failed.used.seed) + ' ' + failed.failure->what;
 }
 
 /// Returns a sentence for the report.
-std::string write_plan_file(const exploration& shared, const trial_run& failed) {
-  auto name = shared.name + '-' + std::to_string(failed.used_plan().seed);
+std::string write_plan_file(const search_task& shared, const trial_result& failed) {
+  auto name = shared.name + '-' + std::to_string(failed.used.seed);
   std::ranges::replace_if(
       name, [](unsigned char c) { return c < 0x80 && std::isalnum(c) == 0 && c != '_'; }, '-');
   const auto path = (std::filesystem::path(shared.options.directory) / (name + ".plan")).string();
-  const auto actions = to_text(failed.used_plan());
+  const auto actions = to_text(failed.used);
   std::ofstream file(path, std::ios::binary);
   file << actions << '\n';
   std::istringstream comment(headline_of(failed) + '\n' + explanation_of(failed, file_lines_max));
@@ -92,82 +100,86 @@ std::string write_plan_file(const exploration& shared, const trial_run& failed) 
   return "To repeat it: TROUPE_PLAN=" + shell_word(path);
 }
 
-[[noreturn]] void report_failure(const exploration& shared, const trial_run& failed,
+[[noreturn]] void report_failure(const search_task& shared, const trial_result& failed,
                                  const std::string& remark) {
   throw testing::failure(headline_of(failed) + remark + ". " + write_plan_file(shared, failed) +
                          '\n' + explanation_of(failed, report_lines_max));
 }
 
-[[noreturn]] void shrink_and_report(const exploration& shared, const trial_run& first) {
-  const auto fails_alike = [&](const trial_run& other) {
-    return other.failure() && other.failure()->what == first.failure()->what;
+[[noreturn]] void shrink_and_report(const search_task& shared, const trial_result& first) {
+  const auto fails_alike = [&](const trial_result& other) {
+    return other.failure && other.failure->what == first.failure->what;
   };
   const std::string nondeterminism =
       ", but not each time that the plan runs: the app or the test is not deterministic. Look for "
       "global or static variables, real clocks and random numbers";
-  if (!fails_alike(trial_run(shared, first.used_plan(), false))) {
-    report_failure(shared, first, nondeterminism);
-  }
+  if (!fails_alike(*shared.run({first.used}))) report_failure(shared, first, nondeterminism);
   int handlers = 0;
-  const auto shortest = shrink(first.used_plan(), [&](const plan& candidate) {
+  const auto shortest = shrink(first.used, [&](const plan& candidate) {
     if (handlers > shrink_handlers_max) return false;
-    trial_run tried(shared, candidate, false);
-    handlers += std::max(tried.handlers(), run_cost_handlers);
-    return fails_alike(tried);
+    const auto tried = shared.run({candidate});
+    handlers += std::max(tried->handlers, run_cost_handlers);
+    return fails_alike(*tried);
   });
-  const trial_run last(shared, shortest, false);
-  if (!fails_alike(last)) report_failure(shared, first, nondeterminism);
-  const auto before = first.used_plan().actions.size();
-  report_failure(shared, last,
+  const auto last = shared.run({.given = shortest, .is_reported = true});
+  if (!fails_alike(*last)) report_failure(shared, first, nondeterminism);
+  const auto before = first.used.actions.size();
+  report_failure(shared, *last,
                  "; shrunk from " + std::to_string(before) +
                      (before == 1 ? " action" : " actions") + " to " +
                      std::to_string(shortest.actions.size()));
 }
 
 /// False if the plan belongs to another exploration.
-bool replay(const exploration& shared, const std::string& path) {
+bool replay_plan(const search_task& shared, const std::string& path) {
   auto given = read_plan_file(path);
   if (given.exploration != shared.name) {
     std::cerr << "TROUPE_PLAN is for the exploration \"" << given.exploration << "\", so \""
               << shared.name << "\" searches as usual\n";
     return false;
   }
-  const trial_run repeated(shared, std::move(given), false);
-  if (repeated.failure()) {
-    throw testing::failure(headline_of(repeated) + " in " + path + '\n' +
-                           explanation_of(repeated, file_lines_max));
+  const auto repeated = shared.run({.given = std::move(given), .is_reported = true});
+  if (repeated->failure) {
+    throw testing::failure(headline_of(*repeated) + " in " + path + '\n' +
+                           explanation_of(*repeated, file_lines_max));
   }
   std::cerr << path << " passes; unset TROUPE_PLAN to search again\n"
-            << repeated.events().text(file_lines_max);
+            << repeated->events.text(file_lines_max);
   return true;
 }
 
-void search(const exploration& shared) {
-  for (int i = 0; i < shared.options.seeds; ++i) {
-    const trial_run tried(shared, {shared.name, shared.options.first_seed.value + i}, true);
-    if (tried.failure()) shrink_and_report(shared, tried);
+void try_seeds(const search_task& shared) {
+  const auto& options = shared.options;
+  std::set<std::uint64_t> reached;
+  std::vector<std::vector<action>> kept;
+  for (int i = 0; i < options.seeds; ++i) {
+    const auto choose = [&](const plan_space& space, raft::chance& random) {
+      auto fresh = generate_actions(space, random, options.actions);
+      if (i < first_varied_seed || i % 2 == 0 || kept.empty()) return fresh;
+      const auto& base = kept[random.below(static_cast<std::uint32_t>(kept.size()))];
+      return vary_actions(base, fresh, random, options.actions);
+    };
+    const auto tried = shared.run({{shared.name, options.first_seed.value + i}, choose});
+    if (tried->failure) shrink_and_report(shared, *tried);
+    const auto before = reached.size();
+    reached.insert(tried->covered.reached().begin(), tried->covered.reached().end());
+    if (reached.size() == before) continue;
+    if (kept.size() == kept_plans_max) kept.erase(kept.begin());
+    kept.push_back(tried->used.actions);
   }
 }
 
 }  // namespace
-}  // namespace troupe::durable::explorer
 
-namespace troupe::testing {
-
-void explore(const std::string& name, const app& tested, const std::function<void(trial&)>& test,
-             const explore_options& options) {
-  namespace explorer = durable::explorer;
+void search(const std::string& name, const testing::explore_options& options,
+            const std::string& plan_path, const trial_runner& run) {
   try {
-    explorer::check_exploration(name, options);
-    const explorer::exploration shared{name, std::make_shared<const explorer::program>(tested),
-                                       test, options};
-    const char* const path = std::getenv("TROUPE_PLAN");
-    if (path == nullptr || *path == '\0' || !explorer::replay(shared, path)) {
-      explorer::search(shared);
-    }
-  } catch (const explorer::misuse& e) {
-    throw failure("exploration \"" + name + "\": " + e.message);
+    check_exploration(name, options);
+    const search_task shared{name, options, run};
+    if (plan_path.empty() || !replay_plan(shared, plan_path)) try_seeds(shared);
+  } catch (const misuse& e) {
+    throw testing::failure("exploration \"" + name + "\": " + e.message);
   }
 }
 
-}  // namespace troupe::testing
+}  // namespace troupe::durable::explorer

@@ -9,13 +9,13 @@
 
 #include "actors/links/peer_dialer.hpp"
 #include "actors/links/peer_listener.hpp"
-#include "tests/cluster/world.hpp"
+#include "apps/simulator/nodes/node_world.hpp"
 
 namespace troupe::simulated {
 
 class network {
  public:
-  explicit network(world& around) : world_(around) {}
+  explicit network(node_world& around) : world_(around) {}
 
   void listen(const codec::hello_reply& identity, std::shared_ptr<actors::peer_service> service);
   /// See peer_listener::review_members().
@@ -49,7 +49,7 @@ class network {
   void closed(const connection_ptr& line);
   void retry(const dialer_ptr& from);
 
-  world& world_;
+  node_world& world_;
   std::map<node_id, listener> listeners_;
   std::vector<connection_ptr> lines_;  ///< whose dialers have not seen them close
   std::uint64_t digest_ = 0;

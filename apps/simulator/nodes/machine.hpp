@@ -7,6 +7,8 @@
 #include <random>
 #include <string>
 
+#include "persistence/memory_state.hpp"
+
 namespace troupe::simulated {
 
 struct machine {  // NOLINT(bugprone-random-generator-seed): the simulation seeds it
@@ -21,5 +23,7 @@ inline thread_local machine* running_machine = nullptr;
 
 /// The state store at `path` loses everything, and its node has to replay its log.
 void erase_states(const std::string& path);
+/// The rows of a group in that store; null if it has none.
+const persistence::memory_keys* stored_rows(const std::string& path, raft::group_id group);
 
 }  // namespace troupe::simulated

@@ -1,4 +1,4 @@
-#include "tests/cluster/network.hpp"
+#include "apps/simulator/nodes/network.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -80,7 +80,7 @@ void network::connect(const dialer_ptr& from) {
   const auto line = std::make_shared<connection>(*this, from);
   auto& hello = line->hello;
   if (world_.is_cut(hello.node, hello.target)) {
-    return world_.after(timeout, [this, from] { retry(from); });
+    return world_.after(world_.election_timeout(), [this, from] { retry(from); });
   }
   const auto target = listeners_.find(hello.target);
   if (target == listeners_.end()) return retry(from);
@@ -114,7 +114,7 @@ void network::greeted(const connection_ptr& line, const codec::hello_reply& repl
 void network::retry(const dialer_ptr& from) {
   if (from->is_stopped) return;
   world_.enter(from->options.hello.node, [&] { from->events.failed("no connection"); });
-  world_.after(timeout / 2, [this, from] { connect(from); });
+  world_.after(world_.election_timeout() / 2, [this, from] { connect(from); });
 }
 
 // ---- frames -------------------------------------------------------------------------------------
@@ -157,7 +157,8 @@ void network::receive(const connection_ptr& line, std::string_view frames) {
 
 void network::break_line(const connection_ptr& line, bool is_silent) {
   if (std::exchange(line->is_broken, true)) return;
-  world_.after(is_silent ? 4 * timeout : latency(), [this, line] { closed(line); });
+  world_.after(is_silent ? 4 * world_.election_timeout() : latency(),
+               [this, line] { closed(line); });
   if (!is_silent) return;
   world_.after(line->from->options.suspect_after, [this, line] {
     if (line->from->is_stopped || line->from->up.lock() != line) return;
@@ -175,7 +176,7 @@ void network::closed(const connection_ptr& line) {
 }
 
 void network::review_members(node_id at) {
-  world_.after(timeout / 2, [this, at] {
+  world_.after(world_.election_timeout() / 2, [this, at] {
     for (const auto& line : std::vector(lines_)) {
       if (line->hello.target != at || line->is_broken) continue;
       world_.enter(at, [&] {

@@ -1,4 +1,4 @@
-#include "tests/cluster/machine.hpp"
+#include "apps/simulator/nodes/machine.hpp"
 
 #include <sys/statvfs.h>
 

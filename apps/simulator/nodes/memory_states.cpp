@@ -3,10 +3,10 @@
 #include <map>
 #include <vector>
 
+#include "apps/simulator/nodes/machine.hpp"
 #include "codec/checksum.hpp"
 #include "persistence/memory_state.hpp"
 #include "persistence/state_store.hpp"
-#include "tests/cluster/machine.hpp"
 
 namespace troupe::persistence {
 namespace {
@@ -111,4 +111,11 @@ bool state_store::is_out_of_space() const {
 
 void troupe::simulated::erase_states(const std::string& path) {
   persistence::all_memory_stores.erase(path);
+}
+
+const troupe::persistence::memory_keys* troupe::simulated::stored_rows(const std::string& path,
+                                                                       raft::group_id group) {
+  const auto& groups = persistence::all_memory_stores[path];
+  const auto found = groups.find(group);
+  return found == groups.end() ? nullptr : &found->second->keys();
 }

@@ -1,0 +1,52 @@
+#include "apps/simulator/time_skipper.hpp"
+
+#include <algorithm>
+
+namespace troupe::simulated {
+namespace {
+
+/// Nodes exchange their clocks once a second, and then look for due timers once a second.
+constexpr std::uint64_t jump_margin_ms = 2'500;
+/// Longer than an election, and than a worker needs to find another node.
+constexpr std::chrono::seconds recovery_time{6};
+constexpr int quiet_intervals_min = 2;
+
+}  // namespace
+
+void time_skipper::limit_timers(int runs_max) {
+  runs_max_ = runs_max;
+  runs_.clear();
+}
+
+std::vector<durable::work_item> time_skipper::timers(const app_view& apps,
+                                                     std::uint64_t end_ms) const {
+  auto all = apps.timers();
+  std::erase_if(all, [&](const durable::work_item& timer) {
+    const auto runs = runs_.find(timer.actor);
+    const auto before = runs == runs_.end() ? timer_runs{} : runs->second;
+    return timer.time_ms > end_ms || (before.count >= runs_max_ && timer.time_ms != before.last_ms);
+  });
+  return all;
+}
+
+bool time_skipper::skip(std::uint64_t end_ms, bool goes_to_end) {
+  const app_view apps(cluster_);
+  const bool has_changed = std::exchange(position_, apps.position()) != position_;
+  const bool is_recovering = cluster_.now() < cluster_.last_fault() + recovery_time;
+  quiet_intervals_ = has_changed || is_recovering || apps.is_busy() ? 0 : quiet_intervals_ + 1;
+  if (quiet_intervals_ < quiet_intervals_min) return false;
+  const auto pending = timers(apps, end_ms);
+  auto next_ms = goes_to_end ? end_ms : 0;
+  if (!pending.empty()) {
+    const auto& first = *std::ranges::min_element(pending, {}, &durable::work_item::time_ms);
+    auto& runs = runs_[first.actor];
+    if (std::exchange(runs.last_ms, first.time_ms) != first.time_ms) ++runs.count;
+    next_ms = first.time_ms;
+  }
+  if (next_ms > wall_ms(cluster_) + jump_margin_ms) {
+    cluster_.set_wall(std::chrono::milliseconds(next_ms - jump_margin_ms));
+  }
+  return pending.empty();
+}
+
+}  // namespace troupe::simulated
