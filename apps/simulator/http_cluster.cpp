@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "groups/directory/cluster_directory.hpp"
+#include "groups/never_blocks.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/wire/json_answer.hpp"
@@ -24,6 +25,17 @@ const http::guard& open_guard() {
       std::function<std::uint64_t()>([] { return 0; }));
   return door;
 }
+
+/// A cluster is founded with its first group, and worker apps come later.
+class founding_group final : public processor, public never_blocks {
+ public:
+  [[nodiscard]] std::string group() const override { return "troupe_simulator"; }
+  reply apply(const command& /*entry*/, state_batch& /*batch*/) override { return {}; }
+  [[nodiscard]] reply query(std::string_view /*request*/,
+                            const state_view& /*view*/) const override {
+    return {};
+  }
+};
 
 }  // namespace
 
@@ -196,6 +208,8 @@ void http_cluster::kill(node_id id) {
 void http_cluster::restart(node_id id) {
   if (find(id) != nullptr) return;
   const auto setup = [&](node& started) {
+    const auto added = started.add(std::make_shared<founding_group>());
+    if (added.code != error_code::ok) fail(added.message);
     durable::host_worker_apps(started);
     started.finish_adding();
     auto routes = std::make_shared<node_routes>(started);
