@@ -88,7 +88,7 @@ if(TROUPE_APPS)
   endforeach()
 endif()
 
-foreach(program trouped troupectl)
+foreach(program trouped troupectl troupe-simulator)
   if(TARGET ${program})
     install(TARGETS ${program} COMPONENT programs)
   endif()

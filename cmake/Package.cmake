@@ -63,7 +63,8 @@ set(CPACK_DEBIAN_PROGRAMS_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_COMPONENT_PROGRAMS_DESCRIPTION
     "Runs replicated actors, each in its own Raft group. Includes a key-value store
 and a Nacos-compatible service registry and configuration service.
-trouped is the server, and troupectl is its command-line client.")
+trouped is the server, and troupectl is its command-line client. The test kits
+of the SDKs use troupe-simulator.")
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA
     "${PROJECT_SOURCE_DIR}/deploy/debian/conffiles"
     "${PROJECT_SOURCE_DIR}/deploy/debian/postinst"

@@ -76,7 +76,7 @@ prepare_sdks() {
   install_packages packages-sdk.txt
   install_packages_for npm packages-npm.txt
   [ -z "${TROUPED:-}" ] || return 0
-  build_with_server shop || return
+  build_with_server shop troupe-simulator || return
   export TROUPED=$built/apps/trouped TROUPECTL=$built/apps/troupectl SHOP=$built/tests/shop
 }
 

@@ -87,7 +87,9 @@ run_process_tests() {
   cat "$RESULTS/new-tracebacks" >>"$RESULTS/tracebacks"
 }
 
-build_for_process_tests() { build_with_server test_servers troupe-bench troupe-bench-nacos; }
+build_for_process_tests() {
+  build_with_server test_servers troupe-simulator troupe-bench troupe-bench-nacos
+}
 
 test_process() {
   install_packages packages-process.txt
@@ -170,7 +172,7 @@ test_install() {
   local script
   install_packages packages-deb.txt
   install_packages_for chromedriver packages-console.txt
-  try_build release trouped troupectl troupe_testing || return
+  try_build release trouped troupectl troupe-simulator troupe_testing || return
   for script in install_test.sh server_packages_test.sh; do
     run_script "tests/install/$script" build/release
   done

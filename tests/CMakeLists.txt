@@ -298,8 +298,11 @@ target_compile_options(linearizability_tests PRIVATE -Wall -Wextra -Og)
 catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
                      DISCOVERY_MODE PRE_TEST)
 
-add_subdirectory(cluster)
-add_dependencies(unsanitized linearizability_tests troupe_simulate_cluster troupe_simulate)
+add_dependencies(unsanitized linearizability_tests troupe_simulate)
+if(TROUPE_APPS)
+  add_subdirectory(cluster)
+  add_dependencies(unsanitized troupe_simulate_cluster)
+endif()
 
 # Whole clusters of the core in virtual time, from seeds.
 file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS

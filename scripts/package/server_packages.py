@@ -3,7 +3,7 @@
 server_packages.py DEB OUTPUT needs the tools of requirements.txt on the PATH, and the Debian
 packages that DEB depends on. Both results contain the same files:
 
-    bin/                   trouped and troupectl, which load their libraries from ../lib
+    bin/                   the programs, which load their libraries from ../lib
     lib/                   the shared libraries that the manylinux standard does not guarantee
     lib/troupe-mariadb/    libmariadb's plugins; nacos/naming/probes/mysql_probe.cpp loads them
     licenses/              in the wheel, under its .dist-info
@@ -19,7 +19,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-PROGRAMS = ("trouped", "troupectl")
+PROGRAMS = ("trouped", "troupectl", "troupe-simulator")
 NPM_PROCESSORS = {"x86_64": "x64", "aarch64": "arm64"}
 SUMMARY = "The Troupe server trouped and its command-line client troupectl"
 COMMON_LICENCE = re.compile(r"/usr/share/common-licenses/[\w.+-]*\w")
@@ -61,7 +61,8 @@ def write_wheel(root: pathlib.Path, version: str, tree: pathlib.Path) -> None:
                                 f"Tag: py3-none-linux_{platform.machine()}\n")
     # Not files in .data/scripts: auditwheel's launchers for those fail after pip install --user.
     (info / "entry_points.txt").write_text(
-        "[console_scripts]\n" + "".join(f"{name} = troupe_server:{name}\n" for name in PROGRAMS))
+        "[console_scripts]\n"
+        + "".join(f"{name} = troupe_server:{name.replace('-', '_')}\n" for name in PROGRAMS))
 
 
 def add_libraries(tree: pathlib.Path, work: pathlib.Path) -> pathlib.Path:

@@ -19,3 +19,7 @@ def trouped() -> None:
 
 def troupectl() -> None:
     _execute("troupectl")
+
+
+def troupe_simulator() -> None:
+    _execute("troupe-simulator")

@@ -114,7 +114,8 @@ check "./run build builds every installed library" run_builds_installed_librarie
 [ $# -ge 2 ] || check "cpack builds both packages" pack || exit 1
 check "the Debian packages can be unpacked" unpack || exit 1
 check "troupe has the programs, services, settings, log rotation and documentation" \
-  has_files usr/bin/trouped usr/bin/troupectl lib/systemd/system/troupe.service \
+  has_files usr/bin/trouped usr/bin/troupectl usr/bin/troupe-simulator \
+  lib/systemd/system/troupe.service \
   lib/systemd/system/troupe-{backup.service,backup.timer,restart.service} etc/troupe/backup.env \
   etc/troupe/node.toml etc/logrotate.d/troupe usr/share/doc/troupe/README.md \
   usr/share/troupe/prometheus/alerts.yml usr/share/troupe/grafana/troupe.json \
