@@ -25,8 +25,8 @@ struct effect_options {
   /// An exception is final once the effect is this old: 0 to 30 days. The receiver should keep
   /// attempt::key for 12 hours longer, and for at least 24.
   std::chrono::milliseconds retry_period = std::chrono::hours{12};
-  /// After a failover or restore, an effect that may have started is not attempted again, and its
-  /// outcome is unknown. `retries` is then 0 by default. Costs a commit; needs feature level 4.
+  /// After a failover, an effect that may have started is not attempted again, and its outcome
+  /// is unknown. `retries` is then 0 by default. Costs a commit; needs feature level 4.
   bool at_most_once = false;
 };
 

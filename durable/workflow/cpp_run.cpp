@@ -159,13 +159,13 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
   if (number == 0) return unchanged();
   const auto kind = journal_.step(number).request.kind;
   const auto code = response.failure.code;
-  if (code == error_code::ok) {
-    if (kind == step_kind::child || journal_.step(number).awaits_permit()) return unchanged();
-    return end_step(number, step_state::completed, response.message);
+  // A permit and a child's result come as messages. After a purge, `resume` asks for them again.
+  const bool is_purged = code == error_code::outcome_unknown && backend_.has_level_4();
+  if (journal_.step(number).awaits_permit() ||
+      (kind == step_kind::child && (code == error_code::ok || is_purged))) {
+    return unchanged();
   }
-  if (const auto& step = journal_.step(number); step.awaits_permit()) {
-    store_.release_permit(step.request.key, step.id);
-  }
+  if (code == error_code::ok) return end_step(number, step_state::completed, response.message);
   // An effect has run before its result can be too large.
   const bool is_uncertain = code == error_code::outcome_unknown ||
                             (code == error_code::too_large && kind == step_kind::effect);
@@ -199,10 +199,12 @@ void cpp_run::stop_step(step_number number) {
   if (step.request.kind == step_kind::effect) backend_.cancel_effect(step.id);
 }
 
+bool cpp_run::is_stopped(step_number number) {
+  return store_.is_stopping() && !journal_.step(number).has(record_flag::shielded);
+}
+
 void cpp_run::review_step(step_number number) {
-  if (store_.is_stopping() && !journal_.step(number).has(record_flag::shielded)) {
-    store_.stop_retries(number);
-  }
+  if (is_stopped(number)) store_.stop_retries(number);
 }
 
 // ---- parents and children ----------------------------------------------------------------------
@@ -218,15 +220,23 @@ encoded_outcome cpp_run::retry_for(std::uint64_t request_id) {
   return retry();
 }
 
-encoded_outcome cpp_run::end_child(const child_message& ended) {
-  const auto number = find_pending(ended.id);
-  if (ended.parent_type == limit_type) {
-    if (number != 0) {
-      store_.start_permitted_step(number);
-      return save();
-    }
-    store_.release_permit(ended.parent_key, ended.id);
+encoded_outcome cpp_run::take_permit(const child_message& grant) {
+  const auto number = find_pending(grant.id);
+  // After a rescue, another step may have the ID of the request.
+  if (number == 0 || !journal_.step(number).awaits_permit() ||
+      journal_.step(number).request.key != grant.parent_key) {
+    store_.release_permit(grant.parent_key, grant.id);
+    return unchanged();
   }
+  // The next batch of review_steps() ends this step, and returns the permit.
+  if (journal_.totals().is_terminated || is_stopped(number)) return unchanged();
+  store_.start_permitted_step(number);
+  return save();
+}
+
+encoded_outcome cpp_run::end_child(const child_message& ended) {
+  if (ended.parent_type == limit_type) return take_permit(ended);
+  const auto number = find_pending(ended.id);
   if (number == 0) return unchanged();
   return end_step(number, ended.is_failed ? step_state::failed : step_state::completed,
                   ended.payload.view());
@@ -251,7 +261,7 @@ void cpp_run::ask_pending_children() {
     const auto& step = journal_.step(number);
     if (step.awaits_permit()) {
       store_.release_permit(step.request.key, step.id);
-      store_.repeat_step(number, false);
+      store_.repeat_step(number, true);
     }
     if (step.request.kind != step_kind::child) continue;
     store_.send_to_run(step.request.type, step.request.key, start_child_name,

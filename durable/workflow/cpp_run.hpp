@@ -42,6 +42,9 @@ class cpp_run final : public run_engine {
   [[nodiscard]] step_number find_pending(std::uint64_t id);
   encoded_outcome end_step(step_number number, step_state how, std::string_view payload,
                            std::uint32_t flags = 0);
+  encoded_outcome take_permit(const child_message& grant);
+  /// Whether a cancellation allows the step no further attempt.
+  [[nodiscard]] bool is_stopped(step_number number);
   /// Whether the active version has cancellation_rule::stop.
   [[nodiscard]] bool has_stop_rule() const;
   void record_options();

@@ -58,7 +58,7 @@ class step_lister {
     described_step shown;
     static_cast<awaited_step&>(shown) = identify_step(number, recorded);
     shown.started_ms = recorded.started_ms;
-    auto state = recorded.state;
+    auto state = recorded.has_never_run() ? step_state::abandoned : recorded.state;
     auto ended = recorded.ended;
     const auto kind = recorded.request.kind;
     if (state == step_state::pending && (kind == step_kind::sleep || kind == step_kind::signal)) {

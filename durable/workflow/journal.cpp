@@ -27,8 +27,8 @@ void fail_as_damaged(std::string_view what) {
 }
 
 bool journal_step::is_repeated_by(const step_request& other) const {
-  if (request.kind != other.kind || request.name != other.name) return false;
-  if (other.kind != step_kind::effect && (request.type != other.type || request.key != other.key)) {
+  if (request.kind != other.kind || request.name != other.name || request.type != other.type ||
+      (other.kind != step_kind::effect && request.key != other.key)) {
     return false;
   }
   return has(record_flag::truncated) ? check == check_of(other.arguments)
@@ -283,6 +283,7 @@ void journal::apply(const run_record& record, record_place place) {
       if (form_ == journal_form::indexed) return;
       change_step(record.step).id = record.number;
       change_step(record.step).stage = effect_stage::ready;
+      change_step(record.step).was_permitted = true;
       return;
     case record_kind::attempt:
       ++change_step(record.step).attempts;

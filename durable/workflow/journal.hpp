@@ -101,6 +101,7 @@ struct journal_step {
   /// Decides races. It differs from `ended` only after a repeat.
   arrival place{};
   std::uint32_t rejections = 0;  ///< after which it was repeated
+  bool was_permitted = false;    ///< it has had a permit, perhaps before a repeat
 
   effect_stage stage = effect_stage::ready;
 
@@ -115,6 +116,10 @@ struct journal_step {
   [[nodiscard]] bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
   [[nodiscard]] bool awaits_permit() const {
     return state == step_state::pending && stage == effect_stage::waiting;
+  }
+  /// Whether a C++ effect has stopped waiting for its first permit.
+  [[nodiscard]] bool has_never_run() const {
+    return state == step_state::uncertain && request.limit != 0 && !was_permitted;
   }
   /// Whether a replay has asked for the same. An effect's limit may differ.
   [[nodiscard]] bool is_repeated_by(const step_request& other) const;

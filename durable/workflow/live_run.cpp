@@ -196,8 +196,13 @@ encoded_outcome live_run::handle_note(const work_item& item) {
   }
   const auto note = decode_or_fail<run_note>("the message", item.payload);
   if (item.name == live_permit_name) {
-    // Otherwise the permit has been released since.
     const auto number = pending_step_of(note.tag);
+    if (number == 0) {  // a purge or a rescue may have lost the step's own release
+      shard_.perform({.to = item.sender,
+                      .name = std::string(release_name),
+                      .payload = encode_value(run_note{note.tag})});
+    }
+    // Otherwise the permit has been released since.
     if (number == 0 || journal_.step(number).stage != effect_stage::waiting ||
         journal_.step(number).permit_requests != note.number) {
       return unchanged();

@@ -367,7 +367,6 @@ void replay::add_limit(step_request& request, const step_limit& limit) {
   if (limit.name.empty() || limit.name.find('/') != std::string::npos) {
     misuse("a limit needs a name without /");
   }
-  request.type = limit_type;
   request.key = journal_.keep(limit.key.empty() ? limit.name : limit.name + '/' + limit.key);
   request.limit = static_cast<std::uint32_t>(limit.max);
   require_key("a limit's name with its key", request.key);

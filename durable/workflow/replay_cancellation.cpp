@@ -79,16 +79,21 @@ pass_result replay::undo_steps(pass_result ended) {
   const auto why = ended.how == pass_result::end::failed ? ended.text : cancelled_pass().text;
   std::string failures;
   shields_ = 1;
+  // A destructor's step may not have started.
+  std::erase_if(undos_, [&](const undo_step& undo) { return undo.undone > uses_.size(); });
+  // All at once, so that none starts while the later ones are undone.
+  for (const auto& undo : undos_) {
+    if (uses_.size() >= recorded_steps_ && journal_.totals().pending.contains(undo.undone)) {
+      store_.stop_retries(undo.undone);
+    }
+  }
   for (const auto& undo : undos_ | std::views::reverse) {
-    if (undo.undone > uses_.size()) continue;  // a destructor's step that has not started
     const auto& undone = journal_.step(undo.undone);
     if (!does_work(undone.request.kind) && !uses_[undo.undone - 1].is_returned) continue;
-    const bool is_new = uses_.size() >= recorded_steps_;
-    if (is_new && undone.state == step_state::pending) store_.stop_retries(undo.undone);
     wait(std::array{undo.undone});
     // It may be pending again after `resume`.
     if (undone.state == step_state::pending) end_pass({.awaited = {undo.undone}});
-    if (undone.state == step_state::failed) continue;
+    if (undone.state == step_state::failed || undone.has_never_run()) continue;
     const auto number = start([&] { return repeat_or_start(undo.request); });
     wait(std::array{number});
     try {

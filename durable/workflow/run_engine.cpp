@@ -120,9 +120,13 @@ encoded_outcome run_engine::erase() {
   if (is_unfinished()) {
     terminate_steps();
     fail(name() + " was deleted");
-  } else if (journal_.form() == journal_form::indexed && !journal_.totals().is_terminated) {
-    // Its effects need the journal, unlike those of a C++ run.
-    for (const auto number : journal_.totals().pending.first(SIZE_MAX)) stop_step(number);
+  } else if (!journal_.totals().is_terminated) {
+    // A worker's effects need the journal, and those in C++ only until they have a permit.
+    for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+      if (journal_.form() == journal_form::indexed || journal_.step(number).awaits_permit()) {
+        stop_step(number);
+      }
+    }
   }
   journal_.header().is_deleted = true;
   if (journal_.header().review_from != 0) return save();

@@ -146,9 +146,11 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
                                   const journal_step& earlier) {
   if (request.kind == step_kind::sleep || request.kind == step_kind::signal) return 0;
   std::string payload(request.arguments);
+  auto type = request.type;
   auto name = request.name;
   if (request.kind == step_kind::effect) {
     if (request.limit == 0) return start_effect(number, request, earlier, {});
+    type = limit_type;
     name = acquire_name;
     payload = encode_value(run_note{.max = request.limit});
   }
@@ -160,7 +162,7 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
                                          .is_failed = earlier.id != 0,
                                          .payload = raft::bytes(std::move(payload))});
   }
-  const auto& to = require_in_program(app.find_actor(request.type), request.type);
+  const auto& to = require_in_program(app.find_actor(type), type);
   const auto& handler = require_in_program(to.find_handler(name), name);
   if (request.kind != step_kind::send) {
     return backend.request(to, request.key, handler, std::move(payload));

@@ -31,6 +31,14 @@ void upgrade(live_shard& s, const json& described) {
   REQUIRE(s.apply(declare_command{s.app->encoded_schema, {}, {{"shop", "w2"}}}).success);
 }
 
+/// As an operator does, to go back or forward again.
+void activate(live_shard& s, const registration& newest, const registration_ptr& wanted) {
+  const bool is_newest = wanted->schema_hash == newest.schema_hash;
+  const activation_request by{"ann", "", true, is_newest ? "" : wanted->encoded_schema};
+  REQUIRE(s.apply(declare_command{newest.encoded_schema, {}, by}).success);
+  s.app = wanted;
+}
+
 /// Appends a thousand records as if a worker had sent them, which is faster than JSON.
 void append_many(live_shard& s, const std::function<run_record(std::uint32_t)>& record) {
   const auto read = s.search({.runs = {{{"Flow", "a"}}}}).turns.at(0);
@@ -335,6 +343,21 @@ TEST_CASE("a permit goes to the next run whatever ends its step") {
   CHECK(count_rows(s, row_kind::queued_run) == 1);
 }
 
+TEST_CASE("a permit for a run that no longer exists goes to the next one") {
+  live_shard s;
+  for (const auto* const key : {"a", "b", "c"}) s.start(key, step_record(1, "effect", one_permit));
+  const actor_address limit{"troupe_limit", "db"};
+  REQUIRE(s.apply(control_command{actor_action::pause, limit}).success);
+  REQUIRE(order(s, actor_action::erase, "b"));
+  for (const auto action : {actor_action::purge, actor_action::resume}) {
+    REQUIRE(s.apply(control_command{action, limit}).success);
+    s.advance(0);
+  }
+  s.append("a", attempt_record(1) + ',' + result_record(1));
+  s.advance(0);
+  CHECK(s.news("c") == "ready");
+}
+
 TEST_CASE("the new owner of a stuck run may repeat its lost attempt with the same permit") {
   live_shard s;
   s.start("a", step_record(1, "effect", one_permit));
@@ -382,6 +405,44 @@ TEST_CASE("after a resume, the earlier version is offered until a new owner has 
   CHECK(turn["run"].value("earlier_version", 0) == 1);
   s.finish_run(turn, {{"position", turn["run"]["position"]}, {"keeps_version", true}});
   CHECK(s.status_of("a")["version"] == 1);
+}
+
+TEST_CASE("after going back, a run that does not fit the earlier code waits for its own version") {
+  live_shard s;
+  const auto first = s.app;
+  upgrade(s, live_app(2));
+  const auto second = s.app;
+  s.start("a", step_record(1, "signal"));
+  activate(s, *second, first);
+  s.restart();
+  s.send("b", "start");
+  CHECK(s.status_of("b")["version"] == 1);
+  s.send("a", "go");
+  s.append("a", end_record("stuck"));
+  CHECK_THAT(s.status_of("a")["error"].get<std::string>(), Catch::Contains("worker of version 2"));
+  CHECK(s.summary.turns.runs.at(0).queue == queue_of_version(2, true));
+  activate(s, *second, second);
+  s.append("a", end_record("completed"));
+  CHECK((s.status_of("a")["phase"] == "completed" && s.status_of("a")["version"] == 2));
+}
+
+TEST_CASE("after going back to an SDK's own engine, only new runs start on that one") {
+  auto released = live_app();
+  released.erase("live_runs");
+  live_shard s(registered(released));
+  const auto first = s.app;
+  upgrade(s, live_app(2));
+  const auto second = s.app;
+  s.start("live", step_record(1, "signal"));
+  activate(s, *second, first);
+  CHECK_FALSE(s.send("new", "start").pending_key.empty());
+  CHECK(s.search({{{{"Flow", "new"}}}}).turns.size() == 1);
+  CHECK(s.send("live", "go").pending_key.empty());
+  CHECK(s.status_of("live")["queued_signals"] == 1);
+  s.app = second;  // a worker that keeps its runs
+  CHECK(s.news("new") == "(no turn)");
+  s.append("live", end_record("completed"));
+  CHECK(s.status_of("live")["phase"] == "completed");
 }
 
 TEST_CASE("a run ends on the engine that has started it") {

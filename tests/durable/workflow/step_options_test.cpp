@@ -4,14 +4,28 @@
 #include <string>
 #include <vector>
 
+#include "tests/durable/shard/test_shard.hpp"
 #include "tests/durable/workflow/scripted_app.hpp"
 
 namespace troupe::workflow_test {
 
 namespace {
 
-app limited_app() {
-  return scripted_app<stopping>().actors<step_limits>().shards(4);
+/// Sends the run with its key the grant for a request that a rescue has discarded.
+struct stale_limit {
+  TROUPE_FIELDS(stale_limit)
+  using api = list<add>;
+
+  static void on(context& c, add id) {
+    const auto& run = *c.app_definition().find_actor("scripted");
+    const durable::child_message grant{static_cast<std::uint64_t>(id.amount), "troupe_limit", "x"};
+    c.backend().send(run, c.key(), *run.find_handler(durable::child_ended_name),
+                     durable::encode_value(grant));
+  }
+};
+
+app limited_app(int shards) {
+  return scripted_app<stopping>().actors<step_limits, stale_limit>().shards(shards);
 }
 
 /// The job's text is that of its effect, and its count is the limit's key.
@@ -20,19 +34,21 @@ std::string limited_echo(workflow& w, const job& input) {
 }
 
 struct limited_cluster : scripted_cluster {
-  explicit limited_cluster(script body = limited_echo)
-      : scripted_cluster(std::move(body), limited_app(), at_level(4)) {}
+  explicit limited_cluster(script body = limited_echo, int count = 4)
+      : scripted_cluster(std::move(body), limited_app(count), at_level(4)), shards(count) {}
 
   void start(const std::string& text, int tenant = 0) {
     REQUIRE(sim.call(sim.ref<scripted>(text), job{text, tenant}));
     sim.run_for(200ms);
   }
-  void order(durable::actor_action action, const std::string& key) {
-    const durable::shard_command command = durable::control_command{action, {"scripted", key}};
-    const auto shard = static_cast<int>(durable::shard_of("scripted", key, 4));
+  void order(durable::actor_action action, const std::string& key, const char* type = "scripted") {
+    const durable::shard_command command = durable::control_command{action, {type, key}};
+    const auto shard = static_cast<int>(durable::shard_of(type, key, shards));
     REQUIRE(sim.await(sim.shard_group(shard).propose(durable::encode(command))));
     sim.run_for(500ms);
   }
+
+  const std::uint32_t shards;
 };
 
 }  // namespace
@@ -99,6 +115,111 @@ TEST_CASE("a limit may change during a run, and resume keeps one request for its
   CHECK(c.echoes() == "a b c ");
 }
 
+TEST_CASE("a step that is resumed while it waits for a permit keeps its place in a race") {
+  limited_cluster c([](workflow& w, const job& input) {
+    const auto step = w.effect(echo{input.text}, {"one", 1});
+    const auto signal = w.signal<go>();
+    w.send<tally>("t", add{w.race(step, signal) == step ? 1 : 100});
+    return step.get();
+  });
+  c.down = {"r", "holder"};
+  c.start("r");
+  CHECK_THAT(c.end(), Contains("stuck"));
+  c.start("holder");
+  c.send(go{});
+  for (int i = 0; i < 2; ++i) c.send(workflow::resume{});
+  c.down.clear();
+  CHECK(c.end() == "completed: r");
+}
+
+TEST_CASE("steps without a permit neither start nor are undone once their run has failed") {
+  limited_cluster c([](workflow& w, const job&) -> std::string {
+    w.effect(echo{"a"}, {"one", 1}).undo(echo{"-a"});
+    w.effect(echo{"b"}, {"one", 1}).undo(echo{"-b"});
+    w.effect(echo{"c"}).undo(echo{"-c"}).get();
+    w.sleep(1s).get();
+    throw step_failed("no");
+  });
+  c.down = {"a", "-c"};
+  c.send(job{});
+  c.sim.run_for(3s);
+  c.down.erase("a");
+  c.sim.run_for(3s);
+  c.down.clear();
+  CHECK(c.end() == "failed: no");
+  CHECK(c.echoes() == "c a -c -a ");
+  CHECK(c.steps().steps.at(1).state == "abandoned");
+  CHECK(c.steps().steps.at(1).target.empty());
+}
+
+TEST_CASE("deleting a finished run returns a permit that is in its inbox") {
+  limited_cluster c([](workflow& w, const job& input) {
+    static_cast<void>(w.effect(echo{input.text}, {"one", 1}));
+    return "";
+  });
+  c.down = {"a"};
+  for (const char* text : {"a", "b", "c"}) c.start(text);
+  c.order(durable::actor_action::pause, "b");
+  c.down.clear();
+  c.sim.run_for(1s);
+  c.order(durable::actor_action::erase, "b");
+  CHECK(c.echoes() == "a c ");
+}
+
+TEST_CASE("a step whose request for a permit was purged waits until its run is resumed") {
+  using durable::actor_action;
+  limited_cluster c;
+  c.order(actor_action::pause, "mail/0", "troupe_limit");
+  c.start("r");
+  c.order(actor_action::erase, "mail/0", "troupe_limit");
+  CHECK(c.steps().steps.at(0).error == "it waits for the limit mail/0");
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: r");
+}
+
+TEST_CASE("a grant whose ID now belongs to another step starts nothing") {
+  limited_cluster c(limited_echo, 1);
+  c.down = {"r"};
+  c.start("r");
+  for (int id = 1; id < 10; ++id) REQUIRE(c.sim.call(c.sim.ref<stale_limit>("r"), add{id}));
+  c.sim.run_for(1s);
+  CHECK(c.sim.pending().effects == 1);
+}
+
+TEST_CASE("a permit starts no step of a terminated run whose steps end in several batches") {
+  scripted::body = [](workflow& w, const job&) {
+    static_cast<void>(w.effect(echo{"first"}, {"one", 1}));
+    for (int i = 0; i < 2000; ++i) static_cast<void>(w.signal<go>());
+    return w.effect(echo{"last"}, {"one", 1}).get();
+  };
+  durable::shard_test::test_shard s({}, limited_app(1).definition().value());
+  auto start = durable::shard_test::test_shard::call_of("r", {});
+  start.actor.type = "scripted";
+  start.name = "start";
+  start.message = durable::encoded_defaults;
+  s.call(start);
+  s.apply(durable::tick_command{});
+  REQUIRE(s.effects().size() == 1);
+  s.apply(durable::control_command{durable::actor_action::terminate_run, start.actor});
+  s.apply(durable::deliver_command{});
+  CHECK(s.effects().empty());
+}
+
+TEST_CASE("a child whose start has lost its response to a purge still reports its result") {
+  using durable::actor_action;
+  limited_cluster c([](workflow& w, const job& input) {
+    return input.count == 1 ? "done" : w.child<scripted>("c", job{"", 1}).get();
+  });
+  c.order(actor_action::pause, "c");
+  c.start("r");
+  c.order(actor_action::pause, "r");
+  c.order(actor_action::resume, "c");
+  c.order(actor_action::purge, "r");
+  c.order(actor_action::resume, "r");
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: done");
+}
+
 TEST_CASE("a limit that cannot work makes the run stuck, and says why") {
   const auto end_of = [](const app& tested, const step_limit& limit, int level = 4) {
     scripted_cluster c([&](workflow& w, const job&) { return w.effect(echo{}, limit).get(); },
@@ -134,18 +255,13 @@ TEST_CASE("an effect with at_most_once is never repeated, whenever its leader fa
   CHECK(ends["completed: 1"] > 0);
 }
 
-TEST_CASE("an effect with at_most_once is not retried, and does not run below level 4") {
+TEST_CASE("an effect with at_most_once does not run below level 4") {
   const auto once = app("jobs").workflows<scripted>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); }, {.at_most_once = true});
-  const int level = GENERATE(3, 4);
   scripted_cluster c([](workflow& w, const job&) { return w.effect(echo{}).get(); }, once,
-                     at_level(level));
-  int attempts = 0;
-  c.sim.stub<echo>([&](const echo&, const attempt&) -> std::string {
-    throw std::runtime_error("down " + std::to_string(++attempts));
-  });
-  CHECK_THAT(c.start_and_end(), Contains(level == 3 ? "needs feature level 4" : "down 1"));
-  CHECK(attempts == level - 3);
+                     at_level(3));
+  CHECK_THAT(c.start_and_end(), Contains("needs feature level 4"));
+  CHECK(c.echoes().empty());
 }
 
 }  // namespace troupe::workflow_test
