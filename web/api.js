@@ -458,6 +458,7 @@ const LIST_PARAMETERS = ["prefix", "from", "limit", "states", "unset", "timeout_
 const indexesOf = (parameters) =>
   parameters
     .filter(({ name }) => !LIST_PARAMETERS.includes(name))
+    .filter((parameter) => !("x-troupe-runs" in parameter))
     .map(({ name, schema }) => ({
       field: name.replace(/^where\./, ""),
       choices: schema.type === "boolean" ? ["true", "false"] : schema.enum,

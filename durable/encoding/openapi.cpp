@@ -314,6 +314,14 @@ void allow_async(document& command) {
                                  {"headers", command["responses"]["200"]["headers"]}};
 }
 
+void allow_waiting(document& status) {
+  status["parameters"].push_back(
+      parameter("Prefer", "header",
+                "wait=SECONDS holds the query until the run has completed or failed, for at most "
+                "60 s. Check the phase in the response.",
+                {{"type", "string"}, {"pattern", "^wait=[0-9]+$"}}));
+}
+
 document call_operation(const std::string& actor, const std::string& name,
                         const schema_handler& handler, openapi_types& types) {
   auto parameters = key_parameters();
@@ -382,6 +390,37 @@ void add_conditions(document& parameters, const schema& active, const schema_act
                                  {{"type", "string"}, {"enum", optional_fields}}));
 }
 
+/// A path has only one GET, so a workflow's list also describes those of its runs.
+void add_run_lists(document& parameters, document& page) {
+  const document text = {{"type", "string"}};
+  const auto version = number_schema({type_kind::unsigned_integer, 32});
+  const document number = {{"type", "integer"}, {"format", "int64"}, {"minimum", 0}};
+  const auto add = [&](const char* name, const char* description, const document& type) {
+    const auto is_same = [&](const document& one) { return one["name"] == name; };
+    if (std::any_of(parameters.begin(), parameters.end(), is_same)) return;  // an indexed field
+    parameters.push_back(parameter(name, "query", description, type));
+    parameters.back()["x-troupe-runs"] = true;
+  };
+  add("runs", "Returns runs or counts instead of keys. Excludes states, and for counts also limit.",
+      {{"type", "string"}, {"enum", document::array({"list", "count"})}});
+  add("version", "With runs: only those of this version of the app.", version);
+  auto time = number;
+  time["maximum"] = (std::int64_t{1} << 53U) - 1;  // tools read it as a double
+  add("started_after_ms", "With runs: only those that started at or after this time.", time);
+  add("started_before_ms", "With runs: only those that started before this time.", time);
+
+  const auto run = object_with({{"key", text},
+                                {"phase", text},
+                                {"version", version},
+                                {"error", text},
+                                {"started_ms", nullable_schema(number)},
+                                {"ended_ms", nullable_schema(number)}});
+  const auto count = object_with({{"version", version}, {"phase", text}, {"count", number}});
+  page["properties"]["runs"] = {{"type", "array"}, {"items", run}};
+  page["properties"]["counts"] = {{"type", "array"}, {"items", count}};
+  page["required"] = document::array({"next"});
+}
+
 document list_operation(const schema& active, const std::string& type, openapi_types& types) {
   const document text = {{"type", "string"}};
   auto parameters = document::array(
@@ -398,6 +437,7 @@ document list_operation(const schema& active, const std::string& type, openapi_t
       {"type", "array"},
       {"description", "The state of each key; null if it is too large."},
       {"items", {{"type", "object"}, {"nullable", true}, {"additionalProperties", true}}}};
+  if (active.actors.at(type).is_workflow) add_run_lists(parameters, page);
   return {{"operationId", type + "_list_actors"},
           {"tags", document::array({type})},
           {"summary", "List the actors in the order of their keys"},
@@ -446,6 +486,7 @@ std::string openapi_document(const schema& active, const openapi_options& option
       // Otherwise an empty body means {}.
       if (has_required_field(active, handler.message)) call["requestBody"]["required"] = true;
       if (options.has_workers && !handler.is_query) allow_async(call);
+      if (actor.is_workflow && handler.is_query && name == "status") allow_waiting(call);
       add("/{key}/" + name, "post", std::move(call));
     }
     if (actor.event.kind == type_kind::nothing) continue;

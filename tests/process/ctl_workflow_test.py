@@ -5,7 +5,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from actor_operations_test import wait_for_level_3
+from actor_routes_test import AUTH
+from cluster import Cluster
+from ctl import ctl
 from metrics_test import scraped
+from programs import program
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
@@ -143,6 +147,26 @@ class WorkflowCommandsTest(unittest.TestCase):
         self.assertIn("shipment/n is failed: an operator", self.workflow("terminate", "n"))
         self.workflow("delete", "n")
 
+    def test_the_openapi_document_describes_waiting_for_runs_and_listing_them(self):
+        node = self.cluster.nodes[0]
+        paths = node.get_json(f"/actors/v1/{APP}/openapi.json")["paths"]
+
+        def parameters(path, method):
+            return {each["name"] for each in paths[path][method]["parameters"]}
+
+        self.assertIn("Prefer", parameters(RUNS + "/{key}/status", "post"))
+        self.assertNotIn("Prefer", parameters(RUNS + "/{key}/steps", "post"))
+        self.assertEqual(parameters(RUNS, "get") - parameters(f"/actors/v1/{APP}/depot", "get"),
+                         {"runs", "phase", "version", "started_after_ms", "started_before_ms"})
+        self.workflow("start", "o")
+        self.addCleanup(self.workflow, "delete", "o")
+        page = paths[RUNS]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
+        for kind, name in [("list", "runs"), ("count", "counts")]:
+            found = node.get_json(f"{RUNS}?runs={kind}&prefix=o")
+            self.assertLessEqual(set(page["required"]), set(found))
+            self.assertEqual(set(found[name][0]),
+                             set(page["properties"][name]["items"]["properties"]))
+
     def test_a_route_for_runs_rejects_a_selection_that_it_would_ignore(self):
         for query in ("", "&all=false", "&all=true&phase=stuck", "&key=a&phase=stuck", "&prefix=",
                       "&phase=done", "&version=x", "&prefix=a&prefix=b", "&prefix=a&pahse=stuck"):
@@ -164,3 +188,49 @@ class WorkflowCommandsTest(unittest.TestCase):
                 result = self.cluster.try_ctl(*words)
                 self.assertNotEqual(result.returncode, 0)
                 self.assertIn(named, result.stderr.decode())
+
+
+class RunPermissionsTest(unittest.TestCase):
+    def test_a_held_status_and_a_list_of_runs_need_the_permission_to_read(self):
+        cluster = self.enterContext(Cluster(1, AUTH))
+        node, = cluster.nodes
+        node.program = program("sample_app")
+        cluster.start()
+
+        def run(*words, **how):
+            done = ctl(node.http_address, *words, **how)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return done.stdout.decode().strip()
+
+        run("user", "first-admin", stdin=b"open-sesame\n")
+        admin = ("--token", run("login", "nacos", stdin=b"open-sesame\n"))
+        run(*admin, "user", "add", "ann", stdin=b"her-secret\n")
+        run(*admin, "role", "grant", "clerk", "ann")
+        permission = ("clerk", f"@actor:{APP}:shipment/a*", "r")
+        run(*admin, "permission", "grant", *permission)
+        ann = {"Authorization": "Bearer " + run("login", "ann", stdin=b"her-secret\n")}
+
+        def wait_for(key):
+            return ask(node, "POST", f"{RUNS}/{key}/status", Prefer="wait=60", **ann)
+
+        self.assertEqual(wait_for("b").status, 403)
+        for query, status in [("list&prefix=a", 200), ("list", 403), ("count&prefix=b", 403)]:
+            self.assertEqual(ask(node, "GET", f"{RUNS}?runs={query}", **ann).status, status, query)
+        target = f"/admin/v1/apps/{APP}/cancel-runs?type=shipment&key=a1"
+        self.assertEqual(ask(node, "POST", target, **ann).status, 403)
+
+        def polls(count):
+            line = f'troupe_app_waiting_polls{{app="{APP}"}} {count}\n'
+            wait_until(lambda: line in scraped(node), f"{count} polls")
+
+        for key, is_revoked in [("a1", False), ("a2", True)]:
+            run(*admin, "workflow", "start", APP, "shipment", key)
+            polls(0)
+            with ThreadPoolExecutor() as pool:
+                held = pool.submit(wait_for, key)
+                polls(1)
+                if is_revoked:
+                    run(*admin, "permission", "revoke", *permission)
+                run(*admin, "workflow", "cancel", APP, "shipment", key)
+                self.assertEqual((held.result().status, held.result().json().get("phase")),
+                                 (403, None) if is_revoked else (200, "failed"))

@@ -18,6 +18,19 @@ def is_within(value, low, high):
     return re.fullmatch("[0-9]+", str(value)) and low <= int(value) <= high
 
 
+def choose_one_kind_of_list(query):
+    """A workflow's route lists either actors or runs, and each takes only its own parameters."""
+    if "runs" in query:
+        unusable = ["states", *(name for name, value in query.items() if value == "")]
+        unusable += ["limit"] if query["runs"] == "count" else []
+        if query.get("phase") not in ("running", "stuck", "completed", "failed"):
+            unusable.append("phase")
+    else:
+        unusable = ["version", "started_after_ms", "started_before_ms"]
+    for name in unusable:
+        query.pop(name, None)
+
+
 @schemathesis.hook
 def before_call(_context, case, _kwargs):
     """Replaces valid values that would make a request wait, time out or conflict."""
@@ -26,6 +39,10 @@ def before_call(_context, case, _kwargs):
         query["timeout_ms"] = 60_000
     if case.path.endswith("/events") and is_within(query.get("wait_ms", 0), 0, 60_000):
         query["wait_ms"] = 0
+    if case.path.endswith("/status") and "Prefer" in (case.headers or {}):
+        case.headers["Prefer"] = re.sub("[0-9]+", "0", str(case.headers["Prefer"]))
+    if any(parameter.name == "runs" for parameter in case.operation.query):
+        choose_one_kind_of_list(query)
     # Without it, the node responds in the form that the other document describes.
     if any(parameter.name == "int64" for parameter in case.operation.query):
         query.setdefault("int64", "string")
