@@ -1,7 +1,9 @@
 // A server for the console's tests. The actor type of the app `sample` has every plain kind of
 // field, a timer, events, and a message that becomes a dead letter while the actor is closed. The
-// app `shipping` has a workflow that can get stuck, and an actor with an enum and a variant.
+// app `shipping` has a workflow that can get stuck, and an actor with an enum and a variant. With
+// CONFORMANCE, it has the app of conformance_app.hpp instead.
 #include <cstdint>
+#include <cstdlib>
 #include <mutex>
 #include <set>
 #include <stdexcept>
@@ -9,6 +11,8 @@
 #include <troupe/server.hpp>
 #include <troupe/workflow.hpp>
 #include <variant>
+
+#include "tests/process/conformance_app.hpp"
 
 namespace {
 
@@ -127,6 +131,9 @@ troupe::app shipping() {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (std::getenv("CONFORMANCE") != nullptr) {
+    return troupe::server{troupe::without_nacos}.add(conformance::app()).run(argc, argv);
+  }
   return troupe::server{troupe::without_nacos}
       .add(troupe::app("sample").actors<box>())
       .add(shipping())

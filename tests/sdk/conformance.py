@@ -2,6 +2,7 @@
 """Checks an SDK from outside: conformance.py [-k NAME] -- COMMAND...
 
 COMMAND runs a worker of the app in docs/specification/conformance.md. The tests share one cluster.
+Without a command, the tests of workflows run against the C++ app; see process/conformance_test.py.
 """
 
 import concurrent.futures
@@ -11,6 +12,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -23,6 +25,7 @@ import uuid
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 
 from cluster import Cluster  # noqa: E402  (found through the path above)
+from sharded_cluster import ShardedCluster  # noqa: E402
 from waiting import PATIENCE_S, wait_until  # noqa: E402
 
 HOUR_MS = 3_600_000
@@ -34,9 +37,12 @@ numbers = itertools.count(1)
 
 def setUpModule():
     global cluster
-    cluster = unittest.enterModuleContext(Cluster(3))
+    cluster = unittest.enterModuleContext(
+        Cluster(3) if command else ShardedCluster(1, server="sample_app", env={"CONFORMANCE": 1}))
     unittest.addModuleCleanup(kill_workers)
     cluster.start()
+    wait_until(lambda: all(group["level"] >= 4 for group in
+                           cluster.nodes[0].get_json("/admin/v1/groups")["groups"]), "level 4")
 
 
 def start_worker(version=1):
@@ -61,8 +67,13 @@ def kill_workers():
 
 
 def replace_worker():
-    kill_workers()
-    start_worker()
+    """Kills the process that runs the steps, and returns its successor. In C++ that is the node."""
+    if command:
+        kill_workers()
+        return start_worker()
+    cluster.kill_all()
+    cluster.start()
+    return cluster.nodes[0].process
 
 
 def request(method, path, body=None, headers=None, base="/actors/v1"):
@@ -112,6 +123,10 @@ class Actor:
         status, result = request("GET", self.path)
         return result["state"] if status == 200 else None
 
+    def wait_for_pending(self, text):
+        wait_until(lambda: re.search(text, json.dumps(request("GET", self.path)[1]["pending"])),
+                   f"the inbox of {self.path} has {text}")
+
     def events(self):
         _, page = request("GET", f"{self.path}/events?cursor=0-0-0&wait_ms=1")
         return [event["value"] for event in page["events"]]
@@ -143,25 +158,34 @@ def lines_of(path, count=1):
 
 
 class Case(unittest.TestCase):
-    """Every test starts with three nodes and one worker."""
+    """Every test starts with all nodes, and in a worker app with one worker."""
 
     def setUp(self):
         for node in cluster.nodes:
             if not node.is_running():
                 node.start()
                 cluster.wait_ready()
-        if len(workers) != 1 or workers[0].poll() is not None:
-            kill_workers()
-            start_worker()
-        self.worker = workers[0]
         self.counter = Actor("Counter")
         self.file = pathlib.Path(cluster.directory, f"file-{next(numbers)}")
+        if not command:
+            return
+        if len(workers) != 1 or workers[0].poll() is not None:
+            replace_worker()
+        self.worker = workers[0]
 
         def is_serving():
             self.assertIsNone(self.worker.poll(), self.worker.log.read_text())
             return self.counter.post("get")[0] == 200
 
         wait_until(is_serving, "the worker serves the app")
+
+    def reading(self, text, workflow="Effect"):
+        self.write(text)
+        return started(workflow, path=str(self.file))
+
+    def write(self, text):
+        self.file.with_suffix(".new").write_text(text)
+        self.file.with_suffix(".new").replace(self.file)
 
     def assert_fails(self, response, status, text):
         self.assertEqual(response[0], status, response)
@@ -326,14 +350,6 @@ class StoppingTest(Case):
 
 
 class WorkflowsTest(Case):
-    def reading(self, text, workflow="Effect"):
-        self.write(text)
-        return started(workflow, path=str(self.file))
-
-    def write(self, text):
-        self.file.with_suffix(".new").write_text(text)
-        self.file.with_suffix(".new").replace(self.file)
-
     def test_status_and_steps_have_the_common_form(self):
         run = Actor("Sum")
         empty = {"phase": "", "version": 0, "result": None, "error": "", "cancel_requested": False,
@@ -417,12 +433,11 @@ class WorkflowsTest(Case):
         for each in (run, Actor("Approval", f"{run.key}.child")):
             self.assertEqual(each.reaches("failed")["error"], "the run was cancelled")
 
-    def test_resume_ends_the_wait_for_a_deleted_child(self):
+    def test_deleting_a_child_fails_its_step(self):
         run = started("Guardian")
         child = Actor("Approval", f"{run.key}.child")
         child.reaches("running")
         child.control("delete")
-        run.call("resume")
         self.assertEqual(run.reaches("failed")["error"], f"run {child.path} was deleted")
 
     def test_resume_fetches_the_purged_result_of_a_child(self):
@@ -432,11 +447,10 @@ class WorkflowsTest(Case):
         run.call("resume")  # The child is unfinished, so this changes nothing.
         run.control("pause")
         child.call("approve", ok=True)
-        wait_until(lambda: "approved" in json.dumps(request("GET", run.path)[1]["pending"]),
-                   "the result is in the parent's inbox")
+        run.wait_for_pending("approved|troupe_child_ended")
         run.control("purge")
         run.control("resume")
-        run.call("resume")
+        run.post("resume")  # The first one may have reached the child late, and ended the run.
         self.assertEqual(run.reaches("completed")["result"], "approved")
 
     def test_calls_sends_races_and_children(self):
@@ -487,38 +501,22 @@ class WorkflowsTest(Case):
         self.assertEqual(run.reaches("completed")["result"], "fixed")
         Actor("Counter", run.key).wait_for("count", 1)
 
-    def test_code_that_differs_from_the_journal_changes_nothing(self):
-        run = self.reading("old", "Changing")
-        run.call("approve", ok=True)
-        child = Actor("Approval", f"{run.key}.child")
-        child.reaches("running")
-        self.write("new")
-        replace_worker()
-        child.call("approve", ok=False)
-        status = run.reaches("stuck")
-        self.assertIn("the code differs from the journal", status["error"])
-        self.assertEqual((status["queued_signals"], status["waiting_for"]), (1, []))
-        self.write("old")
-        run.call("resume")
-        self.assertIs(run.reaches("completed")["result"], True)
-
     def test_the_default_cancellation_spares_a_step_which_another_worker_repeats(self):
         run = self.reading("hang")
         lines_of(self.file.with_suffix(".log"))
         run.call("cancel")
         self.write("finished")
-        self.worker.kill()
-        other = start_worker()
+        other = replace_worker()
         self.assertEqual(run.reaches("completed")["result"], "finished")
         (_, key), repeated = lines_of(self.file.with_suffix(".log"))
         self.assertEqual(repeated, (other.pid, key))
 
 
 class Scenario(typing.NamedTuple):
-    """`orders` are the texts for the steps, by name. `actions` are methods of ScenariosTest with
-    their arguments. The run then reaches `phase`, with `outcome` as its result or in its error,
-    and `attempts` are the names in its log, if they are known. A repeated line counts once,
-    unless `is_exact`."""
+    """`orders` are the texts for the steps, by name. `actions` are methods of ScenarioCase with
+    their arguments. The run then reaches `phase`, with `outcome` as its result or as a pattern for
+    its error, and `attempts` are the names in its log, if they are known. A repeated line counts
+    once, unless `is_exact`."""
 
     workflow: str
     orders: str
@@ -544,23 +542,19 @@ SCENARIOS = {
         "a b undo_a"),
     "a_cancellation_ends_retries_and_undoes_the_uncertain_step": Scenario(
         "Saga", "a=throw", "logged a, send cancel", "failed", CANCELLED, "a undo_a", False),
-    "an_attempt_learns_of_a_cancellation": Scenario(
-        "Saga", "a=watch", "logged a, send cancel", "failed", CANCELLED, "a aborted undo_a"),
     "a_rejected_undo_step_does_not_stop_the_others": Scenario(
         "Saga", "undo_b=reject", "steps 3, send cancel", "failed",
-        "step 4 (effect undo b) failed: declined", "a b undo_b undo_a"),
+        r"step 4 \(effect (undo b|work)\) failed: declined", "a b undo_b undo_a"),
     "another_worker_continues_undoing": Scenario(
         "Saga", "undo_b=hold", "steps 3, send cancel, logged undo_b, kill, order undo_b=go",
         "failed", CANCELLED, "a b undo_b undo_b undo_a"),
-    "the_attempts_of_a_stopping_worker_are_not_repeated": Scenario(
-        "Saga", "a=hold", "logged a, send approve, stop a=go", "completed", "done", "a b"),
     "a_loop_cannot_swallow_a_cancellation": Scenario(
         "Stubborn", "", "steps 2, send cancel", "failed", CANCELLED, "a undo_a"),
     "shielded_steps_run_after_a_cancellation": Scenario(
         "Shield", "", "steps 1, send cancel", "failed", CANCELLED, "cleanup"),
     "a_cancelled_parent_waits_until_its_child_has_undone_its_work": Scenario(
-        "Family", "b=watch", "logged b, send cancel", "failed", CANCELLED,
-        "a b aborted undo_b undo_a"),
+        "Family", "b=hold", "logged b, send cancel, order b=go", "failed", CANCELLED,
+        "a b undo_b undo_a"),
     "a_replay_follows_the_order_in_which_branches_saw_their_results": Scenario(
         "Branches", "a=hold after_a=hold", "logged after_b, order a=go, logged after_a, kill, "
         "order after_a=go", "completed", "ba", None),
@@ -568,21 +562,42 @@ SCENARIOS = {
         "Once", "a=hold", "logged a, kill", "stuck", "unknown outcome", "a"),
     "a_step_with_at_most_once_is_not_retried": Scenario(
         "Once", "a=throw", "", "stuck", "boom", "a"),
+    "a_limit_holds_a_step_back_and_a_cancellation_abandons_it": Scenario(
+        "Limited", "a=hold", "logged a, send cancel, order a=go", "failed", CANCELLED, "a"),
+    "a_lost_permit_returns_when_its_limit_is_deleted": Scenario(
+        "Limited", "a=hold", "logged a, lose_permit, delete_limit, send resume", "completed", "ab",
+        "a b"),
+    "a_permit_is_passed_on": Scenario("Limited", "", "", "completed", "ab", "a b"),
+    "a_bug_in_a_called_handler_makes_the_run_stuck_and_undoes_nothing": Scenario(
+        "Buggy", "", "", "stuck", "boom", "a"),
+}
+# In C++, an effect is that of an actor: it keeps its whole request, runs on the node, and cannot be
+# interrupted.
+WORKER_SCENARIOS = {
+    "an_attempt_learns_of_a_cancellation": Scenario(
+        "Saga", "a=watch", "logged a, send cancel", "failed", CANCELLED, "a aborted undo_a"),
+    "the_attempts_of_a_stopping_worker_are_not_repeated": Scenario(
+        "Saga", "a=hold", "logged a, send approve, stop a=go", "completed", "done", "a b"),
+    "an_attempt_of_a_child_learns_of_a_cancellation": Scenario(
+        "Family", "b=watch", "logged b, send cancel", "failed", CANCELLED,
+        "a b aborted undo_b undo_a"),
     "a_step_is_uncertain_after_five_timeouts": Scenario(
         "Timed", "a=hold", "", "stuck", "unknown outcome", None),
     "a_step_publishes_events": Scenario(
         "Once", "a=publish", "published", "completed", "a", "a"),
-    "a_limit_holds_a_step_back_and_a_cancellation_abandons_it": Scenario(
+    "an_attempt_with_a_permit_learns_of_a_cancellation": Scenario(
         "Limited", "a=watch", "logged a, send cancel", "failed", CANCELLED, "a aborted"),
-    "a_permit_is_passed_on": Scenario("Limited", "", "", "completed", "ab", "a b"),
-    "a_bug_in_a_called_handler_makes_the_run_stuck_and_undoes_nothing": Scenario(
-        "Buggy", "", "", "stuck", "boom", "a"),
     "a_growing_history_is_not_stored_with_each_step": Scenario(
         "Agent", "", "", "completed", "40", ""),
 }
 
 
-class ScenariosTest(Case):
+class ScenarioCase(Case):
+    def __init_subclass__(cls, table):
+        super().__init_subclass__()
+        for title, row in table.items():
+            setattr(cls, f"test_{title}", lambda self, row=row: self.play(row))
+
     def play(self, scenario):
         for each in scenario.orders.split():
             self.order(each)
@@ -594,7 +609,7 @@ class ScenariosTest(Case):
         if scenario.phase == "completed":
             self.assertEqual(status["result"], scenario.outcome)
         else:
-            self.assertIn(scenario.outcome, status["error"])
+            self.assertRegex(status["error"], scenario.outcome)
         attempts = [(name, key) for _, key, name in self.log()]
         if scenario.attempts is not None:
             counted = attempts if scenario.is_exact else dict.fromkeys(attempts)
@@ -632,14 +647,49 @@ class ScenariosTest(Case):
         self.assertEqual(self.worker.wait(PATIENCE_S), 0)
         self.kill()
 
+    def limit(self):
+        return Actor("troupe_limit", f"tests/{self.run_.key}")
+
+    def lose_permit(self):
+        """Purges the message that returns it, and checks what an operator then sees."""
+        limit = self.limit()
+        limit.control("pause")
+        self.order("a=go")
+        limit.wait_for_pending('"release"')
+        limit.control("purge")
+        limit.control("resume")
+        self.assertEqual((limit.state()["held"], limit.state()["max"]), (1, 1))
+        self.assertEqual(self.run_.steps("state", "error"),
+                         [("completed", ""), ("pending", f"it waits for the limit {limit.key}")])
+
+    def delete_limit(self):
+        self.limit().control("delete")
+
     def published(self):
         self.run_.reaches("completed")
         self.assertEqual([(each["step"], each["attempt"], each["data"])
                           for each in self.run_.events() if each["step"]], [(1, 1, 1), (1, 1, 2)])
 
 
-for title, row in SCENARIOS.items():
-    setattr(ScenariosTest, f"test_{title}", lambda self, row=row: self.play(row))
+class ScenariosTest(ScenarioCase, table=SCENARIOS):
+    pass
+
+
+class WorkerScenariosTest(ScenarioCase, table=WORKER_SCENARIOS):
+    def test_code_that_differs_from_the_journal_changes_nothing(self):
+        run = self.reading("old", "Changing")
+        run.call("approve", ok=True)
+        child = Actor("Approval", f"{run.key}.child")
+        child.reaches("running")
+        self.write("new")
+        replace_worker()
+        child.call("approve", ok=False)
+        status = run.reaches("stuck")
+        self.assertIn("the code differs from the journal", status["error"])
+        self.assertEqual((status["queued_signals"], status["waiting_for"]), (1, []))
+        self.write("old")
+        run.call("resume")
+        self.assertIs(run.reaches("completed")["result"], True)
 
 
 class UpgradeTest(Case):
@@ -658,8 +708,9 @@ class UpgradeTest(Case):
 
 
 def load_tests(loader, *_):
-    # The upgrade is last, because it cannot be undone.
-    cases = (ActorsTest, WorkflowsTest, ScenariosTest, StoppingTest, FailuresTest, UpgradeTest)
+    cases = [WorkflowsTest, ScenariosTest]
+    if command:  # The upgrade is last, because it cannot be undone.
+        cases = [ActorsTest, *cases, WorkerScenariosTest, StoppingTest, FailuresTest, UpgradeTest]
     return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
 
 
