@@ -2,6 +2,7 @@
 // server::add() on every node. Independent of nodes and of the network.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -49,6 +50,11 @@ struct attempt {
   time_point deadline{};     ///< return by this time; see effect_options::timeout
   /// The W3C header to send along if the call that led to this effect had one; otherwise empty.
   std::string traceparent{};
+  std::shared_ptr<const std::atomic<bool>> stop_flag{};  ///< internal
+
+  /// Whether the effect's run has been stopped or terminated, or is being undone. A long handler
+  /// may then end early; its outcome still counts.
+  [[nodiscard]] bool is_cancelled() const { return stop_flag && *stop_flag; }
 };
 
 /// Throw this from an effect handler to fail the effect without a retry.

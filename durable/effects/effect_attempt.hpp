@@ -2,7 +2,9 @@
 // on which thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "durable/app_definition.hpp"
@@ -22,6 +24,7 @@ struct effect_attempt {
   std::uint64_t timeout_ms = 0;
   std::string trace{};  ///< see trace_link.hpp
   effect_slot slot{};   ///< keep it until the handler has returned, and no longer
+  std::shared_ptr<const std::atomic<bool>> stop_flag{};  ///< see attempt::is_cancelled()
 };
 
 struct attempt_result {

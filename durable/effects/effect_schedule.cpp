@@ -142,7 +142,10 @@ void effect_schedule::listed(std::uint64_t from, const result& outcome) {
 void effect_schedule::stop_retries(std::uint64_t id) {
   for (auto& [name, type] : types_) {
     const bool is_waiting = !type.waiting.ids_in(id, id + 1).empty();
-    if (is_waiting || type.active.contains(id)) histories_[id].is_stopped = true;
+    const auto active = type.active.find(id);
+    const bool is_active = active != type.active.end();
+    if (is_waiting || is_active) histories_[id].is_stopped = true;
+    if (is_active && active->second.stop_flag) *active->second.stop_flag = true;
     if (!is_waiting) continue;
     type.waiting.remove(id);
     type.waiting.add_retry(id, 0);
@@ -286,6 +289,7 @@ void effect_schedule::start(const effect_options& options, active_effect& effect
   effect.at = active_effect::stage::running;
   effect.deadline_ms = now_ms + next.timeout_ms;
   next.number = ++past.attempts;
+  next.stop_flag = effect.stop_flag = std::make_shared<std::atomic<bool>>(false);
   out.attempts.push_back(std::move(next));
 }
 

@@ -77,6 +77,7 @@ class effect_schedule {
     std::uint64_t created_ms = 0;
     std::uint64_t deadline_ms = 0;
     attempt_result outcome{};
+    std::shared_ptr<std::atomic<bool>> stop_flag{};  ///< of its attempt
   };
   struct effect_type {
     effect_type(const std::string& name, const effect_options& given, effect_slots& from,

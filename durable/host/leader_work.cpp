@@ -92,7 +92,7 @@ void leader_work::start(effect_attempt effect, std::uint32_t shard) {
   effect_pool::job_facts facts{effect.name, shard, effect.id, timeout};
   auto job = [to = inbox_, services = services_, timeout, effect = std::move(effect)] {
     const auto now = std::chrono::time_point_cast<milliseconds>(std::chrono::system_clock::now());
-    const attempt current{effect.key, effect.number, now + timeout};
+    const attempt current{effect.key, effect.number, now + timeout, {}, effect.stop_flag};
     auto outcome = run_traced_attempt(*services->app, effect, current);
     services->attempted(effect, outcome);
     to.post([&](results& all) { all.attempts.emplace_back(effect.id, std::move(outcome)); });

@@ -40,6 +40,7 @@ outcome<attempt_result> effect_recorder::run(const app_definition& app,
   ++all[position->second].attempts;
 
   attempt current{effect.key, effect.number, now + std::chrono::milliseconds(effect.timeout_ms)};
+  current.stop_flag = effect.stop_flag;
   current.traceparent = traceparent_in(effect.trace);
   const auto* real = app.find_effect(effect.name);
   if (real == nullptr) return run_attempt(app, effect, current);

@@ -196,7 +196,9 @@ encoded_outcome cpp_run::end_step(step_number number, step_state how, std::strin
 void cpp_run::stop_step(step_number number) {
   const auto& step = journal_.step(number);
   if (step.awaits_permit()) return store_.release_permit(step.request.key, step.id);
-  if (step.request.kind == step_kind::effect) backend_.cancel_effect(step.id);
+  if (step.request.kind != step_kind::effect) return;
+  store_.stop_retries(number);  // tells an attempt that is running
+  backend_.cancel_effect(step.id);
 }
 
 bool cpp_run::is_stopped(step_number number) {

@@ -65,7 +65,7 @@ TEST_CASE("a cancellation does not wait for the pause before a retry") {
   CHECK(c.end() == "failed: the run was cancelled");
 }
 
-TEST_CASE("an attempt that runs during a cancellation reports its outcome, and is not retried") {
+TEST_CASE("an attempt learns of a cancellation or termination, and is not retried") {
   using namespace durable;
   scripted::body = [](workflow& w, const job&) { return w.effect(echo{}).get(); };
   const auto defined = scripted_app<stopping>().definition().value();
@@ -93,8 +93,19 @@ TEST_CASE("an attempt that runs during a cancellation reports its outcome, and i
     drive();
   };
   call("start");
-  call("cancel");
   REQUIRE(attempts.size() == 1);
+  CHECK_FALSE(*attempts[0].stop_flag);
+  if (GENERATE(false, true)) {
+    s.apply_bytes(encode(control_command{actor_action::terminate_run, {"scripted", "r"}}));
+    drive();
+    CHECK(*attempts[0].stop_flag);
+    leader.attempt_finished(attempts[0].id, {});
+    drive();
+    CHECK(s.effects().empty());
+    return;
+  }
+  call("cancel");
+  CHECK(*attempts[0].stop_flag);
   CHECK(s.effects().size() == 2);
   const bool succeeds = GENERATE(true, false);
   leader.attempt_finished(attempts[0].id,
