@@ -153,7 +153,7 @@ session::json session::run(const json& command) {
                has_events_);
     if (has_events_ || world.now() < next_check_) continue;
     next_check_ = world.now() + time_skipper::interval;
-    if (trial_) {
+    if (trial_ && !trial_->has_ended()) {
       trial_->check(is_busy);
     } else if (!may_skip || is_busy) {
       skipper_->note_activity();

@@ -81,6 +81,7 @@ void worker_trial::fail(explorer::finding found) {
 
 void worker_trial::end() {
   if (std::exchange(phase_, phase::ended) == phase::ended) return;
+  skipper_.limit_timers(INT32_MAX);
   emit_({{"kind", result_.failure ? "failed" : "drained"}, {"calls", calls_}});
 }
 

@@ -27,6 +27,7 @@ class worker_trial {
 
   /// In place of time_skipper::skip(). `is_busy`: the SDK has a fault in progress.
   void check(bool is_busy);
+  [[nodiscard]] bool has_ended() const { return phase_ == phase::ended; }
   /// Keeps the first finding, and ends the trial.
   void fail(durable::explorer::finding found);
 
