@@ -26,6 +26,24 @@ std::int64_t number_in(const nlohmann::json& command, const char* name, std::int
                               std::to_string(lowest) + " to " + std::to_string(highest));
 }
 
+/// The longest pause that a worker's exchange asks for after a failed attempt, or -1.
+std::int64_t retry_ms_in(const sent_request& sent) {
+  constexpr std::int64_t pause_ms_max = 86'400'000;
+  std::int64_t longest = -1;
+  if (!sent.target.starts_with("/workers/") || sent.body.find("retry_ms") == std::string::npos) {
+    return longest;
+  }
+  const auto exchange = nlohmann::json::parse(sent.body, nullptr, false);
+  if (!exchange.contains("finished")) return longest;
+  for (const auto& turn : exchange.at("finished")) {
+    if (!turn.contains("append") || !turn.at("append").contains("records")) continue;
+    for (const auto& record : turn.at("append").at("records")) {
+      longest = std::max(longest, record.value("retry_ms", std::int64_t{-1}));
+    }
+  }
+  return std::min(longest, pause_ms_max);
+}
+
 }  // namespace
 
 void session::serve() {
@@ -118,6 +136,7 @@ void session::send(const json& request) {
                     .body = request.value("body", "")};
   const auto headers = request.value("headers", json::object());
   for (const auto& [name, value] : headers.items()) sent.headers.emplace_back(name, value);
+  if (const auto pause = retry_ms_in(sent); pause >= 0) skipper_->expect_retry(milliseconds(pause));
   requests_[id] = cluster_->send(std::move(sent), [this, id](delivery how, const auto& response) {
     requests_.erase(id);
     if (how != delivery::responded) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "durable/workflow/live_schema.hpp"
+
 namespace troupe::simulated {
 namespace {
 
@@ -10,6 +12,8 @@ constexpr std::uint64_t jump_margin_ms = 2'500;
 /// Longer than an election, and than a worker needs to find another node.
 constexpr std::chrono::seconds recovery_time{6};
 constexpr int quiet_intervals_min = 2;
+/// A pause counts from its commit, which a fault may delay.
+constexpr std::chrono::seconds retry_commit_time{30};
 
 }  // namespace
 
@@ -18,13 +22,23 @@ void time_skipper::limit_timers(int runs_max) {
   runs_.clear();
 }
 
+void time_skipper::expect_retry(std::chrono::milliseconds pause) {
+  const auto wait_ms = static_cast<std::uint64_t>((pause + retry_commit_time).count());
+  retries_end_ms_ = std::max(retries_end_ms_, wall_ms(cluster_) + wait_ms);
+}
+
+bool time_skipper::may_be_retry(const durable::work_item& timer) const {
+  return timer.time_ms <= retries_end_ms_ && timer.timer_name.starts_with(durable::live_prefix);
+}
+
 std::vector<durable::work_item> time_skipper::timers(const app_view& apps,
                                                      std::uint64_t end_ms) const {
   auto all = apps.timers();
   std::erase_if(all, [&](const durable::work_item& timer) {
+    if (timer.time_ms > end_ms) return true;
     const auto runs = runs_.find(timer.actor);
     const auto before = runs == runs_.end() ? timer_runs{} : runs->second;
-    return timer.time_ms > end_ms || (before.count >= runs_max_ && timer.time_ms != before.last_ms);
+    return before.count >= runs_max_ && timer.time_ms != before.last_ms && !may_be_retry(timer);
   });
   return all;
 }
@@ -40,7 +54,8 @@ bool time_skipper::skip(std::uint64_t end_ms, bool goes_to_end) {
   if (!pending.empty()) {
     const auto& first = *std::ranges::min_element(pending, {}, &durable::work_item::time_ms);
     auto& runs = runs_[first.actor];
-    if (std::exchange(runs.last_ms, first.time_ms) != first.time_ms) ++runs.count;
+    const bool is_new = std::exchange(runs.last_ms, first.time_ms) != first.time_ms;
+    if (is_new && !may_be_retry(first)) ++runs.count;
     next_ms = first.time_ms;
   }
   if (next_ms > wall_ms(cluster_) + jump_margin_ms) {

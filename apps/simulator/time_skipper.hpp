@@ -17,6 +17,9 @@ class time_skipper {
 
   /// From now on, waits for at most this many timers of each actor. Later ones may fire late.
   void limit_timers(int runs_max);
+  /// A step will be retried after this pause. Its timer must not be late, or the step would be too
+  /// old for another attempt.
+  void expect_retry(std::chrono::milliseconds pause);
   /// The timers that it waits for, up to `end_ms`.
   [[nodiscard]] std::vector<durable::work_item> timers(const app_view& apps,
                                                        std::uint64_t end_ms) const;
@@ -32,7 +35,10 @@ class time_skipper {
     std::uint64_t last_ms = 0;
   };
 
+  [[nodiscard]] bool may_be_retry(const durable::work_item& timer) const;
+
   http_cluster& cluster_;
+  std::uint64_t retries_end_ms_ = 0;
   std::uint64_t position_ = 0;
   int quiet_intervals_ = 0;
   int runs_max_ = INT32_MAX;
