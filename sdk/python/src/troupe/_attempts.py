@@ -18,6 +18,7 @@ class Link:
 
     def __init__(self) -> None:
         self.is_cancelled = False
+        self.has_noticed = False  # The step's function has found it cancelled.
         self._listeners: list[Callable[[], object]] = []
 
     def cancel(self) -> None:
@@ -35,6 +36,16 @@ class Link:
             yield
         finally:
             self._listeners.remove(listener)
+            self.notice()
+
+    def notice(self) -> bool:
+        self.has_noticed = self.is_cancelled
+        return self.has_noticed
+
+    def wait(self, seconds: float | None) -> bool:
+        event = threading.Event()
+        with self.listening(event.set):
+            return event.wait(seconds)
 
     def publish(self, value: object) -> None:
         raise needs_live_runs("publish")
@@ -55,13 +66,11 @@ class Attempt:
     @property
     def cancelled(self) -> bool:
         """Whether it should stop, after a cancellation, a termination or its timeout."""
-        return self._link.is_cancelled
+        return self._link.notice()
 
     def wait_cancelled(self, timeout: timedelta | None = None) -> bool:
         """Blocks a plain function until `cancelled` is true or the timeout ends, and returns it."""
-        event = threading.Event()
-        with self._link.listening(event.set):
-            return event.wait(None if timeout is None else seconds(timeout, "timeout"))
+        return self._link.wait(None if timeout is None else seconds(timeout, "timeout"))
 
     async def until_cancelled(self) -> None:
         """Returns once `cancelled` is true."""

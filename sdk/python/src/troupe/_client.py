@@ -3,9 +3,6 @@
 import asyncio
 import itertools
 import math
-import random
-import secrets
-import time
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -168,14 +165,15 @@ class AsyncClient:
     async def _request(self, method: str, path: str, query: dict[str, Any], body: bytes | None,
                        timeout: float, headers: dict[str, str] | None = None,
                        is_query: bool = True, wait: float = 0) -> Reply:
-        first = time.monotonic()
+        system = self._connection.system
+        first = system.monotonic()
         deadline = first + timeout
         uncertain: Error | None = None
         longest = _FIRST_ATTEMPT_SECONDS
         leaderless: set[str] = set()
         for attempt in itertools.count():
             endpoint = self._connection.endpoint
-            began = time.monotonic()
+            began = system.monotonic()
             allowed = min(max(deadline - began, 0.001),
                           _SHORT_ATTEMPT_SECONDS if endpoint in leaderless else longest)
             parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
@@ -197,13 +195,13 @@ class AsyncClient:
                     leaderless.remove(endpoint)
                 elif error._is_from_node and not is_query:
                     # A repeat waits for the same command, and this node may be cut off.
-                    longest = min(max(longest, (time.monotonic() - first) / 2), 60)
-                elif time.monotonic() - began >= longest / 2:
+                    longest = min(max(longest, (system.monotonic() - first) / 2), 60)
+                elif system.monotonic() - began >= longest / 2:
                     longest = min(2 * longest, 60)
                 self._connection.avoid(endpoint)
                 rounds = (attempt + 1) // len(self._connection.endpoints)
-                pause = min(rounds, 20) * random.uniform(0.01, 0.03)
-                if time.monotonic() + pause >= deadline:
+                pause = min(rounds, 20) * system.uniform(0.01, 0.03)
+                if system.monotonic() + pause >= deadline:
                     # One attempt that may have been applied outweighs any that were not.
                     raise uncertain or error from None
             await asyncio.sleep(pause)
@@ -301,7 +299,8 @@ class AsyncRef(Generic[A]):
                     waits: bool = True, is_typed: bool = True) -> Observed[Any]:
         headers = {"Prefer": "respond-async"} if not waits else {**EXACT_JSON} if is_typed else {}
         if not is_query:
-            headers["Idempotency-Key"] = self._idempotency_key or secrets.token_hex(16)
+            headers["Idempotency-Key"] = (self._idempotency_key
+                                          or self._client._connection.system.token_hex(16))
         reply = await self._send(name, message, headers, is_query, self._timeout)
         return Observed(reply.body, reply.headers.get("Troupe-Cursor", ""))
 
@@ -357,13 +356,14 @@ class AsyncRun(Generic[P, R]):
 
     async def result(self, timeout: timedelta | None = None) -> R:
         """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""
-        deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout, "timeout")
-        cursor, self._start_cursor = self._start_cursor, ""
         client = self._ref._client
+        system = client._connection.system
+        deadline = math.inf if timeout is None else system.monotonic() + seconds(timeout, "timeout")
+        cursor, self._start_cursor = self._start_cursor, ""
         if cursor and not client._holds_status:
-            await self._wait_for_event(cursor, _SHORT_RUN_SECONDS, deadline - time.monotonic())
+            await self._wait_for_event(cursor, _SHORT_RUN_SECONDS, deadline - system.monotonic())
         while True:
-            began = time.monotonic()
+            began = system.monotonic()
             wait = int(max(min(deadline - began, _WATCH_SECONDS), 0))
             read, was_held = await self._read(deadline - began, wait)
             status = read.value
@@ -371,14 +371,14 @@ class AsyncRun(Generic[P, R]):
                 return cast(R, status.result)
             if status.phase == "failed":
                 raise Error("refused", status.error)
-            left = deadline - time.monotonic()
+            left = deadline - system.monotonic()
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
                                    + (f": {status.error}" if status.error else ""))
             if wait and status.phase:
                 client._holds_status = was_held
             # A node may also end the wait early, and this must not become a busy loop.
-            if not was_held or time.monotonic() - began < wait / 10:
+            if not was_held or system.monotonic() - began < wait / 10:
                 await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
 
     async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[RunEvent], None]:

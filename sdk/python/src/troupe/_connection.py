@@ -14,6 +14,7 @@ from ._access import Access as Access
 from ._access import Credentials, authority_path, endpoints_of, trusting
 from ._errors import Error
 from ._saved_text import WatchedFile
+from ._system import System
 
 
 # Takes the seconds within which more must arrive, and whether the response has begun.
@@ -29,6 +30,8 @@ class Reply(NamedTuple):
 
 class Connection:
     """Belongs to the event loop of its first request."""
+
+    system = System()
 
     def __init__(self, access: Access) -> None:
         if unknown := access.keys() - Access.__annotations__.keys():
@@ -135,14 +138,18 @@ class Connection:
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             why = str(error) or f"no response in {seconds:.1f} s"
             raise Error("outcome_unknown", f"{endpoint}: {why}") from None
-        if response.status >= 300:
-            rejection = _error_of(endpoint, response.status, content)
-            rejection._status = response.status
-            raise rejection
-        try:
-            return Reply(from_json(content or b"null"), response.headers)
-        except ValueError:
-            raise Error("internal", f"{endpoint}: the response is not JSON") from None
+        return reply_of(endpoint, response.status, response.headers, content)
+
+
+def reply_of(endpoint: str, status: int, headers: Mapping[str, str], content: bytes) -> Reply:
+    if status >= 300:
+        rejection = _error_of(endpoint, status, content)
+        rejection._status = status
+        raise rejection
+    try:
+        return Reply(from_json(content or b"null"), headers)
+    except ValueError:
+        raise Error("internal", f"{endpoint}: the response is not JSON") from None
 
 
 def _error_of(endpoint: str, status: int, content: bytes) -> Error:

@@ -46,8 +46,10 @@ def check_size(result: dict[str, Any], encoded: bytes) -> None:
 
 
 @types.coroutine
-def _await_in(variables: contextvars.Context, awaited: Awaitable[Any]) -> Generator[Any, Any, Any]:
-    """As a task with these variables would, but without a further round of the event loop."""
+def await_through(call: Callable[[Any, Any], Any],
+                  awaited: Awaitable[Any]) -> Generator[Any, Any, Any]:
+    """Continues it through `call`, which gets its `send` or `throw` and the argument. Unlike a
+    task, that needs no further round of the event loop."""
     async def run() -> Any:
         return await awaited
 
@@ -56,7 +58,7 @@ def _await_in(variables: contextvars.Context, awaited: Awaitable[Any]) -> Genera
     given: Any = None
     while True:
         try:
-            waited_for = variables.run(resume, given)
+            waited_for = call(resume, given)
         except StopIteration as returned:
             return returned.value
         try:
@@ -116,7 +118,7 @@ class Turn:
                 continue
             awaited, self._awaited = self._awaited, None
             try:
-                self._succeed(await _await_in(self._variables, awaited))
+                self._succeed(await await_through(self._variables.run, awaited))
             except BaseException as error:
                 if self.is_done:  # The worker has cancelled the turn.
                     raise

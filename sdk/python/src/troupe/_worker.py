@@ -11,11 +11,8 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
-import random
-import secrets
 import socket
 import threading
-import time
 from collections import deque
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
@@ -45,6 +42,7 @@ _HINT_MAX = 2000  # A longer turn ID might not fit into a request line.
 _WAIT_MS = 1000
 _RENEWAL_SECONDS = 0.25
 _BLOCKED_SECONDS = 1.0
+_LEASE_SECONDS = 8.0  # A worker that sends nothing for this long loses its turns.
 # How long a node may be silent beyond the wait. For slow links, a timeout doubles it for
 # requests of that size, and a response halves it.
 _ALLOWANCE_SECONDS = 1.0
@@ -67,13 +65,13 @@ class _Request:
                  "began")
     task: "asyncio.Task[None]"
 
-    def __init__(self, endpoint: str, message: dict[str, Any], batch: Batch) -> None:
+    def __init__(self, endpoint: str, message: dict[str, Any], batch: Batch, now: float) -> None:
         self.endpoint = endpoint
         self.message = message
         self.batch = batch  # Emptied once a node has it.
         self.seconds_left = _ALLOWANCE_SECONDS
         self.is_large = self.is_receiving = False
-        self.began = time.monotonic()
+        self.began = now
 
     def expect(self, seconds: float, is_receiving: bool) -> None:
         self.seconds_left, self.is_receiving = seconds, is_receiving
@@ -84,13 +82,15 @@ class Worker:
                  grace_seconds: float, max_bytes: int | None, keep_runs: bool) -> None:
         self._app = app
         self._connection = connection
+        system = self._system = connection.system
+        self.clock = system.monotonic
         self._concurrency = concurrency
         self._grace_seconds = grace_seconds
         self._schema = app.schema()
-        self._keep_runs = keep_runs
+        self._keep_runs = keep_runs and bool(app._workflows)
         self._has_live_runs = False
         self._path = f"/workers/v1/{quote(app.name, safe='')}"
-        self._name = f"{socket.gethostname()[:64]}.{os.getpid()}.{secrets.token_hex(4)}"
+        self._name = f"{socket.gethostname()[:64]}.{os.getpid()}.{system.token_hex(4)}"
         self._registration = ""
         self._is_removed = False
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
@@ -99,7 +99,7 @@ class Worker:
         self.handler_loop = self._watch.loop
         self._queued: set[Turn] = set()  # For the handlers' loop. Removing a turn claims it.
         self._is_blocked = False
-        self.loop = asyncio.new_event_loop()
+        self.loop = system.new_loop()
         self._threads: Threads[Turn | Job] = Threads(self._run_job)
         self._runs = LiveRuns(app, self)
         self._changed = asyncio.Event()
@@ -109,11 +109,12 @@ class Worker:
         self._ended: deque[Turn | RunTurn] = deque()
         self._is_announced = False
         self._outbox = Outbox()
-        self._requests: set[_Request] = set()
+        self._requests: dict[_Request, None] = {}
         self._poll: _Request | None = None  # The request that waits for turns.
         self._gathering: asyncio.TimerHandle | None = None
         self._renew_at = 0.0
         self._renewals = 0
+        self._ticked_at = self._woke_at = self.clock()  # The second: after its leases had ended.
         self._pause_until = 0.0
         self._allowances = {False: _ALLOWANCE_SECONDS, True: _ALLOWANCE_SECONDS}  # By is_large.
         self._failures = 0
@@ -154,7 +155,7 @@ class Worker:
     def _begin_stop(self) -> None:
         if self._stop_at is not None:
             return
-        self._stop_at = time.monotonic() + self._grace_seconds
+        self._stop_at = self.clock() + self._grace_seconds
         self._take_no_more()
         log.info("stopping; running turns: %d", len(self._running) + len(self._runs.turns))
 
@@ -171,7 +172,7 @@ class Worker:
         try:
             while self._fatal is None and not self._may_leave():
                 self._send_what_is_due()
-                pause = max(self._renew_at, self._pause_until) - time.monotonic()
+                pause = max(self._renew_at, self._pause_until) - self.clock()
                 timer = self.loop.call_later(
                     pause if 0 < pause < _RENEWAL_SECONDS else _RENEWAL_SECONDS, self._changed.set)
                 await self._changed.wait()
@@ -196,6 +197,11 @@ class Worker:
         that holds the interpreter, is then not taken for a fault of a node or of the loop."""
         while True:
             await asyncio.sleep(_RENEWAL_SECONDS)
+            now = self.clock()
+            if now - self._ticked_at > _LEASE_SECONDS:
+                self._woke_at = now
+                self._runs.interrupt_attempts()
+            self._ticked_at = now
             for request in self._requests:
                 if request.seconds_left <= 0:
                     request.task.cancel()
@@ -235,12 +241,12 @@ class Worker:
 
     def _may_leave(self) -> bool:
         """Only `stop` starts the grace period. A superseded worker waits for its handlers."""
-        if self._stop_at is not None and time.monotonic() >= self._stop_at:
+        if self._stop_at is not None and self.clock() >= self._stop_at:
             return True
         return not self._takes_work and not self._running and not self._runs.is_busy
 
     def _send_what_is_due(self) -> None:
-        now = time.monotonic()
+        now = self.clock()
         if self._is_removed or now < self._pause_until:
             return
         if not self._registration and self._requests:
@@ -253,7 +259,7 @@ class Worker:
             asked = self._poll.message if self._poll and self._poll in current else {}
             if (batch or "alone" in message or "capacity" in message and "capacity" not in asked
                     or "own_runs" in message and not asked):
-                current.append(self._start(_Request(endpoint, message, batch)))
+                current.append(self._start(_Request(endpoint, message, batch, now)))
             if self._outbox.waiting:
                 self._changed.set()
         # A renewal has its own request, so that it does not wait for a slow transfer.
@@ -261,12 +267,12 @@ class Worker:
             self._renew_at = now + _RENEWAL_SECONDS
             held = self._held_ids()
             if held or self._is_blocked or any(each.is_receiving for each in current):
-                self._start(_Request(endpoint, {"running": held}, []))
+                self._start(_Request(endpoint, {"running": held}, [], now))
 
     def _start(self, request: _Request) -> _Request:
         request.task = self.loop.create_task(self._exchange(request))
         request.task.add_done_callback(lambda _: self._after_exchange(request))
-        self._requests.add(request)
+        self._requests[request] = None
         if "wait_ms" in request.message:
             self._poll = request
         return request
@@ -313,7 +319,7 @@ class Worker:
         self._on_success(request)
         for identifier in response.get("cancel", ()):
             self._cancel(identifier)
-        turns = [self._turn_of(each) for each in response["turns"]]
+        turns = [self._turn_of(each, request) for each in response["turns"]]
         for turn, each in zip(turns, response["turns"]):
             # A run that is live here has been alone since its first turn.
             if each.get("alone") and not each.get("run", {}).get("appends"):
@@ -331,14 +337,14 @@ class Worker:
         if "superseded_by" in response and not self._keep_runs:
             self._on_superseded(f"version {response['superseded_by']} is active")
 
-    def _turn_of(self, given: dict[str, Any]) -> Turn | RunTurn:
+    def _turn_of(self, given: dict[str, Any], request: _Request) -> Turn | RunTurn:
         if "run" in given:
-            return RunTurn(given)
+            return RunTurn(given, request.began, self.clock())
         given["has_live_runs"] = self._has_live_runs
         return Turn(self._app, given)
 
     def _after_exchange(self, request: _Request) -> None:
-        self._requests.discard(request)
+        del self._requests[request]
         if self._poll is request:
             self._poll = None
         self._outbox.put_back(request.batch)
@@ -469,8 +475,8 @@ class Worker:
         if self._rejection and not self._registration:
             self._fatal = self._rejection
             return
-        now = time.monotonic()
-        self._pause_until = now + min(rounds - 1, 10) * random.uniform(0.025, 0.05)
+        now = self.clock()
+        self._pause_until = now + min(rounds - 1, 10) * self._system.uniform(0.025, 0.05)
         if error.code == "forbidden" and rounds > 1:
             self._pause_until = now + _FORBIDDEN_PAUSE_SECONDS
         if self._warned_at is None or now >= self._warned_at + _WARNING_SECONDS:
@@ -497,7 +503,7 @@ class Worker:
         while attempts and self._fatal is None:
             batch = self._outbox.take()
             is_last = not self._outbox.waiting
-            request = _Request(self._connection.endpoint, {"leaving": is_last}, batch)
+            request = _Request(self._connection.endpoint, {"leaving": is_last}, batch, self.clock())
             try:
                 await self._post(request, is_watched=False)
                 if is_last:
@@ -555,6 +561,10 @@ class Worker:
 
     def finish(self, turn: RunTurn) -> None:
         self._ended.append(turn)
+
+    def was_paused(self, since: float) -> bool:
+        """Whether it has been silent for longer than a lease, so that others may have its runs."""
+        return self.clock() - self._ticked_at > _LEASE_SECONDS or since < self._woke_at
 
     def room(self) -> int:
         return self._concurrency - len(self._running)

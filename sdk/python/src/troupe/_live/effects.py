@@ -4,12 +4,11 @@ import asyncio
 import contextlib
 import contextvars
 import random
-import time
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
-from inspect import isawaitable, iscoroutinefunction
+from inspect import isawaitable, iscoroutine, iscoroutinefunction
 from typing import TYPE_CHECKING, Any
 
 from pydantic_core import to_json
@@ -18,6 +17,7 @@ from .._attempts import Attempt, Link
 from .._attempts import current as current_attempt
 from .._errors import Reject, Retry, bounded, describe, log
 from .._steps import LATENESS_MAX, Effect
+from .._turn import await_through
 from .._values import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .snapshots import Scopes
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 _RESULT_BYTES_MAX = 1 << 20
 _EVENT_BYTES_MAX = 1 << 16
 _TIMEOUTS_MAX = 5
+_PAUSED = "its worker was paused for longer than its lease"
 
 
 @dataclass
@@ -69,6 +70,8 @@ class Execution(Link):
         self.deadline: float | None = None  # Once it has begun.
         self.is_async = iscoroutinefunction(plan.effect.function)
         self.is_over = False  # Its outcome no longer counts.
+        self.has_run_code = False
+        self._is_interrupted = False
         self.task: asyncio.Task[None] | None = None
         self._variables: contextvars.Context | None = None
         self._pending: Awaitable[Any] | None = None
@@ -80,12 +83,8 @@ class Execution(Link):
     def generator(self) -> random.Random:
         return random.Random(self.plan.key)
 
-    @property
-    def has_run_code(self) -> bool:
-        return self._pending is not None
-
-    def begin(self) -> None:
-        self.deadline = time.monotonic() + self.timeout_ms / 1000
+    def begin(self, now: float) -> None:
+        self.deadline = now + self.timeout_ms / 1000
 
     def abort(self) -> None:
         """Thread-safe. A plain function cannot be stopped, but can ask whether it should."""
@@ -103,7 +102,7 @@ class Execution(Link):
 
     def run_plain(self) -> bool:
         """Returns whether it has ended. Otherwise it continues in `run_async`."""
-        if self.is_over:
+        if not self._may_run():
             return True
         variables = contextvars.Context()
         try:
@@ -121,16 +120,52 @@ class Execution(Link):
         self.task = (self._variables or contextvars.Context()).run(loop.create_task, work)
 
     async def run_async(self) -> None:
-        if self.is_over:
+        if not self._may_run():
+            self.discard()
             return
         try:
-            value = await (self._pending or self._call())
+            value = await await_through(self._resume, self._pending or self._call())
         except BaseException as error:  # Also a CancelledError of its own.
             self._failed(error)
         else:
             self._returned(value)
 
+    def _resume(self, resume: Any, given: Any) -> Any:
+        """After a pause, this task may wake before the worker has noticed."""
+        if self.is_over or not self.run.may_be_lost:
+            return resume(given)
+        self.task = None
+        self.time_out(f"because {_PAUSED}")
+        return resume.__self__.throw(asyncio.CancelledError())
+
+    def discard(self) -> None:
+        """In place of `run_async`. Python would warn about a coroutine that is never awaited."""
+        if iscoroutine(self._pending):
+            self._pending.close()
+
+    def _may_run(self) -> bool:
+        if not self.is_over and self.run.may_be_lost:
+            if self.has_run_code:
+                self.time_out(f"because {_PAUSED}")
+            else:
+                self.give_back(_PAUSED)
+        return not self.is_over
+
+    def interrupt(self) -> None:
+        """A plain function may have caused the pause itself, by holding the interpreter. So its
+        outcome still counts, unless it has seen the request to stop."""
+        self._is_interrupted = True
+        if self.task:
+            self.time_out(f"because {_PAUSED}")
+        self.cancel()
+
+    def _was_cut_short(self) -> bool:
+        if self._is_interrupted and self.has_noticed and not self.is_over:
+            self.time_out(f"because {_PAUSED}")
+        return self.is_over
+
     def _call(self) -> Any:
+        self.has_run_code = True
         plan = self.plan
         function, args = plan.scopes.snapshot(plan.effect.function, plan.effect.args)
         current_attempt.set(Attempt(
@@ -140,6 +175,8 @@ class Execution(Link):
         return function(*args)
 
     def _returned(self, value: Any) -> None:
+        if self._was_cut_short():
+            return
         try:
             text = to_json(self.plan.result.encode(value))
             if len(text) > _RESULT_BYTES_MAX:
@@ -150,11 +187,12 @@ class Execution(Link):
             self._end("completed", text=text.decode())
 
     def _failed(self, error: BaseException) -> None:
+        if self._was_cut_short():
+            return
         if isinstance(error, Reject):
             self._end("failed", error=bounded(str(error)))
             return
-        if not self.is_over:
-            log.warning("attempt %d of %s failed", self.number, self, exc_info=error)
+        log.warning("attempt %d of %s failed", self.number, self, exc_info=error)
         effect = self.plan.effect
         age = timedelta(milliseconds=self.run.now_ms() - self.entry.began_ms)
         is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
@@ -164,8 +202,8 @@ class Execution(Link):
         else:
             self._end("uncertain", error=describe(error))
 
-    def time_out(self) -> None:
-        error = f"{TIMED_OUT} after {timedelta(milliseconds=self.timeout_ms)}"
+    def time_out(self, cause: str = "") -> None:
+        error = f"{TIMED_OUT} {cause or f'after {timedelta(milliseconds=self.timeout_ms)}'}"
         log.warning("attempt %d of %s was abandoned: %s", self.number, self, error)
         if self.plan.effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
             self._end("uncertain", error=error)
@@ -173,8 +211,8 @@ class Execution(Link):
             self._retry(error, timedelta(0))
         self.abort()
 
-    def give_back(self) -> None:
-        self._retry(f"{NOT_BEGUN}, because the worker's event loop was blocked", timedelta(0))
+    def give_back(self, cause: str) -> None:
+        self._retry(f"{NOT_BEGUN}, because {cause}", timedelta(0))
 
     def _end(self, state: str, **members: str) -> None:
         self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))

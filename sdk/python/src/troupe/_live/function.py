@@ -76,6 +76,11 @@ class Function:
         self._stops = journal.options.get("cancellation") == "stop"
         if self._read_input():
             self._spawn(self._main())
+        self.catch_up()
+
+    def catch_up(self) -> None:
+        """Makes the recorded deliveries."""
+        journal = self._journal
         while journal.deliveries and not self.end:
             delivery = journal.deliveries.popleft()
             if "is_void" not in delivery:

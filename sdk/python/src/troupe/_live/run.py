@@ -5,7 +5,6 @@ An attempt begins only when a turn has confirmed its record. At most one append 
 """
 
 import threading
-import time
 from collections import deque
 from collections.abc import Callable
 from functools import partial
@@ -43,14 +42,15 @@ def _stuck(problem: str) -> bytes:
 class RunTurn:
     """It gives its run up, unless it is finished with another append."""
 
-    __slots__ = ("id", "data", "append", "rejections", "received_at")
+    __slots__ = ("id", "data", "append", "rejections", "asked_at", "received_at")
 
-    def __init__(self, turn: dict[str, Any]) -> None:
+    def __init__(self, turn: dict[str, Any], asked_at: float, received_at: float) -> None:
         self.id: str = turn["id"]
         self.data = turn
         self.append = Append([], release=True)
         self.rejections = 0
-        self.received_at = time.monotonic()
+        self.asked_at = asked_at
+        self.received_at = received_at
 
     @property
     def address(self) -> tuple[str, str]:
@@ -80,6 +80,11 @@ class RunTurn:
 
 
 class LiveRun:
+    # The simulation observes these through subclasses.
+    journal_type: type[Journal] = Journal
+    function_type: type[Function] = Function
+    execution_type: type[Execution] = Execution
+
     def __init__(self, host: "LiveRuns", workflow: WorkflowType[..., Any], turn: RunTurn) -> None:
         self.address = turn.address
         self.owner: str = turn.data["run"]["owner"]
@@ -89,6 +94,7 @@ class LiveRun:
         self.is_leaving = False  # It starts no attempt, and gives the run up after the last.
         self.is_dropped = False
         self.executions: dict[Execution, None] = {}
+        self.asked_at = turn.asked_at  # For the last turn that has confirmed its ownership.
         self._host = host
         self._workflow = workflow
         self._inbox: deque[Callable[[], None]] = deque()
@@ -116,7 +122,12 @@ class LiveRun:
 
     def now_ms(self) -> int:
         """Cluster time."""
-        return int(self._clock_offset + 1000 * time.monotonic())
+        return int(self._clock_offset + 1000 * self._host.clock())
+
+    @property
+    def may_be_lost(self) -> bool:
+        """Another worker may have taken it over during a pause, and even have undone its steps."""
+        return self._host.was_paused(self.asked_at)
 
     # Any thread calls these, and then has `drain` called.
 
@@ -220,6 +231,7 @@ class LiveRun:
             self.abort()
             return
         self._confirm()
+        self.asked_at = turn.asked_at
         self._turn, self._position = turn, run["position"]
         records = run.get("records", [])
         self._must_finish = bool(records or run.get("more"))
@@ -250,9 +262,9 @@ class LiveRun:
         history, self._history = self._history, []
 
         def replay(version: int) -> Function:
-            self._journal = Journal(history)
-            function = self._function = Function(self._workflow, self.address[1], version,
-                                                 run["seed"], self._journal, self.now_ms)
+            self._journal = self.journal_type(history)
+            function = self._function = self.function_type(
+                self._workflow, self.address[1], version, run["seed"], self._journal, self.now_ms)
             function.replay()
             if function.has_diverged:
                 function.drop()
@@ -349,8 +361,8 @@ class LiveRun:
             assert entry.plan
             timeout = entry.plan.effect.timeout
             timeout_ms = milliseconds(timeout) if timeout else self._workflow._step_timeout_ms
-            execution = Execution(self, entry, entry.plan, timeout_ms,
-                                  self._confirmed + len(journal.unconfirmed) + 1)
+            execution = self.execution_type(self, entry, entry.plan, timeout_ms,
+                                            self._confirmed + len(journal.unconfirmed) + 1)
             if not self._host.reserve(execution):
                 break
             entry.attempts = execution.number
@@ -368,7 +380,7 @@ class LiveRun:
         while self._recorded and self._recorded[0].place <= self._confirmed:
             execution = self._recorded.popleft()
             if execution in self.executions:
-                execution.begin()
+                execution.begin(self._host.clock())
                 self._begun.append(execution)
 
     def _forget(self, execution: Execution) -> None:

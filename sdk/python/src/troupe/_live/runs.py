@@ -8,13 +8,13 @@ import asyncio
 import contextlib
 import math
 import threading
-import time
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from .._errors import log
+from .._workflow_types import WorkflowType
 from .effects import Execution
 from .run import LiveRun, RunTurn
 
@@ -34,9 +34,11 @@ _CHECK_SECONDS_MIN, _CHECK_SECONDS_MAX = 0.01, 10.0  # Between two searches for 
 class Host(Protocol):
     loop: asyncio.AbstractEventLoop
     handler_loop: asyncio.AbstractEventLoop
+    clock: Callable[[], float]
 
     def submit(self, jobs: Iterable[Job]) -> None: ...
     def finish(self, turn: RunTurn) -> None: ...
+    def was_paused(self, since: float) -> bool: ...
     def room(self) -> int: ...
     def starts_attempts(self) -> bool: ...
 
@@ -46,7 +48,8 @@ class LiveRuns:
         self.turns: dict[str, RunTurn] = {}  # Until they are finished.
         self.executions: dict[Execution, None] = {}
         self.solo: LiveRun | None = None  # The last run that ran alone.
-        self.finish = worker.finish
+        self.finish, self.clock, self.was_paused = worker.finish, worker.clock, worker.was_paused
+        self.new_run: Callable[[LiveRuns, WorkflowType[..., Any], RunTurn], LiveRun] = LiveRun
         self._app = app
         self._worker = worker
         self._runs: OrderedDict[tuple[str, str], LiveRun] = OrderedDict()  # The oldest turn first.
@@ -88,7 +91,8 @@ class LiveRuns:
                     jobs.append(self._drop(run))
                     run = None
             if run is None and not given["appends"]:
-                run = self._runs[address] = LiveRun(self, self._app._workflows[address[0]], turn)
+                run = self.new_run(self, self._app._workflows[address[0]], turn)
+                self._runs[address] = run
             if run is None:
                 jobs.append(partial(self._release, turn))
                 continue
@@ -148,9 +152,16 @@ class LiveRuns:
                     jobs.append(partial(self._drain, run))
         self._worker.submit(jobs + self._feed())
 
+    def interrupt_attempts(self) -> None:
+        """After a pause that has outlasted the leases."""
+        for execution in list(self.executions):
+            if execution.has_run_code and not execution.is_over:
+                execution.interrupt()
+                self.schedule(execution.run)
+
     def close(self) -> list[RunTurn]:
         """Drops all runs, and returns turns that give up those that have one."""
-        turns = [RunTurn(turn.data) for turn in self.turns.values()]
+        turns = [RunTurn(turn.data, 0, 0) for turn in self.turns.values()]
         self._worker.submit([self._drop(run) for run in list(self._runs.values())])
         self.turns.clear()
         return turns
@@ -163,7 +174,7 @@ class LiveRuns:
     def give_back_queued(self) -> None:
         for execution in list(self._queued):
             if not execution.has_run_code and self._claim(execution):
-                execution.give_back()
+                execution.give_back("the worker's event loop was blocked")
                 self.schedule(execution.run)
 
     def turn_of(self, task: object) -> list[str]:
@@ -261,12 +272,14 @@ class LiveRuns:
             await execution.run_async()
             execution.task = None
             self.schedule(execution.run)
+        else:
+            execution.discard()
 
     def _check_timeouts(self) -> None:
         if self._check:
             self._check.cancel()
         self._check_at = math.inf  # An attempt that begins during the scan calls again.
-        now = time.monotonic()
+        now = self.clock()
         following = now + _CHECK_SECONDS_MAX
         for execution in list(self.executions):
             if execution.deadline is None or execution.is_over:

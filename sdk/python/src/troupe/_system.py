@@ -1,0 +1,15 @@
+"""What clients and workers take from their process. The simulation replaces it."""
+
+import asyncio
+import random
+import secrets
+import time
+from collections.abc import Callable
+from typing import NamedTuple
+
+
+class System(NamedTuple):
+    monotonic: Callable[[], float] = time.monotonic
+    uniform: Callable[[float, float], float] = random.uniform
+    token_hex: Callable[[int], str] = secrets.token_hex
+    new_loop: Callable[[], asyncio.AbstractEventLoop] = asyncio.new_event_loop
