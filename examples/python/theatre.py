@@ -39,4 +39,5 @@ class Hall:
         return self.held
 
 
-app.run()  # connects to TROUPE_ENDPOINTS, by default the nodes of ./run
+if __name__ == "__main__":
+    app.run()  # connects to TROUPE_ENDPOINTS, by default the nodes of ./run

@@ -33,7 +33,8 @@ async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
         await w.run("reserve", agency, "reserve", what).undo(agency, "release", what)
     if cents > 100_000 and not (await w.signal(Approve).within(timedelta(hours=48))).ok:
         raise troupe.StepFailed("not approved")
-    await w.run("charge", agency, "charge", f"{cents} from {guest}")
+    bill = f"{cents} from {guest}"
+    await w.run("charge", agency, "charge", bill).undo(agency, "refund", bill)
     return "booked"
 
 

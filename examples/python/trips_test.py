@@ -1,13 +1,16 @@
+import contextlib
+import os
 import threading
 from datetime import timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest import mock
 
 import pytest
 
 import trips
 import troupe
 from trips import Approve, booking
-from troupe.testing import wait_until
+from troupe.testing import explore, wait_until
 
 
 class Agency(BaseHTTPRequestHandler):
@@ -57,3 +60,35 @@ def test_each_trip_is_booked_or_undone(troupe_cluster, agency):
     for guest in prices:
         actions = [path for path, what in agency.done.values() if what.endswith(guest)]
         assert actions == ["/reserve"] * 2 + (["/charge"] if guest == "Ann" else ["/release"] * 2)
+
+
+def try_trips(t):
+    done = {}  # The agency does each request once.
+
+    @contextlib.asynccontextmanager
+    async def request(method, url, data, headers):
+        done.setdefault(headers["Idempotency-Key"], (url, data))
+        yield mock.Mock(status=200, text=mock.AsyncMock(return_value=data))
+
+    for guest in ("Ann", "Bo"):
+        t.may_call(booking, [guest], "start", guest=guest, cents=lambda: t.pick([500, 200_000]))
+    t.may_call(booking, ["Ann", "Bo"], lambda: Approve(ok=t.pick([True, False])))
+    t.may_call(booking, ["Ann", "Bo"], "cancel")
+    t.may_fail("reserve")
+    t.may_fail("charge")
+
+    with mock.patch("aiohttp.request", request), mock.patch.dict(os.environ, AGENCY_URL=""):
+        t.run()
+
+    for guest, status in t.runs(booking).items():
+        held = []
+        for action, what in done.values():
+            if what.endswith(guest) and action in ("/reserve", "/charge"):
+                held.append(what)
+            elif what in held:
+                held.remove(what)
+        t.check("all or nothing", len(held) == (3 if status.result == "booked" else 0), held)
+
+
+def test_no_plan_leaves_half_a_trip():
+    explore("trips", trips.app, try_trips, seeds=3)  # Try 1,000.

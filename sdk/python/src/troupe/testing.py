@@ -1,10 +1,11 @@
-"""Real nodes and workers for tests, on this machine's loopback interface.
+"""Clusters for tests.
 
-With pytest, use the fixture `troupe_cluster`. Otherwise write `with Cluster() as cluster:`.
+A `Simulation` runs real nodes in virtual time, and `explore` searches many of them for a bug. A
+`Cluster` has real processes on this machine's loopback interface. With pytest, use the fixtures
+`troupe_simulation` and `troupe_cluster`. `check_runs` tests new code against exported runs.
 """
 
 import contextlib
-import importlib.util
 import json
 import os
 import shutil
@@ -25,9 +26,16 @@ from typing import TypeVar
 from typing_extensions import Self
 
 from ._blocking import Client
+from ._simulation.explorer import CallResult, Trial, explore
+from ._simulation.exports import StuckRun, check_runs
+from ._simulation.failures import Failure
+from ._simulation.programs import find_server
+from ._simulation.simulation import Simulation
+from ._simulation.workers import SimulatedWorker
 from ._values import seconds
 
-__all__ = ["Cluster", "Process", "wait_until"]
+__all__ = ["CallResult", "Cluster", "Failure", "Process", "SimulatedWorker", "Simulation",
+           "StuckRun", "Trial", "check_runs", "explore", "wait_until"]
 
 T = TypeVar("T")
 _TIMEOUT = timedelta(seconds=60)
@@ -107,19 +115,6 @@ class Process:
         wait_until(is_ready)
 
 
-def _find_server(named: str | os.PathLike[str] | None) -> str:
-    if program := shutil.which(named or "trouped"):
-        return str(program)
-    if named:
-        raise FileNotFoundError(f"the server {named} was not found or is not executable; "
-                                "set TROUPED, or the argument trouped, to its path")
-    package = importlib.util.find_spec("troupe_server")
-    if package and package.origin:
-        return str(Path(package.origin).parent / "bin" / "trouped")
-    raise FileNotFoundError("trouped was not found; install the wheel troupe_server-*.whl, which "
-                            "./run package builds, or set TROUPED to the server's path")
-
-
 class Cluster:
     """Nodes with temporary data, and a `client` for them. The server is `trouped`, or the program
     that the variable TROUPED names, or the one on the PATH, or the one in the package
@@ -127,7 +122,7 @@ class Cluster:
 
     def __init__(self, nodes: int = 3, *, trouped: str | os.PathLike[str] | None = None,
                  flags: Sequence[str] = ()) -> None:
-        program = _find_server(trouped or os.environ.get("TROUPED"))
+        program = find_server(trouped or os.environ.get("TROUPED"))
         self.nodes: list[Process] = []
         self.workers: list[Process] = []
         self._ports: list[int] = []
