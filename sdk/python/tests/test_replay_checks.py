@@ -143,7 +143,7 @@ def test_deterministic_code_passes_and_logs_once(caplog, capsys):
         return await w.run("now", lambda: time.time() + random.random())
 
     async def flow(w: troupe.Workflow) -> str:
-        logging.getLogger("user").warning("hello")
+        logging.getLogger("user").warning("hello", extra={"at": datetime.now()})
         print("printed")
         for value in (sorted(NAMES), NAMES, sum(len(name) for name in NAMES), list({3, 1, 2}),
                       min(NAMES), random.Random(1).random(), w.random.random(), w.now,

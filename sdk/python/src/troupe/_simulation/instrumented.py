@@ -58,6 +58,7 @@ _ORDERED = {id(each) for each in (
     itertools.chain, itertools.islice, itertools.product, itertools.combinations,
     itertools.permutations, itertools.cycle, itertools.zip_longest, functools.reduce)}
 _ORDERED_METHODS = ("join", "extend", "fromkeys", "from_iterable")
+_LOGGING = {"print", "log", "debug", "info", "warning", "error", "exception", "critical"}
 _GLOBAL_GENERATOR = getattr(random.random, "__self__")
 
 
@@ -204,6 +205,15 @@ class _Instrument(ast.NodeTransformer):
         for node in (call, call.func, getattr(call.func, "value")):
             ast.copy_location(node, value)
         return call
+
+    def visit_Expr(self, node: ast.Expr) -> ast.AST:
+        """A line of a log may show the time."""
+        call = node.value
+        if isinstance(call, ast.Call) and _LOGGING & {getattr(call.func, "attr", ""),
+                                                      getattr(call.func, "id", "")}:
+            call.func = self._through("callee", call.func)
+            return node
+        return self.generic_visit(node)
 
     def generic_visit(self, node: ast.AST) -> ast.AST:
         """Leaves type hints alone, because their text may be evaluated later."""
