@@ -7,8 +7,8 @@ const IDS_MAX = 16_000;
 const PART_CHARACTERS = 512 * 1024;
 const PARTS_MAX = 4;
 // The words before the text. REVISION is odd while the text is being replaced.
-const [REVISION, LENGTH, STARTING_LENGTH] = [0, 1, 2];
-const WORD_BYTES = 12;
+const [REVISION, LENGTH, STARTING_LENGTH, TICKS] = [0, 1, 2, 3];
+const WORD_BYTES = 16;
 /** A longer turn ID might not fit into a request line. */
 const STARTING_BYTES_MAX = 2000;
 const HEADER_BYTES = WORD_BYTES + STARTING_BYTES_MAX;
@@ -39,7 +39,7 @@ export class LeaseList {
   #count = 0;
 
   constructor(readonly memory = new SharedArrayBuffer(HEADER_BYTES + BYTES_MAX)) {
-    this.#words = new Int32Array(memory, 0, 3);
+    this.#words = new Int32Array(memory, 0, 4);
     this.#starting = Buffer.from(memory, WORD_BYTES, STARTING_BYTES_MAX);
     this.#text = Buffer.from(memory, HEADER_BYTES);
   }
@@ -47,6 +47,15 @@ export class LeaseList {
   /** Changes with each `replace`, and so shows that the event loop is alive. */
   get revision(): number {
     return Atomics.load(this.#words, REVISION);
+  }
+
+  /** Counts the lease thread's periods of RENEW_MS, and so stands still in a paused process. */
+  get ticks(): number {
+    return Atomics.load(this.#words, TICKS);
+  }
+
+  tick(): void {
+    Atomics.add(this.#words, TICKS, 1);
   }
 
   /** The turn whose handlers have not yielded yet, or "". If the loop blocks, that is the cause. */

@@ -62,6 +62,7 @@ async function report(): Promise<void> {
 let seen = 0;
 let blockedMs = 0;
 setInterval(() => {
+  list.tick();
   blockedMs = list.revision === seen ? blockedMs + RENEW_MS : 0;
   seen = list.revision;
   if (blockedMs > 0) renew(blockedMs);

@@ -22,7 +22,12 @@ export interface RunScope {
   /** The code is starting a timer or I/O. */
   readonly noteResource?: () => void;
   readonly isShielded?: boolean;
-  readonly attempt?: { readonly nowMs: number; random(): number };
+  readonly attempt?: {
+    readonly nowMs: number;
+    random(): number;
+    /** The action has done something that no retry can repair. */
+    misuse(error: Error): void;
+  };
 }
 
 export const origin = new AsyncLocalStorage<Origin | RunScope>();

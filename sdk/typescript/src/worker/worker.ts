@@ -9,6 +9,7 @@ import { checkOptions } from "../actor.js";
 import { CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import { messageOf } from "../errors.js";
 import { needsLiveRuns } from "../workflow/code.js";
+import { loadInspector } from "../workflow/live/closures.js";
 import { LiveRuns } from "../workflow/live/runs.js";
 import type { Logger } from "./context.js";
 import type { Connections } from "./http.js";
@@ -57,6 +58,8 @@ const CAPACITY_MAX = 256;
 const LISTED_MAX = 16_384;
 const RENEWALS_MAX = 3;
 const FORBIDDEN_PAUSE_MS = 2000;
+/** The nodes give the turns of a worker that is silent for this long to another. */
+const SILENCE_MS = 8000;
 const WARNING_MS = 30_000;
 /** After running handlers for this long, results are sent before further turns start. */
 const SLICE_MS = 5;
@@ -84,6 +87,8 @@ export class Worker {
   /** The nodes of the renewals in flight. One may hang behind a proxy, so there can be several. */
   readonly #renewals = new Set<{ node: Connections }>();
   #ticks = 0;
+  /** When the event loop last had its turn to renew, and the lease thread's ticks then. */
+  #awake = { ms: Infinity, ticks: 0 };
   #failures = 0;
   #warnedAt = -Infinity;
   #isConnected = true;
@@ -134,6 +139,7 @@ export class Worker {
       schedule: () => this.#schedule(),
       finish: (id, append, abandon) => this.#outbox.addAppend(id, append, abandon),
       blame: (id) => void (this.#leases.starting = id),
+      checkLease: () => this.#checkLease(),
     });
     this.#signal = signal;
     this.#isStopping = this.#isToldToStop = signal?.aborted ?? false;
@@ -145,6 +151,7 @@ export class Worker {
     const worker = new Worker(program, options);
     let isRegistered = false;
     try {
+      if (program.hasWorkflows) await loadInspector();
       isRegistered = await worker.#register() && worker.#checkEngine();
     } finally {
       if (isRegistered) worker.#stopped = worker.#serve();
@@ -204,6 +211,7 @@ export class Worker {
     const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });
     thread.on("error", (error) => this.#log.warn(
       `troupe: a handler that blocks for a second may run twice: ${error.message}`));
+    this.#noteAwake();
     const renewals = setInterval(() => this.#renew(), RENEW_MS);
     try {
       this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
@@ -403,7 +411,26 @@ export class Worker {
       .slice(0, LISTED_MAX);
   }
 
+  #noteAwake(): void {
+    this.#awake = { ms: performance.now(), ticks: this.#leases.ticks };
+  }
+
+  /** After a pause of the whole process, another worker may have repeated or undone its steps. */
+  #checkLease(): void {
+    const absentMs = performance.now() - this.#awake.ms;
+    if (absentMs <= SILENCE_MS) return;
+    const pausedMs = absentMs - RENEW_MS * (this.#leases.ticks - this.#awake.ticks);
+    if (pausedMs <= SILENCE_MS) return;
+    this.#noteAwake();
+    const working = this.#runs.abortAttempts("the worker was paused, and has lost the run");
+    if (!working) return;
+    this.#log.warn(`troupe: this worker was paused for ${Math.round(pausedMs)} ms, and has ` +
+      `aborted its steps, such as of ${working}`);
+  }
+
   #renew(): void {
+    this.#checkLease();
+    this.#noteAwake();
     // Once a Map is in V8's old generation, its later tables keep ended turns alive until a full
     // collection. A new one saves 15% of the CPU time of a quick handler.
     this.#turns = new Map(this.#turns);
@@ -467,6 +494,7 @@ export class Worker {
 
   #receive(response: ExchangeResponse): void {
     const { turns, cancel, problems, superseded_by: newer, active_version: active } = response;
+    this.#checkLease();
     if (!this.#isConnected) this.#log.info("troupe: connected again");
     [this.#failures, this.#isConnected] = [0, true];
     if (active !== undefined && active !== this.#activeVersion) {

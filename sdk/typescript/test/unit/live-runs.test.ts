@@ -6,6 +6,7 @@ import { setImmediate as immediate } from "node:timers/promises";
 import { App, Reject, workflow, type WorkflowContext } from "troupe";
 import * as z from "zod";
 import type { RunTurn } from "#lib/worker/protocol.js";
+import { loadInspector } from "#lib/workflow/live/closures.js";
 import { driver } from "#lib/workflow/live/driver.js";
 import { LiveRuns } from "#lib/workflow/live/runs.js";
 import { recorder } from "./turns.js";
@@ -27,12 +28,16 @@ const done = (step: number) => [
 ];
 const kinds = (append?: Append) => append?.records?.map(({ kind }) => kind);
 
+await loadInspector();
+
 class Owner {
   capacity = 100;
-  readonly runs = new LiveRuns({
+  hasLease = true;
+  readonly runs: LiveRuns = new LiveRuns({
     log: recorder([]),
     schedule() {},
     blame() {},
+    checkLease: () => void (this.hasLease || this.runs.abortAttempts("paused")),
     finish: (_, append) => (this.#append = JSON.parse(append) as Append),
   });
   readonly #code;
@@ -50,6 +55,15 @@ class Owner {
     const run = { owner: "o", appends, records, position: "p", seed: "s", version: 2, ...more };
     this.runs.accept({ id: "t", type: "Flow", key: "r", now_ms: 1, run }, this.#code, true);
     return this.flush();
+  }
+
+  /** Confirms each append. Returns the records. */
+  async toEnd(): Promise<Fields[]> {
+    const records = (await this.turn(0, [START]))?.records ?? [];
+    for (let appends = 1; records.at(-1)?.kind !== "end"; appends++) {
+      records.push(...(await this.turn(appends))!.records!);
+    }
+    return records;
   }
 
   async flush(): Promise<Append | undefined> {
@@ -81,15 +95,123 @@ test("an attempt that is confirmed together with a cancellation does not run", a
   assert.equal(records.at(-1)?.error, "the run was cancelled");
 });
 
-test("an undo action that reads its step's variable is told where the result is", async () => {
-  const owner = new Owner(async (w) => {
-    const id: number = await w.run("a", () => 1).undo(() => id);
+const endOf = async (body: Body) => (await new Owner(body).toEnd()).at(-1)!;
+
+test("an undo action that uses a variable which is set later makes the run stuck", async () => {
+  const make = () => ({ id: "r7" });
+  const cases: [string, Body][] = [
+    ["id", async (w) => {
+      let id: string | undefined = undefined;
+      id = await w.run("a", () => "r7").undo(() => id?.length);
+    }],
+    ["made.id", async (w) => {
+      const made: { id: string } = await w.run("a", make).undo(() => made.id);
+    }],
+    ["id", async (w) => {
+      let id = "none";
+      const release = () => id;
+      for (let i = 0; i < 2; i++) ({ id } = await w.run("a", make).undo(() => release()));
+    }],
+    ["order.id", async (w) => {
+      const order: { id?: string } = {};
+      const made = w.run("a", make).undo(() => order.id);
+      order.id = `#${(await Promise.all([made, w.run("b", make)]))[0].id}`;
+    }],
+    ["ids", async (w) => {
+      const ids: string[] = [];
+      ids.push((await w.run("a", make).undo(() => ids.at(-1))).id);
+    }],
+    ["isPaid", async (w) => {
+      let isPaid = false;
+      await w.run("a", make).undo(() => isPaid);
+      isPaid = true;
+      throw new Reject("no");
+    }],
+  ];
+  for (const [path, body] of cases) {
+    const { phase, error } = await endOf(body);
+    assert.equal(phase, "stuck", path);
+    assert.match(String(error), RegExp(`uses ${path.split(".")[0]}.*result.*test\\.ts:\\d+\\)$`));
+  }
+  const { error } = await endOf(async (w) => {
+    const id: number = await w.run("a", () => assert.fail(), { retries: 0 }).undo(() => id)
+      .catch(() => Promise.reject(new Reject("no")));
+  });
+  assert.match(String(error), /'id' before initialization.*undo\(\(\{ result \}\)/);
+});
+
+test("an undo action may share names and objects with later results", async () => {
+  const held = new Set<string>();
+  const { error } = await endOf(async (w) => {
+    const order = { key: "o", payment: "" };
+    const result = await w.run("a", () => (held.add("r7"), "r7"))
+      .undo(({ result = "" }) => held.has(result) && held.delete(result));
+    order.payment = await w.run("b", () => result).undo(() => ({ order: order.key }));
     throw new Reject("no");
   });
+  assert.deepEqual([error, held.size], ["no", 0]);
+});
+
+test("an action that changes a variable of its run makes the run stuck", async () => {
+  const cases: [string, Body][] = [
+    ["total", async (w) => {
+      let total = 0;
+      await w.run("a", () => (total += 5));
+    }],
+    ["sent", async (w) => {
+      const sent: number[] = [];
+      await Promise.all([1, 2].map((n) => w.run("a", () => sent.push(n))));
+    }],
+    ["order.error", async (w) => {
+      const order = { error: "" };
+      await w.run("a", () => Promise.reject(new Reject(order.error = "no"))).catch(() => 0);
+    }],
+  ];
+  for (const [path, body] of cases) {
+    const records = await new Owner(body).toEnd();
+    assert.match(String(records.at(-1)?.error), RegExp(`has changed ${path}, which a replay`));
+    assert.ok(records.some(({ kind }) => kind === "result"));
+  }
+});
+
+test("an action may change what all runs share, and make a client", async () => {
+  let calls = 0;
+  const { value } = await endOf(async (w) => {
+    let client: URL | undefined;
+    for (let i = 0; i < 2; i++) await w.run("a", () => [calls++, (client ??= new URL("a:b")).href]);
+    return "done";
+  });
+  assert.deepEqual([value, calls], ["done", 2]);
+});
+
+test("a step that is kept before it is awaited sees the variables as they were", async () => {
+  const { value } = await endOf(async (w) => {
+    let batch = ["a"];
+    const saved = w.run("save", () => batch.join());
+    batch = [];
+    return saved.catch(() => "failed");
+  });
+  assert.equal(value, "a");
+});
+
+test("a step inside an action makes the run stuck at once, even if it is caught", async () => {
+  const records = await new Owner((w) =>
+    w.run("a", async () => w.run("b", () => 1)).catch(() => "caught")).toEnd();
+  assert.deepEqual(records.slice(-2).map((one) => one.state ?? one.phase), ["uncertain", "stuck"]);
+  assert.match(String(records.at(-1)?.error), /cannot start or await steps.*test\.ts:\d+/);
+});
+
+test("an owner whose lease has ended starts no attempt, and aborts the others", async () => {
+  const signals: AbortSignal[] = [];
+  const owner = new Owner((w) => Promise.all([
+    w.run("a", ({ signal }) => new Promise(() => signals.push(signal))),
+    w.run("b", () => 1).then(() => w.run("c", ({ signal }) => signals.push(signal))),
+  ]));
   await owner.turn(0, [START]);
-  await owner.turn(1);
-  const failure = (await owner.turn(2))?.records?.find(({ kind }) => kind === "failure");
-  assert.match(String(failure?.error), /'id' before initialization.*undo\(\(\{ result \}\)/);
+  assert.equal(kinds(await owner.turn(1))?.at(-1), "attempt");
+  owner.hasLease = false;
+  assert.equal((await owner.turn(2))?.release, true);
+  assert.deepEqual(signals.map(({ aborted }) => aborted), [true]);
 });
 
 test("attempts are appended only for free capacity, and a starved run is released", async () => {

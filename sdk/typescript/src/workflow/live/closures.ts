@@ -1,9 +1,10 @@
-// Proves that two copies of a function see equal variables, so that either can be called. The
-// language hides a function's variables, so this reads them through Node.js's inspector, within
-// this thread. It is only a shortcut: in any doubt, the functions count as different.
+// Reads the variables that a function sees. The language hides them, so this uses Node.js's
+// inspector, within this thread. It also proves that two copies of a function see equal variables,
+// so that either can be called. That is only a shortcut: in any doubt, they count as different.
 
 import type { Session } from "node:inspector";
 import { types } from "node:util";
+import { runInThisContext } from "node:vm";
 import { isPlainObject } from "../../values/json.js";
 import { LiveContext } from "./context.js";
 
@@ -22,6 +23,7 @@ const HIDDEN = /\b(this|super|arguments|eval)\b|\[native code\]|\\u/;
 
 let readScopes: ScopeReader | undefined;
 let loading: Promise<void> | undefined;
+const freeNames = new Map<string, string[]>();
 
 function scopeReaderOf(session: Session): ScopeReader {
   const post: Post = (method, params) => {
@@ -54,26 +56,66 @@ function scopeReaderOf(session: Session): ScopeReader {
   };
 }
 
-/** Whether functions can be compared. The first call starts to load the inspector. */
-export function canCompare(): boolean {
-  loading ??= import("node:inspector").then(({ Session }) => {
+/** Without the inspector, no function has variables. */
+export function loadInspector(): Promise<void> {
+  return (loading ??= import("node:inspector").then(({ Session }) => {
     const session = new Session();
     session.connect();
     readScopes = scopeReaderOf(session);
-  }).catch(() => undefined);
-  return readScopes !== undefined;
+  }).catch(() => undefined));
+}
+
+export function sourceOf(target: object): string {
+  return Function.prototype.toString.call(target);
+}
+
+/** The variables whose names occur in its source. Undefined if they cannot be read. */
+function namedVariables(target: object, source: string): Map<string, unknown> | undefined {
+  const scopes = readScopes?.(target);
+  if (!scopes) return undefined;
+  const locals = Array.from(scopes).filter(({ description }) => description !== "Global");
+  const variables = new Map<string, unknown>();
+  for (const name of new Set(source.match(IDENTIFIER))) {
+    const scope = locals.find(({ object }) => Object.hasOwn(object, name));
+    try {
+      if (scope) variables.set(name, Reflect.get(scope.object, name));
+    } catch {
+      variables.set(name, undefined);  // It is not initialized yet.
+    }
+  }
+  return variables;
+}
+
+/** Those of the names that the source takes from outside. V8 captures no others. */
+function freeNamesOf(source: string, names: string[]): string[] {
+  const wrapper = `((${names.join()}) => (${source}))()`;
+  let free = freeNames.get(wrapper);
+  if (free) return free;
+  try {
+    const [scope] = Array.from(readScopes?.(runInThisContext(wrapper) as object) ?? []);
+    free = scope?.description.startsWith("Closure") ? Object.keys(scope.object) : [];
+  } catch {
+    free = [];  // Such as a method, whose source is no expression.
+  }
+  freeNames.set(wrapper, free);
+  return free;
+}
+
+/** The variables from outside that a function uses, apart from global ones. */
+export function outerVariables(target: object): Map<string, unknown> {
+  const source = sourceOf(target);
+  // Evaluating a class would run its static parts.
+  const named = !/^class\b/.test(source) && namedVariables(target, source);
+  if (!named || named.size === 0) return new Map();
+  return new Map(freeNamesOf(source, [...named.keys()]).map((name) => [name, named.get(name)]));
 }
 
 /** Its source, and each variable whose name occurs there. */
 function variablesOf(target: object): unknown[] | undefined {
-  const source = Function.prototype.toString.call(target);
-  const scopes = !HIDDEN.test(source) && Object.keys(target).length === 0 && readScopes?.(target);
-  if (!scopes) return undefined;
-  const locals = Array.from(scopes).filter(({ description }) => description !== "Global");
-  return [source, ...[...new Set(source.match(IDENTIFIER))].map((name): unknown => {
-    const scope = locals.find(({ object }) => Object.hasOwn(object, name));
-    return scope && Reflect.get(scope.object, name);
-  })];
+  const source = sourceOf(target);
+  const isOpen = !HIDDEN.test(source) && Object.keys(target).length === 0;
+  const variables = isOpen && namedVariables(target, source);
+  return variables ? [source, ...variables.values()] : undefined;
 }
 
 /** Everything that an object holds. Undefined if it may hold more, or holds too much. */

@@ -21,9 +21,10 @@ import {
   hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, RESULT_BYTES_MAX, type StepEnd,
 } from "../code.js";
 import type { UndoAttempt } from "../context.js";
-import { canCompare, watchIfEqual } from "./closures.js";
+import { watchIfEqual } from "./closures.js";
 import { Execution, type RunView } from "./execution.js";
 import type { Entry } from "./journal.js";
+import { watchChanges } from "./lost-changes.js";
 import type { Action, Effect, LiveStep } from "./step.js";
 
 /** A step that has an effect and a record. */
@@ -44,6 +45,11 @@ const UNSENT_CHARACTERS_MAX = 16 * 1024 * 1024;
 
 function abort(running: Running, reason: string): void {
   (running.controller ??= new AbortController()).abort(new Error(reason));
+}
+
+function lostChange(label: string, path: string, location = "unknown"): string {
+  return `${label} has changed ${path}, which a replay would lose; return the value from the ` +
+    `action, and change ${path} outside it (${location})`;
 }
 
 export class Effects {
@@ -187,7 +193,7 @@ export class Effects {
   }
 
   #mayCompare(): boolean {
-    if (this.#replays <= REPLAYS_BEFORE_COMPARING || !canCompare()) return false;
+    if (this.#replays <= REPLAYS_BEFORE_COMPARING) return false;
     return performance.now() < (this.#comparingEndMs ||= performance.now() + COMPARING_MS_MAX);
   }
 
@@ -253,6 +259,7 @@ export class Effects {
 
   #attempt(step: EffectStep, action: Action): void {
     const { entry, plan: { effect } } = step;
+    this.#run.checkLease();
     const running = this.#attempts.get(step);
     if (!running) return;
     if (entry.outcome || !entry.isReady || step.isGivenUp || this.#isCancelled(step)) {
@@ -263,25 +270,40 @@ export class Effects {
     const attempt = this.#attemptOf(step, running, number);
     let randoms = 0;
     const scope: RunScope = {
-      attempt: { nowMs: effect.nowMs, random: () => randomOf(attempt.key, randoms++) },
+      attempt: {
+        nowMs: effect.nowMs,
+        random: () => randomOf(attempt.key, randoms++),
+        misuse: (error) => {
+          if (this.#close(step, running, error.message)) this.#stick(step, describe(error));
+        },
+      },
       rejected: (reason) => this.#run.log.error(`troupe: ${this.#labelOf(step)} did not await a ` +
         `promise that was rejected: ${inspect(reason)}`),
     };
+    const findChange = watchChanges(this.#run, effect, action);
+    const conclude = (record: () => void): void => {
+      const close = (lost?: string): void => {
+        if (!this.#close(step, running)) return;
+        record();
+        if (lost) step.execution.stick(lostChange(step.label, lost, this.#run.code.location));
+        this.#run.wake();
+      };
+      if (findChange && this.#attempts.get(step) === running) findChange(close);
+      else close();
+    };
     const succeed = (value: unknown): void => {
-      if (!this.#close(step, running)) return;
-      this.#end(step, outcomeWith(value, effect.encode));
-      this.#run.wake();
+      const end = outcomeWith(value, effect.encode);
+      conclude(() => this.#end(step, end));
     };
-    const fail = (error: unknown): void => {
-      if (this.#close(step, running)) this.#afterException(step, error);
-    };
+    const fail = (error: unknown): void => conclude(() => this.#afterException(step, error));
     // No attempt sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe").runInAsyncScope(() => origin.run(scope, () => {
       try {
         const returned = action(attempt) as Partial<PromiseLike<unknown>> | undefined;
         if (typeof returned?.then !== "function") return succeed(returned);
-        running.timer = setTimeout(() => this.#timeOut(step, running), this.#timeoutOf(step));
         Promise.resolve(returned).then(succeed, fail);
+        if (this.#attempts.get(step) !== running) return;
+        running.timer = setTimeout(() => this.#timeOut(step, running), this.#timeoutOf(step));
       } catch (error) {
         fail(error);
       }
@@ -324,23 +346,30 @@ export class Effects {
 
   #afterException(step: EffectStep, error: unknown): void {
     if (error instanceof Reject) {
-      this.#end(step, { state: "failed", text: shorten(error.message) });
-      return this.#run.wake();
+      return this.#end(step, { state: "failed", text: shorten(error.message) });
+    }
+    if (step.undone && error instanceof ReferenceError && /before init/.test(error.message)) {
+      return this.#stick(step, `${describe(error)}; an undo action sees the variables as they ` +
+        "were at undo(), so take the step's result from its argument: undo(({ result }) => …)");
     }
     const { attempts, startedMs } = step.entry;
     const { atMostOnce, retries = atMostOnce ? 0 : Infinity, ...delays } = step.plan.effect.options;
     const { retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = delays;
     const { retryPeriodMs = RETRY_PERIOD_MS } = delays;
-    const isLateVariable = step.undone !== undefined && error instanceof ReferenceError;
-    const hint = isLateVariable ? "; an undo action sees the variables as they were at `undo`, " +
-      "so take the step's result from its argument: undo(({ result }) => …)" : "";
-    const text = shorten(`attempt ${attempts} failed: ${describe(error)}${hint}`);
+    const text = shorten(`attempt ${attempts} failed: ${describe(error)}`);
     const isFinal = attempts > retries || this.#run.clockMs() - startedMs >= retryPeriodMs;
     const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
     const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
     if (this.#retry(step, text, isFinal, pauseMs) && !(error instanceof Retry)) {
       this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
     }
+  }
+
+  /** For a mistake in an action. The step is uncertain, so that `resume` repeats it. */
+  #stick(step: EffectStep, text: string): void {
+    this.#end(step, { state: "uncertain", text: shorten(text) });
+    step.execution.stick(`${step.label} has failed: ${text}`);
+    this.#run.wake();
   }
 
   #timeOut(step: EffectStep, running: Running): void {

@@ -21,6 +21,7 @@ import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode }
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
 import { describeRequest, type Delivery, type Journal, type Notice } from "./journal.js";
+import { LateVariables } from "./late-variables.js";
 import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
 import { LiveStep, type Action, type Effect, type Plan } from "./step.js";
 import { Undoing } from "./undoing.js";
@@ -44,6 +45,8 @@ export interface RunView {
   readonly log: Logger;
   /** Cluster time. */
   clockMs(): number;
+  /** Drops the run if another worker may have it by now. */
+  checkLease(): void;
   /** An effect has started, or was given up. */
   review(step: LiveStep): void;
   /** Something has changed outside a slice. */
@@ -99,6 +102,8 @@ export class Execution {
   readonly #finder: Finder | undefined;
   readonly #waits = new Waits();
   readonly #undoing = new Undoing(this);
+  /** Only without a `finder`. */
+  readonly #lateVariables: LateVariables | undefined;
   readonly #scope: RunScope;
   readonly #recordedSteps: number;
   /** Failures of steps in branches that nothing has awaited yet. */
@@ -108,6 +113,7 @@ export class Execution {
   /** The index of the next delivery in the journal. */
   #position = 0;
   #hasBegun = false;
+  #isInSlice = false;
   /** None of the function's branches runs any more. */
   #isOver = false;
   #hasReturned = false;
@@ -122,6 +128,7 @@ export class Execution {
 
   constructor(readonly run: RunView, finder?: Finder) {
     this.#finder = finder;
+    if (!finder) this.#lateVariables = new LateVariables(run.code);
     this.nowMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
     this.#scope = {
@@ -139,6 +146,10 @@ export class Execution {
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
+    const mistake = this.#isInSlice && !this.ending &&
+      this.#lateVariables?.afterSlice(this.steps, this.#isOver);
+    this.#isInSlice = false;
+    if (mistake) this.stick(mistake);
     this.#abandonLosers();
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
@@ -213,7 +224,11 @@ export class Execution {
     const mayAct = this.#mayAct();
     const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
     if (mayAct && !isDeadline) this.moves++;
-    if (mayAct && (isShielded || !this.#isStopping)) return this.record(plan, isShielded);
+    if (mayAct && (isShielded || !this.#isStopping)) {
+      const step = this.record(plan, isShielded);
+      if (plan.effect && this.mayAttempt(step)) this.#lateVariables?.addEffect(plan.effect);
+      return step;
+    }
     const step = new LiveStep(this, plan, isShielded);
     step.isCancelled = mayAct;
     return step;
@@ -252,7 +267,9 @@ export class Execution {
     const plan = typeof rest[0] === "string"
       ? planMessage(this.run.code, "call", first as Actor, rest[0], rest[1] as string, rest[2])
       : this.planEffect(name, first as Action, rest[0] ?? {});
-    if (this.#mayAct() && step.entry) this.#undoing.add(step, plan);
+    if (!this.#mayAct() || !step.entry) return;
+    this.#undoing.add(step, plan);
+    if (plan.effect) this.#lateVariables?.addUndo(step, plan.effect.action);
   }
 
   /** With `stops`, adds to them how to stop waiting. */
@@ -322,6 +339,7 @@ export class Execution {
       return false;
     }
     driver.current = this;
+    this.#isInSlice = true;
     // No run sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe")
       .runInAsyncScope(() => void origin.run(this.#scope, () => this.#runFunction(input)));
@@ -398,8 +416,12 @@ export class Execution {
 
   /** Whether the caller may start and await steps. */
   #mayAct(): boolean {
-    if (currentAttempt()) {
-      throw new Error("the function of a w.run cannot start or await steps; move them out of it");
+    const attempt = currentAttempt();
+    if (attempt) {
+      const error =
+        new Error("the function of a w.run cannot start or await steps; move them out of it");
+      attempt.misuse(error);
+      throw error;
     }
     if (!this.#isOver && driver.current !== this) {
       this.#stickAtForeignAwait();
@@ -505,6 +527,8 @@ export class Execution {
 
   #enterSlice(): true {
     this.moves++;
+    this.#isInSlice = true;
+    this.#lateVariables?.beforeSlice();
     driver.current = this;
     return true;
   }

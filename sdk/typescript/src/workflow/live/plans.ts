@@ -41,11 +41,14 @@ export function planEffect(
   checkOptions(given, OPTIONS, "w.run");
   const options = { ...given };
   for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
-  const { timeoutMs = 1, atMostOnce = false, limit, result } = options;
+  const { timeoutMs = 1, atMostOnce = false, retries = 0, limit, result } = options;
   if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
     throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
   }
   if (typeof atMostOnce !== "boolean") throw new TypeError("atMostOnce must be true or false");
+  if (!(typeof retries === "number" && retries >= 0)) {
+    throw new RangeError(`retries must be a number from 0, not ${retries}`);
+  }
   const codec = result && resultCodec(result);
   const encode = codec ? (value: unknown) => codec.encode(value) : writeUntyped;
   return {

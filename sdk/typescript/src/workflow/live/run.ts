@@ -17,6 +17,7 @@ export interface RunHost {
   /** It has no more, and may have an append. */
   settled(run: LiveRun): void;
   countAttempts(change: number): void;
+  checkLease(): void;
 }
 
 function endRecord({ kind, text }: Ending): string {
@@ -35,12 +36,14 @@ class Contents implements RunView {
   readonly key: string;
   readonly label: string;
   readonly log: Logger;
+  readonly checkLease: () => void;
 
   constructor(
     readonly owner: LiveRun, host: RunHost, readonly seed: string, readonly version: number,
   ) {
     ({ code: this.code, key: this.key, label: this.label } = owner);
     this.log = host.log;
+    this.checkLease = () => host.checkLease();
     this.effects = new Effects(this, (change) => host.countAttempts(change));
   }
 
@@ -102,8 +105,12 @@ export class LiveRun implements Job {
     return contents.effects.hasAttempts || contents.journal.hasUnsent || !contents.execution;
   }
 
+  get hasAttempts(): boolean {
+    return this.#contents?.effects.hasAttempts ?? false;
+  }
+
   get isWorking(): boolean {
-    return this.#isDriven || (this.#contents?.effects.hasAttempts ?? false);
+    return this.#isDriven || this.hasAttempts;
   }
 
   /** It holds a turn, and could start an attempt if the worker had capacity. */

@@ -16,6 +16,8 @@ export interface RunsHost {
   finish(turnId: string, append: string, abandon?: () => void): void;
   /** The turn whose code is running, or "". */
   readonly blame: (turnId: string) => void;
+  /** Calls `abortAttempts` if the worker's leases have ended. */
+  checkLease(): void;
 }
 
 const RELEASE = '{"release":true}';
@@ -148,12 +150,19 @@ export class LiveRuns implements RunHost {
   abandon(reason: string): string | undefined {
     const working = [...this.#busy].find((run) => run.isWorking);
     this.releaseAlone();
-    for (const run of this.#runs.values()) {
-      const append = run.abandon(reason);
-      if (append) this.#host.finish(run.turnId, append);
-      this.#drop(run, reason);
-    }
+    for (const run of this.#runs.values()) this.#abandon(run, reason);
     return working?.label;
+  }
+
+  /** Gives up the runs that have attempts, even unconfirmed ones. Returns the label of one. */
+  abortAttempts(reason: string): string | undefined {
+    const working = [...this.#busy].filter((run) => run.hasAttempts);
+    for (const run of working) this.#abandon(run, reason);
+    return working[0]?.label;
+  }
+
+  checkLease(): void {
+    this.#host.checkLease();
   }
 
   drive(run: LiveRun): void {
@@ -169,6 +178,12 @@ export class LiveRuns implements RunHost {
 
   countAttempts(change: number): void {
     this.attempts += change;
+  }
+
+  #abandon(run: LiveRun, reason: string): void {
+    const append = run.abandon(reason);
+    if (append) this.#host.finish(run.turnId, append);
+    this.#drop(run, reason);
   }
 
   #own(turn: RunTurn, code: WorkflowCode): LiveRun {
