@@ -3,6 +3,7 @@
 import { checkOptions, type Actor, type ActorDeclaration, type State } from "../actor.js";
 import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import type { Workflow, WorkflowDeclaration } from "../workflow.js";
+import type { Network } from "./network.js";
 import { ActorRef, WorkflowRef } from "./ref.js";
 import { Transport, type RequestOptions } from "./transport.js";
 
@@ -24,9 +25,12 @@ export class Client {
   readonly #transport: Transport;
   readonly #base: string;
 
-  constructor(readonly app: string, options: ClientOptions = {}) {
+  constructor(app: string, options?: ClientOptions);
+  /** @internal */
+  constructor(app: string, options: ClientOptions, network: Network);
+  constructor(readonly app: string, options: ClientOptions = {}, network?: Network) {
     checkOptions(options, [...CONNECTION_OPTIONS, "timeoutMs"], `the client of ${app}`);
-    this.#transport = new Transport(options, options.timeoutMs ?? 10_000);
+    this.#transport = new Transport(options, options.timeoutMs ?? 10_000, network);
     this.#base = `/actors/v1/${encodeURIComponent(app)}`;
   }
 

@@ -4,9 +4,11 @@ import {
   checkOptions, type Actor, type ActorDeclaration, type Args, type EventOut, type Given,
   type Names, type ResultOut,
 } from "../actor.js";
+import { pause } from "../clock.js";
 import { TroupeError } from "../errors.js";
 import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
-import { pause, type Reply, type RequestOptions, type Transport } from "./transport.js";
+import type { Goal, Network } from "./network.js";
+import type { Reply, RequestOptions, Transport } from "./transport.js";
 
 export interface CallOptions extends RequestOptions {
   /** Calls with the same key take effect once. By default each call has a new one. */
@@ -28,15 +30,12 @@ export interface Observed<T> {
   cursor: string;
 }
 
-const POLL_MS = 10_000;
-
-function newKey(): string {
-  const { crypto } = globalThis as { crypto?: { getRandomValues(into: Uint32Array): Uint32Array } };
-  // Node.js 18 has no global `crypto`. A key must be unique, but is no secret.
-  const words = crypto?.getRandomValues(new Uint32Array(4)) ??
-    Uint32Array.from({ length: 4 }, () => Math.random() * 2 ** 32);
-  return Array.from(words, (word) => word.toString(16).padStart(8, "0")).join("");
+interface Page {
+  cursor: string;
+  events: Observed<unknown>[];
 }
+
+const POLL_MS = 10_000;
 
 /** A header carries bytes, so other text is sent as its UTF-8. */
 function headerValue(text: string, name: string): string {
@@ -93,19 +92,11 @@ export class ActorRef<D extends ActorDeclaration> {
 
   /** Yields every event in order, also across failovers, or throws `cursor_expired`. */
   async *watch({ cursor, signal }: WatchOptions = {}): AsyncGenerator<Observed<EventOut<D>>, void> {
+    const goal = { what: `an event of ${this.type.name}/${this.key}`, deadline: Infinity };
     for (;;) {
-      let page: { cursor: string; events: Observed<unknown>[] };
+      let page: Page;
       try {
-        const query = { ...this.#query, wait_ms: String(POLL_MS) };
-        const reply = await this.#transport.send({
-          path: `${this.#path}/events`,
-          query: cursor === undefined ? query : { ...query, cursor },
-          headers: this.type.event.headers,
-          waitMs: POLL_MS,
-          timeoutMs: Infinity,
-          signal,
-        });
-        page = reply.json as typeof page;
+        page = await this.network.wait(() => this.#nextEvents(cursor, signal), goal);
       } catch (error) {
         if (signal?.aborted) return;
         throw error;
@@ -131,14 +122,22 @@ export class ActorRef<D extends ActorDeclaration> {
     { timeoutMs = this.#transport.timeoutMs, signal }: RequestOptions = {},
   ): Promise<unknown> {
     this.type.message(name, "queries");
-    const deadline = performance.now() + timeoutMs;
-    for (let pauseMs = 10, leftMs = timeoutMs; leftMs > 0; pauseMs = Math.min(2 * pauseMs, 500)) {
-      const { value } = await this.request(name, params, { timeoutMs: leftMs, signal });
-      if (accept(value as never)) return value;
-      await pause(Math.min(pauseMs, deadline - performance.now()), signal);
-      leftMs = deadline - performance.now();
-    }
-    throw this.timedOut(`gave no accepted ${name}`, timeoutMs);
+    const { clock } = this.network;
+    const deadline = clock.now() + timeoutMs;
+    return this.network.wait(async () => {
+      for (let pauseMs = 10, leftMs = timeoutMs; leftMs > 0; pauseMs = Math.min(2 * pauseMs, 500)) {
+        const { value } = await this.request(name, params, { timeoutMs: leftMs, signal });
+        if (accept(value as never)) return value;
+        await pause(clock, Math.min(pauseMs, deadline - clock.now()), signal);
+        leftMs = deadline - clock.now();
+      }
+      throw this.timedOut(`gave no accepted ${name}`, timeoutMs);
+    }, { what: `an accepted ${name} of ${this.type.name}/${this.key}`, deadline });
+  }
+
+  /** @internal */
+  protected get network(): Network {
+    return this.#transport.network;
   }
 
   /** @internal */
@@ -167,6 +166,23 @@ export class ActorRef<D extends ActorDeclaration> {
     return { value: result.decode(json), ...rest };
   }
 
+  async #nextEvents(cursor: string | undefined, signal: AbortSignal | undefined): Promise<Page> {
+    for (;;) {
+      const query = { ...this.#query, wait_ms: String(POLL_MS) };
+      const reply = await this.#transport.send({
+        path: `${this.#path}/events`,
+        query: cursor === undefined ? query : { ...query, cursor },
+        headers: this.type.event.headers,
+        waitMs: POLL_MS,
+        timeoutMs: Infinity,
+        signal,
+      });
+      const page = reply.json as Page;
+      if (page.events.length > 0) return page;
+      cursor = page.cursor;
+    }
+  }
+
   #post(
     name: string, params: unknown, options: CallOptions, headers: Record<string, string>,
     waitMs?: number,
@@ -176,7 +192,8 @@ export class ActorRef<D extends ActorDeclaration> {
     const message = this.type.message(name, "api", "queries");
     const isCommand = message.kind === "api";
     if (isCommand) {
-      headers["Idempotency-Key"] = headerValue(idempotencyKey ?? newKey(), "idempotencyKey");
+      headers["Idempotency-Key"] =
+        headerValue(idempotencyKey ?? this.network.newKey(), "idempotencyKey");
     }
     if (traceparent !== undefined) headers.traceparent = headerValue(traceparent, "traceparent");
     const body = message.params.encode(params ?? {});
@@ -216,17 +233,24 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
    * with its error.
    */
   async result({ timeoutMs = Infinity, signal }: RequestOptions = {}): Promise<OutcomeOut<W>> {
-    const deadline = performance.now() + timeoutMs;
-    for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - performance.now()) {
+    const deadline = this.network.clock.now() + timeoutMs;
+    const goal = { what: `the result of ${this.type.name}/${this.key}`, deadline, run: this };
+    return this.network.wait(() => this.#result(goal as Goal, timeoutMs, signal), goal as Goal);
+  }
+
+  async #result(goal: Goal, timeoutMs: number, signal?: AbortSignal): Promise<OutcomeOut<W>> {
+    const [{ clock }, { deadline }] = [this.network, goal];
+    for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - clock.now()) {
       const seconds = Math.floor(Math.min(leftMs, POLL_MS) / 1000);
       const { value, cursor, hasWaited } =
         await this.hold("status", seconds, { timeoutMs: leftMs, signal });
       const status = value as Status<W>;
+      goal.status = value as Status<unknown>;
       // eslint-disable-next-line @typescript-eslint/no-unsafe-return -- Zod's generic output type
       if (status.phase === "completed") return status.result as OutcomeOut<W>;
       if (status.phase === "failed") throw new TroupeError("refused", status.error);
       if (hasWaited) continue;
-      await this.#nextPhase(cursor, Math.min(deadline - performance.now(), 6 * POLL_MS), signal);
+      await this.#nextPhase(cursor, Math.min(deadline - clock.now(), 6 * POLL_MS), signal);
     }
     throw this.timedOut("did not end", timeoutMs);
   }
@@ -234,7 +258,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   async #nextPhase(cursor: string, waitMs: number, signal?: AbortSignal): Promise<void> {
     const done = new AbortController();
     const abort = (): void => done.abort();
-    const timer = setTimeout(abort, waitMs);
+    const cancel = this.network.clock.after(waitMs, abort);
     signal?.addEventListener("abort", abort);
     try {
       signal?.throwIfAborted();
@@ -244,7 +268,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     } catch (error) {
       if (!(error instanceof TroupeError && error.code === "cursor_expired")) throw error;
     } finally {
-      clearTimeout(timer);
+      cancel();
       signal?.removeEventListener("abort", abort);
     }
   }

@@ -1,11 +1,12 @@
 // Sends a client's request until a node responds or the time is up.
 
-import { type Fetch, fetchTrusting } from "../authority.js";
+import { pause } from "../clock.js";
 import {
   authorityOf, CHECK_NODES, Credentials, endpointsOf, errorOf, type ConnectionOptions,
 } from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
+import { type Network, realNetwork } from "./network.js";
 
 export interface RequestOptions {
   /** How long to try. The default is the client's. */
@@ -45,18 +46,6 @@ const ATTEMPT_MS_MAX = 60_000;
 /** The node's own timeout should come first, since its error says more. */
 const NETWORK_ALLOWANCE_MS = 500;
 
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, Math.max(0, ms));
-    signal?.addEventListener("abort", end);
-  });
-}
-
 function wasNotSent(error: unknown): boolean {
   const code = (error as { cause?: { code?: string } }).cause?.code ?? "";
   return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$|CERT|SIGNATURE/.test(code);
@@ -65,19 +54,26 @@ function wasNotSent(error: unknown): boolean {
 export class Transport {
   readonly #endpoints: string[];
   readonly #credentials: Credentials;
-  readonly #fetch: Fetch;
   #current = 0;
 
-  constructor(options: ConnectionOptions, readonly timeoutMs: number) {
+  constructor(
+    options: ConnectionOptions,
+    readonly timeoutMs: number,
+    readonly network: Network = realNetwork(authorityOf(options)),
+  ) {
     this.#endpoints = endpointsOf(options);
     this.#credentials = new Credentials(options);
-    this.#fetch = fetchTrusting(authorityOf(options));
   }
 
-  async send(request: Request): Promise<Reply> {
+  send(request: Request): Promise<Reply> {
+    return this.network.wait(() => this.#retry(request));
+  }
+
+  async #retry(request: Request): Promise<Reply> {
+    const { network, network: { clock } } = this;
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be above 0, not ${timeoutMs}`);
-    const first = performance.now();
+    const first = clock.now();
     const deadline = first + timeoutMs;
     let attemptMs = FIRST_ATTEMPT_MS;
     const leaderless = new Set<string>();
@@ -87,14 +83,14 @@ export class Transport {
       request.signal?.throwIfAborted();
       const index = this.#current;
       const endpoint = this.#endpoints[index] ?? "";
-      const began = performance.now();
+      const began = clock.now();
       let token: string | undefined;
       let failure: TroupeError;
       try {
         token = await this.#credentials.obtain(endpoint);
         const allowedMs = leaderless.has(endpoint) ? SHORT_ATTEMPT_MS : attemptMs;
         const leftMs = Math.max(1, Math.ceil(Math.min(allowedMs, deadline - began)));
-        return await attempt(this.#fetch, endpoint, token, request, leftMs);
+        return await attempt(network, endpoint, token, request, leftMs);
       } catch (error) {
         request.signal?.throwIfAborted();
         const isUnknown = request.isCommand && token !== undefined && !wasNotSent(error);
@@ -111,17 +107,17 @@ export class Transport {
         this.#current = (index + 1) % this.#endpoints.length;
         if (failure.code === "no_leader") {
           leaderless.add(endpoint);
-        } else if (!leaderless.delete(endpoint) && performance.now() - began >= attemptMs) {
+        } else if (!leaderless.delete(endpoint) && clock.now() - began >= attemptMs) {
           // A repeat waits for the same command, and the node that responded may be cut off.
           const isWaiting = request.isCommand === true && failure.cause === undefined;
-          const halfMs = (performance.now() - first) / 2;
+          const halfMs = (clock.now() - first) / 2;
           attemptMs = Math.min(isWaiting ? Math.max(attemptMs, halfMs) : 2 * attemptMs,
             ATTEMPT_MS_MAX);
         }
         const rounds = Math.floor((failures + 1) / this.#endpoints.length);
-        const pauseMs = Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + Math.random() / 2);
-        if (performance.now() + pauseMs < deadline) {
-          await pause(pauseMs, request.signal);
+        const pauseMs = Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + network.random() / 2);
+        if (clock.now() + pauseMs < deadline) {
+          await pause(clock, pauseMs, request.signal);
           continue;
         }
       }
@@ -135,7 +131,7 @@ export class Transport {
 }
 
 async function attempt(
-  send: Fetch,
+  { clock, fetch: send }: Network,
   endpoint: string,
   token: string,
   request: Request,
@@ -147,7 +143,7 @@ async function attempt(
   if (request.body !== undefined) headers["Content-Type"] = "application/json";
   const controller = new AbortController();
   const abort = (): void => controller.abort(new Error("no response in time"));
-  const timer = setTimeout(abort, timeoutMs + (request.waitMs ?? 0) + NETWORK_ALLOWANCE_MS);
+  const cancel = clock.after(timeoutMs + (request.waitMs ?? 0) + NETWORK_ALLOWANCE_MS, abort);
   request.signal?.addEventListener("abort", abort);
   try {
     const url = `${endpoint}${request.path}?${query.toString().replaceAll("+", "%20")}`;
@@ -163,7 +159,7 @@ async function attempt(
     const hasWaited = /\bwait=/.test(response.headers.get("Preference-Applied") ?? "");
     return { json: text ? parseJson(text) : null, cursor, hasWaited };
   } finally {
-    clearTimeout(timer);
+    cancel();
     request.signal?.removeEventListener("abort", abort);
   }
 }

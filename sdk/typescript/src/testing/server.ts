@@ -1,13 +1,26 @@
-// Finds the server program when neither an option nor TROUPED names it.
+// Finds the server's programs when no option names them.
 
-import { existsSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
-import { delimiter, join } from "node:path";
+import { basename, delimiter, dirname, join } from "node:path";
+
+function onPath(name: string): string | undefined {
+  return process.env.PATH?.split(delimiter).map((folder) => join(folder, name)).find(existsSync);
+}
+
+/** @internal */
+export function findSimulator(): string {
+  const name = "troupe-simulator";
+  if (process.env.TROUPE_SIMULATOR) return process.env.TROUPE_SIMULATOR;
+  const given = process.env.TROUPED || findServer();
+  const server = basename(given) === given ? onPath(given) : given;
+  const folders = server && existsSync(server) ? [realpathSync(server), server].map(dirname) : [];
+  return folders.map((folder) => join(folder, name)).find(existsSync) ?? name;
+}
 
 /** @internal */
 export function findServer(): string {
-  const path = process.env.PATH?.split(delimiter) ?? [];
-  if (path.some((folder) => existsSync(join(folder, "trouped")))) return "trouped";
+  if (onPath("trouped")) return "trouped";
   // An SDK that is linked from a checkout cannot resolve the project's packages.
   for (const importer of [import.meta.url, join(process.cwd(), "package.json")]) {
     try {

@@ -163,7 +163,7 @@ export class App {
       idempotency_key_ttl_ms: idempotencyKeyTtlMs,
       workflow_retention_ms: workflowRetentionMs,
     });
-    return { name: this.name, version, ...registration, types: new Map(this.#types) };
+    return { name: this.name, version, shards, ...registration, types: new Map(this.#types) };
   }
 
   #add(implementation: Implementation): void {

@@ -15,6 +15,8 @@ export interface HttpResponse {
 /** Nothing has arrived for too long. */
 export class Timeout extends Error {}
 
+export type Connection = Pick<Connections, keyof Connections>;
+
 /** The kept-alive connections to one node. */
 export class Connections {
   /** The responses that have begun and not ended. */

@@ -1,14 +1,13 @@
 // A worker's link to the cluster: registration, the access token, and the choice of a node.
 
-import { randomBytes } from "node:crypto";
-import { hostname } from "node:os";
 import {
   authorityOf, Credentials, endpointsOf, errorOf, type ConnectionOptions,
 } from "../connection.js";
 import { TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
-import { Connections, Timeout } from "./http.js";
+import { type Connection, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
+import type { Platform } from "./platform.js";
 import type { ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
 
@@ -43,8 +42,8 @@ function isRetriable(body: string): boolean | undefined {
 }
 
 export class Link {
-  readonly #worker = `${hostname().slice(0, 64)}.${process.pid}.${randomBytes(6).toString("hex")}`;
-  readonly #nodes: Connections[];
+  readonly #worker: string;
+  readonly #nodes: Connection[];
   readonly #credentials: Credentials;
   readonly #path: string;
   readonly #turnsPath: string;
@@ -56,23 +55,25 @@ export class Link {
   #head = "";
   #registering: Promise<void> | undefined;
   /** Where the next request goes. */
-  node: Connections;
+  node: Connection;
   hasLiveRuns = false;
 
   constructor(
     app: Registration & { name: string },
     options: ConnectionOptions & { maxBytes?: number; keepRuns?: boolean },
+    platform: Platform,
     warn: (text: string) => void,
   ) {
     const { maxBytes } = options;
-    this.#nodes = endpointsOf(options).map((url) => new Connections(url, authorityOf(options)));
+    this.#worker = platform.newName();
+    this.#nodes = endpointsOf(options).map((url) => platform.connect(url, authorityOf(options)));
     this.#credentials = new Credentials(options);
     this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
     this.#turnsPath = `${this.#path}/turns${maxBytes ? `?bytes_max=${maxBytes}` : ""}`;
     this.#app = app;
     this.#keepsRuns = options.keepRuns ?? false;
     this.#warn = warn;
-    this.node = this.#nodes[0] as Connections;
+    this.node = this.#nodes[0] as Connection;
   }
 
   get nodeCount(): number {
@@ -91,12 +92,12 @@ export class Link {
   }
 
   /** Moves on to the next node, unless an earlier failure has done so. */
-  leave(failed: Connections): void {
+  leave(failed: Connection): void {
     if (failed !== this.node) return;
     this.node = this.#nodes[(this.#nodes.indexOf(failed) + 1) % this.#nodes.length] ?? failed;
   }
 
-  register(node: Connections): Promise<void> {
+  register(node: Connection): Promise<void> {
     // Without the previous registration, a repeat would undo a removal of the app.
     const previous = this.#registration && `"previous":${JSON.stringify(this.#registration)},`;
     const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}` +
@@ -134,7 +135,7 @@ export class Link {
   }
 
   /** `members` is the JSON text of the request's further members, each after a comma. */
-  async exchange(node: Connections, members: string, waitMs: number): Promise<ExchangeResponse> {
+  async exchange(node: Connection, members: string, waitMs: number): Promise<ExchangeResponse> {
     const send = (): Promise<unknown> =>
       this.#send(node, "POST", this.#turnsPath, `${this.#head}${members}}`, waitMs);
     try {
@@ -151,7 +152,7 @@ export class Link {
   }
 
   async #send(
-    node: Connections, method: "PUT" | "POST", path: string, text: string, waitMs: number,
+    node: Connection, method: "PUT" | "POST", path: string, text: string, waitMs: number,
   ): Promise<unknown> {
     const size = text.length > LARGE_CHARACTERS ? "large" : "small";
     const allowances = this.#allowancesMs;
@@ -185,7 +186,7 @@ export class Link {
     }
   }
 
-  async #signIn(node: Connections): Promise<string> {
+  async #signIn(node: Connection): Promise<string> {
     try {
       return await this.#credentials.obtain(node.endpoint);
     } catch (error) {

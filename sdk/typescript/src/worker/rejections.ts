@@ -45,7 +45,7 @@ function retract(promise: Promise<unknown>): void {
   scopes.get(promise)?.handled?.(promise);
 }
 
-function report(reason: unknown, promise: Promise<unknown>): void {
+export function report(reason: unknown, promise: Promise<unknown>): void {
   const from = origin.getStore();
   if (from && "rejected" in from) {
     scopes.set(promise, from);

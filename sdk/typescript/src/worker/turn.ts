@@ -3,6 +3,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Actor } from "../actor.js";
+import type { Clock } from "../clock.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
 import { countValues, parseJson, shorten } from "../values/json.js";
 import type { WorkflowCode } from "../workflow/code.js";
@@ -32,6 +33,7 @@ export interface TurnHost {
   readonly version: number;
   /** New runs of this version are live runs. */
   hasLiveRuns?: boolean;
+  readonly clock: Clock;
   readonly log: Logger;
   /** `results` are JSON objects, separated by commas. */
   finish(run: TurnRun, results: string): void;
@@ -118,7 +120,7 @@ export class TurnRun implements TurnScope {
     for (;;) {
       const item = this.turn.items[this.#next];
       if (!item || this.#isOver) break;
-      if (this.#next++ > 0 && performance.now() - this.#began > TURN_MS_MAX) break;
+      if (this.#next++ > 0 && this.#host.clock.now() - this.#began > TURN_MS_MAX) break;
       const c = new ItemContext(this, item, undefined);
       try {
         // No item sees what another has put into an AsyncLocalStorage with `enterWith`.

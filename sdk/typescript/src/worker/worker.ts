@@ -2,22 +2,19 @@
 // It holds at most `concurrency` turns and attempts of live runs, plus the turns of responses that
 // were already on their way.
 
-import { writeFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
-import { Worker as Thread } from "node:worker_threads";
 import { checkOptions } from "../actor.js";
+import { type Clock, pause } from "../clock.js";
 import { CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import { messageOf } from "../errors.js";
 import { needsLiveRuns } from "../workflow/code.js";
 import { loadInspector } from "../workflow/live/closures.js";
 import { LiveRuns } from "../workflow/live/runs.js";
 import type { Logger } from "./context.js";
-import type { Connections } from "./http.js";
-import { LeaseList, partOf, RENEW_MS } from "./lease-list.js";
-import { LEASE_SCRIPT } from "./lease-script.js";
+import type { Connection } from "./http.js";
+import { type LeaseList, partOf, RENEW_MS } from "./lease-list.js";
 import { FatalError, Link, Rejection, TooLarge } from "./link.js";
-import { OWN_FOLDER } from "./location.js";
 import { type Finished, finishedMember, Outbox } from "./outbox.js";
+import { type Platform, realPlatform } from "./platform.js";
 import type { ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
@@ -41,11 +38,12 @@ export interface WorkerOptions extends ConnectionOptions {
 export interface Program extends Registration {
   name: string;
   version: number;
+  shards?: number;
   types: ReadonlyMap<string, Implementation>;
 }
 
 interface Request {
-  node: Connections;
+  node: Connection;
   capacity: number;
   /** It waits for turns, if only for those of the worker's own runs. */
   isPoll: boolean;
@@ -67,13 +65,15 @@ const SLICE_MS = 5;
 export class Worker {
   #stopped = Promise.resolve();
   readonly #program: Program;
+  readonly #platform: Platform;
+  readonly #clock: Clock;
   readonly #link: Link;
   readonly #log: Logger;
   readonly #concurrency: number;
   readonly #graceMs: number;
   readonly #signal: AbortSignal | undefined;
   readonly #host: TurnHost;
-  readonly #leases = new LeaseList();
+  readonly #leases: LeaseList;
   /** Every turn that has arrived and not ended, including those in the next two. */
   #turns = new Map<string, TurnRun>();
   #ready: TurnRun[] = [];
@@ -85,7 +85,7 @@ export class Worker {
   /** The requests in flight, apart from the renewals. */
   readonly #requests = new Set<Request>();
   /** The nodes of the renewals in flight. One may hang behind a proxy, so there can be several. */
-  readonly #renewals = new Set<{ node: Connections }>();
+  readonly #renewals = new Set<{ node: Connection }>();
   #ticks = 0;
   /** When the event loop last had its turn to renew, and the lease thread's ticks then. */
   #awake = { ms: Infinity, ticks: 0 };
@@ -103,10 +103,12 @@ export class Worker {
   #isClosed = false;
   #isRemoved = false;
   #failure: Error | undefined;
+  #cancelRenewal: (() => void) | undefined;
+  #cancelPause: (() => void) | undefined;
   #onStop: (() => void) | undefined;
   #onIdle: (() => void) | undefined;
 
-  private constructor(program: Program, options: WorkerOptions) {
+  private constructor(program: Program, options: WorkerOptions, platform: Platform) {
     const known = [
       ...CONNECTION_OPTIONS, "concurrency", "maxBytes", "graceMs", "keepRuns", "logger", "signal",
     ];
@@ -123,19 +125,25 @@ export class Worker {
       throw new RangeError(`graceMs must be from 0 to 24 days, not ${graceMs}`);
     }
     this.#program = program;
-    this.#link = new Link(program, options, (text) => logger.warn(`troupe: ${text}`));
+    this.#platform = platform;
+    this.#clock = platform.clock;
+    this.#leases = platform.newLeaseList();
+    this.#keepsRuns = Boolean(options.keepRuns && program.hasWorkflows);
+    this.#link = new Link(program, { ...options, keepRuns: this.#keepsRuns }, platform,
+      (text) => logger.warn(`troupe: ${text}`));
     this.#log = logger;
     this.#concurrency = concurrency;
     this.#graceMs = graceMs;
     this.#host = {
       types: program.types,
       version: program.version,
+      clock: platform.clock,
       log: logger,
       finish: (run, results) => this.#finish(run, results),
     };
-    this.#keepsRuns = options.keepRuns ?? false;
     this.#runs = new LiveRuns({
       log: logger,
+      clock: platform.clock,
       schedule: () => this.#schedule(),
       finish: (id, append, abandon) => this.#outbox.addAppend(id, append, abandon),
       blame: (id) => void (this.#leases.starting = id),
@@ -147,8 +155,10 @@ export class Worker {
   }
 
   /** @internal Resolves when it has registered, or was stopped before that. */
-  static async start(program: Program, options: WorkerOptions): Promise<Worker> {
-    const worker = new Worker(program, options);
+  static async start(
+    program: Program, options: WorkerOptions, platform = realPlatform,
+  ): Promise<Worker> {
+    const worker = new Worker(program, options, platform);
     let isRegistered = false;
     try {
       if (program.hasWorkflows) await loadInspector();
@@ -184,7 +194,7 @@ export class Worker {
         if (error instanceof FatalError) throw error;
         if (error instanceof Rejection) rejection = error;
         if (rejection && (this.#failures + 1) % this.#link.nodeCount === 0) throw rejection;
-        if (!this.#isStopping) await sleep(this.#noteFailure(node, error));
+        if (!this.#isStopping) await pause(this.#clock, this.#noteFailure(node, error));
       }
     }
     return false;
@@ -207,15 +217,11 @@ export class Worker {
   }
 
   async #serve(): Promise<void> {
-    const workerData = { memory: this.#leases.memory, ownFolder: OWN_FOLDER };
-    const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });
-    thread.on("error", (error) => this.#log.warn(
-      `troupe: a handler that blocks for a second may run twice: ${error.message}`));
-    this.#noteAwake();
-    const renewals = setInterval(() => this.#renew(), RENEW_MS);
+    let stopServing: (() => Promise<unknown>) | undefined;
     try {
       this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
-      if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
+      stopServing = this.#platform.serve(this.#leases, this.#log);
+      this.#awaitRenewal();
       this.#leases.replace(this.#link.destination, []);
       this.#schedule();
       await new Promise<void>((resolve) => (this.#onStop = resolve));
@@ -223,9 +229,10 @@ export class Worker {
       if (!this.#isRemoved) await this.#leave();
       if (this.#failure) throw this.#failure;
     } finally {
-      clearInterval(renewals);
+      this.#cancelRenewal?.();
+      this.#cancelPause?.();
       this.#close();
-      await thread.terminate();
+      await stopServing?.();
     }
   }
 
@@ -236,9 +243,9 @@ export class Worker {
   }
 
   /** Returns the pause before the next request: none until every node has failed. */
-  #noteFailure(node: Connections, error: unknown): number {
+  #noteFailure(node: Connection, error: unknown): number {
     this.#link.leave(node);
-    const now = performance.now();
+    const now = this.#clock.now();
     if (++this.#failures >= this.#link.nodeCount && now >= this.#warnedAt + WARNING_MS) {
       [this.#warnedAt, this.#isConnected] = [now, false];
       const advice = error instanceof Rejection ? "" : `; ${CHECK_NODES}`;
@@ -261,15 +268,15 @@ export class Worker {
     this.#runs.releaseAlone();
     // A newer request for work makes the waiting one return. Closing that could lose its results.
     if (this.#polls(1) > 0) void this.#exchange(1, 0);
-    let timer: NodeJS.Timeout | undefined;
+    let cancelGrace: (() => void) | undefined;
     await new Promise<void>((resolve) => {
-      this.#onStop = () => void (timer ??= setTimeout(resolve, this.#graceMs));
+      this.#onStop = () => void (cancelGrace ??= this.#clock.after(this.#graceMs, resolve));
       if (this.#isToldToStop) this.#onStop();
       this.#onIdle = resolve;
       this.#schedule();
     });
     this.#onStop = undefined;
-    clearTimeout(timer);
+    cancelGrace?.();
     this.#isClosed = true;
     if (this.#turns.size > 0) {
       const [first] = this.#turns.values();
@@ -320,9 +327,9 @@ export class Worker {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => this.#runReady());
+    this.#platform.defer(() => this.#runReady());
     // Promises settle between the two, so async handlers that do no I/O are in time.
-    setImmediate(() => {
+    this.#platform.defer(() => {
       this.#isScheduled = false;
       this.#request();
       if (this.#ready.length > 0) this.#schedule();
@@ -330,9 +337,9 @@ export class Worker {
   }
 
   #runReady(): void {
-    const began = performance.now();
+    const began = this.#clock.now();
     let started = 0;
-    for (let now = began; now - began < SLICE_MS; now = performance.now()) {
+    for (let now = began; now - began < SLICE_MS; now = this.#clock.now()) {
       const run = this.#ready[started];
       if (!run) break;
       started++;
@@ -412,12 +419,19 @@ export class Worker {
   }
 
   #noteAwake(): void {
-    this.#awake = { ms: performance.now(), ticks: this.#leases.ticks };
+    this.#awake = { ms: this.#clock.now(), ticks: this.#leases.ticks };
+  }
+
+  #awaitRenewal(): void {
+    this.#noteAwake();
+    this.#cancelRenewal = this.#clock.after(RENEW_MS, () => this.#renew(), () =>
+      this.#turns.size === 0 && !this.#runs.isBusy && this.#outbox.waiting.length === 0 &&
+      [...this.#requests].every(({ batch }) => batch.length === 0));
   }
 
   /** After a pause of the whole process, another worker may have repeated or undone its steps. */
   #checkLease(): void {
-    const absentMs = performance.now() - this.#awake.ms;
+    const absentMs = this.#clock.now() - this.#awake.ms;
     if (absentMs <= SILENCE_MS) return;
     const pausedMs = absentMs - RENEW_MS * (this.#leases.ticks - this.#awake.ticks);
     if (pausedMs <= SILENCE_MS) return;
@@ -430,7 +444,7 @@ export class Worker {
 
   #renew(): void {
     this.#checkLease();
-    this.#noteAwake();
+    this.#awaitRenewal();
     // Once a Map is in V8's old generation, its later tables keep ended turns alive until a full
     // collection. A new one saves 15% of the CPU time of a quick handler.
     this.#turns = new Map(this.#turns);
@@ -453,7 +467,7 @@ export class Worker {
       });
   }
 
-  #handleFailure(node: Connections, error: unknown): void {
+  #handleFailure(node: Connection, error: unknown): void {
     if (this.#isClosed) return;
     let pauseMs = RENEW_MS;
     if (!(error instanceof FatalError)) {
@@ -468,10 +482,10 @@ export class Worker {
     }
     if (pauseMs === 0 || this.#isPausing) return;
     this.#isPausing = true;
-    setTimeout(() => {
+    this.#cancelPause = this.#clock.after(pauseMs, () => {
       this.#isPausing = false;
       this.#schedule();
-    }, pauseMs).unref();
+    });
   }
 
   /** If it exited instead, a supervisor would restart it, and so create the removed app again. */

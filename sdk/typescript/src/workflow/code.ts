@@ -8,7 +8,17 @@ import { shorten } from "../values/json.js";
 import { describe } from "../worker/location.js";
 import type { Handler, Implementation } from "../worker/turn.js";
 import type { Workflow } from "../workflow.js";
-import type { Cancellation, WorkflowFunction } from "./context.js";
+import type { Attempt, Cancellation, WorkflowFunction } from "./context.js";
+import type { Execution } from "./live/execution.js";
+import type { Action, LiveStep } from "./live/step.js";
+
+/** Lets a simulation see and change what live runs do. */
+export interface Probe {
+  /** In place of the action. */
+  attempt(step: LiveStep, attempt: Attempt, action: Action): unknown;
+  /** The function must wait, or has ended. Returns true if this has begun a slice. */
+  review(execution: Execution): boolean;
+}
 
 export interface WorkflowCode {
   readonly type: Workflow;
@@ -19,6 +29,7 @@ export interface WorkflowCode {
   readonly location: string | undefined;
   /** The app's types, by name. */
   readonly types: ReadonlyMap<string, unknown>;
+  readonly probe?: Probe;
 }
 
 /** `text` is the result as JSON, or the error. */

@@ -36,7 +36,7 @@ test("an app on three nodes", async (t) => {
 
   await t.test("keeps the lease of a handler that blocks the event loop", async () => {
     assert.equal(await account("blocked").call("block", { ms: 2500 }), 1);
-    assert.match(worker.output, /event loop has been blocked .*\(app\.ts:\d+\)/);
+    assert.match(worker.output, /event loop has been blocked .*\(bank-app\.ts:\d+\)/);
   });
 
   await t.test("reports a failed run", async () => {

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { setImmediate as immediate } from "node:timers/promises";
 import { App, Reject, workflow, type WorkflowContext } from "troupe";
 import * as z from "zod";
+import { realClock } from "#lib/clock.js";
 import type { RunTurn } from "#lib/worker/protocol.js";
 import { loadInspector } from "#lib/workflow/live/closures.js";
 import { driver } from "#lib/workflow/live/driver.js";
@@ -34,6 +35,7 @@ class Owner {
   capacity = 100;
   hasLease = true;
   readonly runs: LiveRuns = new LiveRuns({
+    clock: realClock,
     log: recorder([]),
     schedule() {},
     blame() {},

@@ -1,6 +1,7 @@
 // Runs an app's turns without a server. A test decides when each pending item is delivered.
 
 import type { App, Logger } from "troupe";
+import { realClock as clock } from "#lib/clock.js";
 import { parseJson } from "#lib/values/json.js";
 import type { Item, Turn } from "#lib/worker/protocol.js";
 import { TurnRun } from "#lib/worker/turn.js";
@@ -64,7 +65,7 @@ export class Turns {
     const turn = { id: "", type, key, state, state_version: 0, now_ms: this.nowMs, items, ...more };
     return new Promise((resolve) => {
       const finish = (_: TurnRun, text: string) => resolve(parseJson(`[${text}]`) as Result[]);
-      new TurnRun(turn, code, { types, version, log: recorder(this.log), finish })
+      new TurnRun(turn, code, { types, version, clock, log: recorder(this.log), finish })
         .start(this.began);
     });
   }

@@ -8,6 +8,8 @@ import { origin } from "../../worker/rejections.js";
 export interface Job {
   /** The turn to blame if a slice blocks the event loop. */
   readonly turnId: string;
+  /** It runs to its end, so that the order of jobs does not depend on real time. */
+  readonly isSimulated: boolean;
   /** Begins a slice, or returns false if there is nothing to do. */
   next(): boolean;
 }
@@ -92,7 +94,7 @@ class Driver {
 
   readonly #proceed = (): void => {
     this.current = undefined;
-    while (performance.now() < this.#deadline) {
+    while (this.#job?.isSimulated || performance.now() < this.#deadline) {
       if (!this.#job) {
         const [first] = this.#jobs;
         if (!first) break;

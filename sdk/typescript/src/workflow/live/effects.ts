@@ -12,6 +12,7 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
+import type { Clock } from "../../clock.js";
 import { Reject, Retry } from "../../errors.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
@@ -32,7 +33,7 @@ type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
 
 interface Running {
   controller?: AbortController;
-  timer?: NodeJS.Timeout;
+  cancelTimer?: () => void;
 }
 
 const TIMEOUTS_MAX = 5;
@@ -54,6 +55,7 @@ function lostChange(label: string, path: string, location = "unknown"): string {
 
 export class Effects {
   readonly #run: RunView;
+  readonly #clock: Clock;
   /** Learns by how much the number of attempts has changed. */
   readonly #count: (change: number) => void;
   /** All that have no result. */
@@ -72,8 +74,9 @@ export class Effects {
   #comparingEndMs = 0;
   #isCancelNoted = false;
 
-  constructor(run: RunView, count: (change: number) => void) {
+  constructor(run: RunView, clock: Clock, count: (change: number) => void) {
     this.#run = run;
+    this.#clock = clock;
     this.#count = count;
   }
 
@@ -194,7 +197,8 @@ export class Effects {
 
   #mayCompare(): boolean {
     if (this.#replays <= REPLAYS_BEFORE_COMPARING) return false;
-    return performance.now() < (this.#comparingEndMs ||= performance.now() + COMPARING_MS_MAX);
+    const nowMs = this.#clock.now();
+    return nowMs < (this.#comparingEndMs ||= nowMs + COMPARING_MS_MAX);
   }
 
   #seek(leader: Execution): boolean {
@@ -252,7 +256,7 @@ export class Effects {
     if (!running || this.#attempts.get(step) !== running) return false;
     this.#attempts.delete(step);
     this.#count(-1);
-    clearTimeout(running.timer);
+    running.cancelTimer?.();
     if (reason) abort(running, reason);
     return true;
   }
@@ -299,11 +303,14 @@ export class Effects {
     // No attempt sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe").runInAsyncScope(() => origin.run(scope, () => {
       try {
-        const returned = action(attempt) as Partial<PromiseLike<unknown>> | undefined;
+        const { probe } = this.#run.code;
+        const returned = (probe ? probe.attempt(step, attempt, action) : action(attempt)) as
+          Partial<PromiseLike<unknown>> | undefined;
         if (typeof returned?.then !== "function") return succeed(returned);
         Promise.resolve(returned).then(succeed, fail);
         if (this.#attempts.get(step) !== running) return;
-        running.timer = setTimeout(() => this.#timeOut(step, running), this.#timeoutOf(step));
+        running.cancelTimer =
+          this.#clock.after(this.#timeoutOf(step), () => this.#timeOut(step, running));
       } catch (error) {
         fail(error);
       }

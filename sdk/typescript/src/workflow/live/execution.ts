@@ -138,6 +138,15 @@ export class Execution {
     };
   }
 
+  /** How often it has thrown RunCancelled. */
+  get cancellations(): number {
+    return this.#cancellations;
+  }
+
+  get isReplica(): boolean {
+    return this.#finder !== undefined;
+  }
+
   /** The function did not repeat all steps of the journal. */
   get hasDiverged(): boolean {
     return this.ending !== undefined && this.steps.length < this.#recordedSteps;

@@ -46,14 +46,14 @@ export class LateVariables {
   /** A step that looks as if it were awaited at once may have been kept in a variable first. */
   addEffect(effect: Effect): void {
     const { action } = effect;
-    const uses = Uses.of(this.#code, action);
+    const uses = Uses.of(this.#code.run, action);
     this.#last = uses.checksLeft.earlyChanges-- > 0
       ? { action, uses, effect, seen: uses.look(action, "read") }
       : undefined;
   }
 
   addUndo(undone: LiveStep, action: Action): void {
-    const uses = Uses.of(this.#code, action);
+    const uses = Uses.of(this.#code.run, action);
     if (uses.checksLeft.lateReads <= 0 || this.#undos.has(uses)) return;
     const location = locationIn(new Error().stack) ?? this.#code.location;
     const seen = uses.look(action, "read");

@@ -20,7 +20,7 @@ export function copyAction(run: RunView, index: number, found: (copy?: Action) =
     if (!isFound) found();
     return false;
   };
-  driver.add({ turnId: "", next }, () => undefined);
+  driver.add({ turnId: "", isSimulated: run.code.probe !== undefined, next }, () => undefined);
 }
 
 /**
@@ -30,7 +30,7 @@ export function copyAction(run: RunView, index: number, found: (copy?: Action) =
 export function watchChanges(
   run: RunView, effect: Effect, action: Action,
 ): ((report: (path?: string) => void) => void) | undefined {
-  const uses = Uses.of(run.code, action);
+  const uses = Uses.of(run.code.run, action);
   if (uses.paths.write.size === 0 || uses.checksLeft.writes <= 0) return undefined;
   const before = uses.look(action, "write");
   return (report) => {

@@ -1,5 +1,6 @@
 // One period of ownership of a run: takes its turns, and finishes them with appends.
 
+import type { Clock } from "../../clock.js";
 import { shorten } from "../../values/json.js";
 import type { Logger } from "../../worker/context.js";
 import type { RunRecord, RunTurn } from "../../worker/protocol.js";
@@ -11,6 +12,7 @@ import { Journal } from "./journal.js";
 import type { LiveStep } from "./step.js";
 
 export interface RunHost {
+  readonly clock: Clock;
   readonly log: Logger;
   /** The run has code to run. */
   drive(run: LiveRun): void;
@@ -44,7 +46,7 @@ class Contents implements RunView {
     ({ code: this.code, key: this.key, label: this.label } = owner);
     this.log = host.log;
     this.checkLease = () => host.checkLease();
-    this.effects = new Effects(this, (change) => host.countAttempts(change));
+    this.effects = new Effects(this, host.clock, (change) => host.countAttempts(change));
   }
 
   clockMs(): number {
@@ -98,6 +100,10 @@ export class LiveRun implements Job {
     if (version !== undefined) this.#earlier = { version, records: [] };
   }
 
+  get isSimulated(): boolean {
+    return this.code.probe !== undefined;
+  }
+
   /** It needs another turn, or holds one. */
   get isBusy(): boolean {
     const contents = this.#contents;
@@ -127,7 +133,7 @@ export class LiveRun implements Job {
   }
 
   clockMs(): number {
-    return Math.floor(performance.now() + this.#clockOffsetMs);
+    return Math.floor(this.#host.clock.now() + this.#clockOffsetMs);
   }
 
   /** Returns false if the turn does not follow from its appends. */
@@ -147,7 +153,7 @@ export class LiveRun implements Job {
     const records = run.records ?? [];
     this.#owes = records.length > 0 ? "an append" : "nothing";
     this.#position = run.position;
-    this.#clockOffsetMs = nowMs - performance.now();
+    this.#clockOffsetMs = nowMs - this.#host.clock.now();
     for (const record of records) this.#read(contents, record);
     contents.effects.confirm();
     if (run.more) this.#owes = "an append";
@@ -172,7 +178,10 @@ export class LiveRun implements Job {
       }
       this.#earlier = undefined;
       if (execution.hasDiverged) journal.discardUnsent();
-      if (execution.hasDiverged || !effects.reviewAll()) break;
+      if (execution.hasDiverged) break;
+      if (effects.reviewAll()) continue;
+      if (!this.#isResumed && this.code.probe?.review(execution)) return true;
+      break;
     }
     this.#logIfStuck();
     this.#isDriven = false;

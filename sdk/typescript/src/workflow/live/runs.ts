@@ -1,6 +1,7 @@
 // The live runs of one worker. Shares the worker's capacity among their attempts, and drops idle
 // runs. Independent of HTTP.
 
+import type { Clock } from "../../clock.js";
 import type { Logger } from "../../worker/context.js";
 import { RENEW_MS } from "../../worker/lease-list.js";
 import type { RunTurn } from "../../worker/protocol.js";
@@ -9,6 +10,7 @@ import { driver } from "./driver.js";
 import { LiveRun, type RunHost } from "./run.js";
 
 export interface RunsHost {
+  readonly clock: Clock;
   readonly log: Logger;
   /** Asks for a call of `flush`, after pending promise rejections have been reported. */
   schedule(): void;
@@ -32,6 +34,7 @@ const IDLE_RUNS_MAX = 10_000;
 const IDLE_BYTES_MAX = 128 * 1024 * 1024;
 
 export class LiveRuns implements RunHost {
+  readonly clock: Clock;
   readonly log: Logger;
   /** From their grant to their end. */
   attempts = 0;
@@ -51,6 +54,7 @@ export class LiveRuns implements RunHost {
 
   constructor(host: RunsHost) {
     this.#host = host;
+    this.clock = host.clock;
     this.log = host.log;
   }
 

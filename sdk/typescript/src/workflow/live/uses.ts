@@ -73,7 +73,7 @@ export class Uses {
         if (!isData(value)) break;
         const own = Object.getOwnPropertyDescriptor(value, name);
         // A method may read all of it.
-        if (!own && name in value) break;
+        if (!own && name in (value as object)) break;
         [value, reached] = [own?.value, `${reached}.${name}`];
       }
       if (typeof value !== "function") {
@@ -87,7 +87,7 @@ export class Uses {
 }
 
 /** A container, and no client or other instance of a class. */
-export function isData(value: unknown): value is object {
+export function isData(value: unknown): boolean {
   return !types.isProxy(value) &&
     (isPlainObject(value) || Array.isArray(value) || value instanceof Map || value instanceof Set);
 }

@@ -1,0 +1,28 @@
+// The time of a client or worker. A simulation replaces it.
+
+export interface Clock {
+  /** In milliseconds, from any origin. */
+  now(): number;
+  /** Returns the function that cancels the timer. While `mayWait` is true, it may fire late. */
+  after(ms: number, task: () => void, mayWait?: () => boolean): () => void;
+}
+
+export const realClock: Clock = {
+  now: () => performance.now(),
+  after(ms, task) {
+    const timer = setTimeout(task, ms);
+    return () => clearTimeout(timer);
+  },
+};
+
+export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = clock.after(Math.max(0, ms), end);
+    signal?.addEventListener("abort", end);
+  });
+}

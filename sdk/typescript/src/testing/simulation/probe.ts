@@ -1,0 +1,233 @@
+// Surrounds the handlers and actions of one simulated worker. It applies stubs and faults, checks
+// replays, and passes what happens to an exploration.
+
+import { AsyncResource } from "node:async_hooks";
+import type { Actor } from "../../actor.js";
+import { Reject, Retry } from "../../errors.js";
+import type { ItemContext } from "../../worker/context.js";
+import type { Handler, Implementation } from "../../worker/turn.js";
+import type { Program } from "../../worker/worker.js";
+import { never, type Probe } from "../../workflow/code.js";
+import type { Attempt } from "../../workflow/context.js";
+import type { Execution, RunView } from "../../workflow/live/execution.js";
+import { copyAction } from "../../workflow/live/lost-changes.js";
+import type { Action, LiveStep } from "../../workflow/live/step.js";
+import { currentActivity, observing, type Activities } from "./activities.js";
+import type { Fault, Faults } from "./faults.js";
+import { Reader, type Read } from "./reads.js";
+import { ReplayCheck } from "./replay-check.js";
+import type { Process } from "./world.js";
+
+export type Outcome = { value: unknown } | { error: unknown };
+
+export interface Observer {
+  /** Call the result when the handler has ended. */
+  handler(type: Actor, name: string, c: ItemContext, input: unknown):
+    (outcome: Outcome, remark: string) => void;
+  /** Without an outcome, the action has not run. */
+  attempt(step: LiveStep, outcome: Outcome | undefined, remark: string): void;
+  run(execution: Execution): void;
+}
+
+/** A workflow's function would not take the same steps again. */
+export class Nondeterminism extends Error {
+  override name = "Nondeterminism";
+}
+
+/** A library's clock shows another day, hour and second in a replay. */
+const REPLAY_SHIFT_MS = 400 * 86_400_000 + 13 * 3_600_000 + 61_001;
+const INJECTED = "a fault of the simulation";
+
+/** As node:assert, Chai, Vitest and Jest throw them. */
+export function isAssertion(error: unknown): error is Error {
+  return error instanceof Error && (/Assertion/.test(error.name) || "matcherResult" in error);
+}
+
+/** In virtual time, on behalf of the current handler or attempt. */
+export function sleepIn(process: Process, ms: number): Promise<void> {
+  const activity = currentActivity();
+  if (activity) activity.virtualWaits++;
+  return new Promise((resolve) => process.after(ms, () => {
+    if (activity) activity.virtualWaits--;
+    resolve();
+  }));
+}
+
+export class WorkerProbe extends Reader implements Probe {
+  readonly #process: Process;
+  readonly #activities: Activities;
+  readonly #faults: Faults;
+  readonly #observer: Observer | undefined;
+  readonly #checks = new WeakMap<Execution, ReplayCheck>();
+  readonly #libraryReads = new WeakMap<RunView, Read>();
+
+  constructor(process: Process, activities: Activities, faults: Faults, observer?: Observer) {
+    super();
+    this.#process = process;
+    this.#activities = activities;
+    this.#faults = faults;
+    this.#observer = observer;
+  }
+
+  instrument(program: Program): Program {
+    const types = [...program.types].map(([name, one]) => [name, this.#implement(one)] as const);
+    return { ...program, types: new Map(types) };
+  }
+
+  noteRead({ run, isReplica }: Execution, read: Read | undefined): number {
+    const { world } = this.#process;
+    if (read?.isDirect) {
+      world.fail(new Nondeterminism(`${run.label} calls ${read.what} outside a step, so a replay ` +
+        `would differ; use w.now or w.random(), or move it into w.run (${read.location})`));
+    } else if (read) {
+      this.#libraryReads.set(run, read);
+    }
+    return world.timeMs + (read && isReplica ? REPLAY_SHIFT_MS : 0);
+  }
+
+  review(execution: Execution): boolean {
+    const { run } = execution;
+    this.#observer?.run(execution);
+    let check = this.#checks.get(execution);
+    if (!check) this.#checks.set(execution, (check = new ReplayCheck(execution)));
+    if (check.next()) return true;
+    if (!check.difference) return false;
+    const read = this.#libraryReads.get(run);
+    const cause = read ? `A library calls ${read.what} outside a step (${read.location}).`
+      : "Look for an action that changes the function's variables, and for a clock, random " +
+        `number or shared variable outside a step (${run.code.location}).`;
+    this.#process.world.fail(
+      new Nondeterminism(`${run.label} differs from its replay: ${check.difference}. ${cause}`));
+    return false;
+  }
+
+  attempt(step: LiveStep, attempt: Attempt, action: Action): unknown {
+    const { name } = step.plan.request;
+    const label = `the step ${name} of ${step.execution.run.label}`;
+    return this.#asActivity(label, () => {
+      const failure = this.#faults.takeFailure(name);
+      if (failure) throw failure;
+      const fault = this.#faults.takeForStep(name, attempt.key);
+      if (fault) return this.#attemptWith(fault, step, attempt, action, label);
+      if (!this.#faults.repeated.has(name)) return this.#call(step, attempt, action, "");
+      return (async () => {
+        await this.#call(step, attempt, action, "");
+        if (step.plan.effect?.options.atMostOnce) throw new Error(INJECTED);
+        return this.#callCopy(step, attempt, "");
+      })();
+    });
+  }
+
+  #implement(given: Implementation): Implementation {
+    const { type, handlers, migrate, workflow, isReplay } = given;
+    if (isReplay) return { ...given, workflow: workflow && { ...workflow, probe: this } };
+    const wrap = (name: string, handler: Handler): Handler => (c, input) => this.#asActivity(
+      `${type.name}.${name} of ${JSON.stringify(c.key)}`,
+      () => this.#handle(type, name, handler, c, input));
+    return {
+      ...given,
+      handlers: new Map([...handlers].map(([name, handler]) => [name, wrap(name, handler)])),
+      migrate: migrate && wrap("migrate", migrate),
+    };
+  }
+
+  #asActivity(label: string, body: () => unknown): unknown {
+    const process = this.#process;
+    // The code that has killed or paused its own worker may have had more to run.
+    if (process.state === "ended") return never();
+    return this.#activities.run(label, process, body);
+  }
+
+  #check(outcome: Outcome): void {
+    if ("error" in outcome && isAssertion(outcome.error)) this.#process.world.fail(outcome.error);
+  }
+
+  #handle(type: Actor, name: string, handler: Handler, c: ItemContext, input: unknown): unknown {
+    const call = (remark: string): unknown => {
+      const note = this.#observer?.handler(type, name, c, input);
+      return observing(() => handler(c, input), (outcome) => {
+        this.#check(outcome);
+        note?.(outcome, remark);
+      });
+    };
+    const fault = c.item.kind !== "query" && this.#faults.takeForHandler(`${type.name}.${name}`);
+    if (!fault) return call("");
+    if (fault.kind === "late") {
+      return sleepIn(this.#process, fault.amount).then(() => call(`${fault.amount} ms late`));
+    }
+    return observing(() => call("but its result is lost, so it runs again"), () => {
+      throw new Retry(fault.amount);
+    });
+  }
+
+  #call(step: LiveStep, attempt: Attempt, action: Action, remark: string): unknown {
+    const stub = this.#faults.stubs.get(step.plan.request.name);
+    const { key: run } = step.execution.run;
+    return observing(() => (stub ? stub({ ...attempt, run }) : action(attempt)), (outcome) => {
+      this.#check(outcome);
+      this.#observer?.attempt(step, outcome, remark);
+    });
+  }
+
+  /** For a later call, when the function may have changed the action's variables. */
+  #callCopy(step: LiveStep, attempt: Attempt, remark: string): Promise<unknown> {
+    const context = new AsyncResource("troupe");
+    return new Promise((resolve, reject) => {
+      const call = (copy?: Action): void => {
+        try {
+          if (!copy) throw new Error("the code no longer starts this step");
+          resolve(this.#call(step, attempt, copy, remark));
+        } catch (error) {
+          reject(error as Error);
+        }
+      };
+      copyAction(step.execution.run, step.plan.effect?.index ?? 0,
+        (copy) => context.runInAsyncScope(call, undefined, copy));
+    });
+  }
+
+  async #attemptWith(
+    { kind, amount }: Fault, step: LiveStep, attempt: Attempt, action: Action, label: string,
+  ): Promise<unknown> {
+    const { world } = this.#process;
+    if (kind === "error" || kind === "reject") {
+      const how = kind === "reject" ? "fails permanently" : "fails";
+      this.#observer?.attempt(step, undefined, `${how} without running`);
+      throw kind === "reject" ? new Reject(INJECTED) : new Error(INJECTED);
+    }
+    if (kind === "late") {
+      await this.#delay(amount);
+      return this.#callCopy(step, attempt, `${amount} ms late`);
+    }
+    if (kind === "slow") {
+      try {
+        return await this.#call(step, attempt, action, `but the response takes ${amount} ms`);
+      } finally {
+        await this.#delay(amount);
+      }
+    }
+    if (kind === "lost") {
+      await this.#call(step, attempt, action, "but the response is lost");
+      throw new Error(INJECTED);
+    }
+    if (!step.plan.effect?.options.atMostOnce) {
+      const repeat = (): unknown => this.#activities.run(label, world.test,
+        () => this.#callCopy(step, attempt, "as a late repeat").catch(() => undefined));
+      const context = new AsyncResource("troupe");
+      world.chores++;
+      world.test.after(amount, () => {
+        world.chores--;
+        context.runInAsyncScope(repeat);
+      });
+    }
+    return this.#call(step, attempt, action, "");
+  }
+
+  /** The trial does not end before it, even if the attempt times out. */
+  #delay(ms: number): Promise<void> {
+    const { world } = this.#process;
+    world.chores++;
+    world.test.after(ms, () => world.chores--);
+    return sleepIn(this.#process, ms);
+  }
+}

@@ -1,0 +1,40 @@
+// What a worker needs from its process. A simulation replaces it.
+
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { Worker as Thread } from "node:worker_threads";
+import { type Clock, realClock } from "../clock.js";
+import type { Logger } from "./context.js";
+import { type Connection, Connections } from "./http.js";
+import { LeaseList } from "./lease-list.js";
+import { LEASE_SCRIPT } from "./lease-script.js";
+import { OWN_FOLDER } from "./location.js";
+
+export interface Platform {
+  readonly clock: Clock;
+  /** One that no other worker has. */
+  newName(): string;
+  newLeaseList(): LeaseList;
+  connect(endpoint: string, authority: string | undefined): Connection;
+  /** Runs a task after pending I/O and promise callbacks. */
+  defer(task: () => void): void;
+  /** The worker has registered. Returns the function to call when it has stopped. */
+  serve(leases: LeaseList, log: Logger): () => Promise<unknown>;
+}
+
+export const realPlatform: Platform = {
+  clock: realClock,
+  newName: () => `${hostname().slice(0, 64)}.${process.pid}.${randomBytes(6).toString("hex")}`,
+  newLeaseList: () => new LeaseList(),
+  connect: (endpoint, authority) => new Connections(endpoint, authority),
+  defer: (task) => void setImmediate(task),
+  serve({ memory }, log) {
+    if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
+    const workerData = { memory, ownFolder: OWN_FOLDER };
+    const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });
+    thread.on("error", (error) => log.warn(
+      `troupe: a handler that blocks for a second may run twice: ${error.message}`));
+    return () => thread.terminate();
+  },
+};

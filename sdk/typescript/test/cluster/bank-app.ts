@@ -1,0 +1,34 @@
+// The app of the cluster tests.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { App, Reject } from "troupe";
+import { Account, Transfer } from "./bank.js";
+
+export const app = new App("bank", { shards: 2 });
+
+app.actor(Account, {
+  deposit(c, { cents }) {
+    c.state.cents += cents;
+    if (c.state.cents < 0n) throw new Reject("too little money");
+    c.state.isEmpty = c.state.cents === 0n;
+    c.publish({ cents: c.state.cents });
+    return c.state.cents;
+  },
+  wait: (_, { ms }) => sleep(ms),
+  block(c, { ms }) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    return c.attempt;
+  },
+  forget() {
+    void Promise.reject(new Reject("lost"));
+    void sleep(0).then(() => Promise.reject(new Error("lost too")));
+  },
+  balance: (c) => c.state.cents,
+});
+
+app.workflow(Transfer, async (w, { from, to, cents }) => {
+  await w.call(Account, from, "deposit", { cents: -cents });
+  const { by } = await w.signal("approve");
+  await w.call(Account, to, "deposit", { cents });
+  return w.run("receipt", () => `approved by ${by}`);
+});

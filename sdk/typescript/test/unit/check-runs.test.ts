@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { App, workflow } from "troupe";
+import { checkRuns } from "troupe/testing";
+import * as z from "zod";
+import { item, Turns } from "./turns.js";
+
+const Flow = workflow("Flow", { signals: { go: z.object({}) } });
+const head = { app: "a", type: "Flow", phase: "running", version: 1, error: "" };
+
+function appOf(name: string, result: z.ZodType = z.object({ cents: z.int() })): App {
+  return new App("a").workflow(Flow, async (w) => {
+    await w.run(w.version < 2 ? name : "later", () => assert.fail(), { result });
+    await w.signal("go");
+    await w.run("last", () => assert.fail());
+  });
+}
+
+async function fileOf(t: TestContext, runs: unknown[]): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), "troupe-"));
+  t.after(() => rm(folder, { recursive: true }));
+  await writeFile(join(folder, "runs"), runs.map((run) => `${JSON.stringify(run)}\n`).join(""));
+  return join(folder, "runs");
+}
+
+test("live and released runs that the code no longer fits are listed", async (t) => {
+  const records = [
+    { kind: "start", input: {} },
+    { kind: "step", step: 1, do: "effect", name: "pay" },
+    { kind: "result", step: 1, state: "completed", text: '{"cents":5}' },
+    { kind: "signal", name: "go", value: {} },
+  ].map((record, index) => ({ ...record, number: index + 1, time_ms: 1 }));
+  const turns = new Turns(appOf("pay"));
+  const [started] = await turns.run("Flow", "old", [item("call", "start")]);
+  const path = await fileOf(t, [
+    { ...head, key: "live", seed: "s", records },
+    { ...head, key: "old", state: started?.state, state_version: 1 },
+  ]);
+  assert.deepEqual(await checkRuns(appOf("pay"), path), []);
+  const renamed = await checkRuns(appOf("charge"), path);
+  assert.deepEqual(renamed.map(({ key, version }) => [key, version]), [["live", 1], ["old", 1]]);
+  for (const { reason } of renamed) assert.match(reason, /\(effect pay\) is now effect charge/);
+  const [unreadable] = await checkRuns(appOf("pay", z.object({ amount: z.int() })), path);
+  assert.match(unreadable!.reason, /the result of step 1 .* cannot be read/);
+});
+
+test("a run that cannot be checked is listed, and another file is an error", async (t) => {
+  const runs = [{ app: "b" }, { type: "Gone" }, {}, { state: { journal: "{" } }];
+  const listed =
+    await checkRuns(appOf("pay"), await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run }))));
+  assert.deepEqual(listed.map(({ reason }) => /app b|no workflow|cannot be/.exec(reason)?.[0]),
+    ["app b", "no workflow", "cannot be", "cannot be"]);
+  await assert.rejects(checkRuns(appOf("pay"), await fileOf(t, [1])), /runs:1 is not a line/);
+});
