@@ -61,7 +61,7 @@ class ManualTest(unittest.TestCase):
 
 def add_test(page):
     def test(self):
-        if page.stem == "typescript":
+        if page.stem.endswith("typescript"):
             typescript_sdk.built()  # The page runs without a network.
         if transcript := self.follow(page):
             self.fail(transcript)

@@ -25,7 +25,9 @@ export interface StuckRun {
 
 interface ExportedRun extends Omit<StuckRun, "reason"> {
   app: string;
+  unreadable?: string;
   seed?: string;
+  earlier_version?: number;
   records?: RunRecord[];
   state?: { journal?: string };
 }
@@ -47,8 +49,11 @@ async function replayLive(code: WorkflowCode, run: ExportedRun): Promise<string 
     turnId: "", isSimulated: false, next: () => execution.next() || (resolve(), false),
   }, nothing));
   await immediate();  // Node.js reports a bug in a branch only now.
-  const { ending } = execution;
+  const { ending, hasDiverged } = execution;
   execution.drop();
+  if (hasDiverged && run.earlier_version !== undefined) {
+    return replayLive(code, { ...run, version: run.earlier_version, earlier_version: undefined });
+  }
   return ending?.kind === "stuck" ? ending.text : undefined;
 }
 
@@ -68,6 +73,7 @@ function reasonFor(
 ): Promise<string | undefined> | string {
   if (run.app !== app) return `it belongs to the app ${run.app}, not to ${app}`;
   if (!code) return `the app has no workflow ${run.type}`;
+  if (run.unreadable) return `it cannot be checked: ${run.unreadable}`;
   if (run.seed && run.records?.[0]?.kind === "start") return replayLive(code, run);
   if (run.state?.journal) return replayReleased(code, run, run.state.journal);
   return "it cannot be checked: the export has no journal that this SDK can read";
@@ -97,7 +103,9 @@ export async function checkRuns(app: App, path: string | URL): Promise<StuckRun[
   const release = claimRejections();
   try {
     let number = 0;
-    for await (const line of file.readLines()) {
+    for await (const given of file.readLines()) {
+      // The export is ASCII, which a shell may have saved with a byte order mark or as UTF-16.
+      const line = given.replaceAll("\0", "").replace(/^[\ufeff\ufffd]+/, "");
       number++;
       if (line.trim() === "") continue;
       const run = parseRun(line, `${String(path)}:${number}`);

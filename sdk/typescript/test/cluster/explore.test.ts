@@ -21,9 +21,10 @@ const reportOf = (search: Promise<void>) => search.then(() => "passed", (error) 
 /** Runs only these actions. */
 async function repeat({ app, trial }: Example, ...actions: string[]): Promise<string> {
   const path = join(directory, "given.plan");
-  await writeFile(path, ["troupe-plan 1", "exploration given", "seed 1", ...actions, ""].join("\n"));
+  await writeFile(path, `troupe-plan 1\nexploration given\nseed 1\n${actions.join("\n")}\n`);
   process.env.TROUPE_PLAN = path;
-  return reportOf(explore("given", app, trial, small)).finally(() => delete process.env.TROUPE_PLAN);
+  return reportOf(explore("given", app, trial, small))
+    .finally(() => delete process.env.TROUPE_PLAN);
 }
 
 test("a planted bug is found and shrunk, and its plan repeats it", async () => {
@@ -39,7 +40,9 @@ test("a planted bug is found and shrunk, and its plan repeats it", async () => {
 });
 
 test("the correct examples pass", async () => {
-  for (const { app, trial } of [shop, trips]) await explore("a", app, trial, { directory, seeds: 3 });
+  for (const { app, trial } of [shop, trips]) {
+    await explore("a", app, trial, { directory, seeds: 3 });
+  }
 });
 
 test("a handler and a step run again after their I/O", async () => {
@@ -86,11 +89,19 @@ test("a run that does not fit the next version is stuck once its worker is gone"
     /leaves a run of Flow stuck.*is now effect step 2/s);
 });
 
+test("a step's retries stay on time while a plan waits for another run's sleep", async () => {
+  const start = (key: string) => `+50 call Trip ${key} start {"guest":"Ann","cents":1}`;
+  const actions = [start("t1"), "+50 effect-error hotel 8", start("t2"), "+50 wait 0 1"];
+  assert.equal(await repeat(trips, ...actions, "+0 wait 1 1"), "passed");
+});
+
 test("a mistake in the test ends the exploration", async () => {
   const cases: [(t: Trial) => Promise<void>, RegExp][] = [
     [() => Promise.resolve(), /must await t\.run/],
     [(t) => t.run().then(() => t.mayFail("a")), /mayFail: the plan has already begun/],
     [(t) => (t.mayCall(trips.Trip, ["a"], "cancel"), t.run()), /Trip, which the app does not/],
   ];
-  for (const [trial, cause] of cases) await assert.rejects(explore("a", shop.app, trial, small), cause);
+  for (const [trial, cause] of cases) {
+    await assert.rejects(explore("a", shop.app, trial, small), cause);
+  }
 });

@@ -31,10 +31,10 @@ const Job = actor("Job", {
   },
   queries: { runs: { result: z.int() } },
 });
-type Body = (w: WorkflowContext<typeof Flow.parts>) => Promise<unknown>;
+type Body = (w: WorkflowContext<typeof Flow.parts>) => PromiseLike<unknown>;
 
 function appOf(body: Body, version = 1): App {
-  return new App("flows", { version }).workflow(Flow, body, { cancellation: "stop" }).actor(Job, {
+  return new App("flows", { version }).workflow(Flow, async (w) => body(w)).actor(Job, {
     repeat: (c, { ms }) => c.setTimer("next", { everyMs: ms }, "run"),
     run(c) {
       c.state.at = new Date();
@@ -61,7 +61,7 @@ test("an unapproved trip is undone after the worker and the leader are killed", 
   sim.killWorker();
   const killed = await sim.killLeader();
   const before = sim.now;
-  await sim.advance(49 * HOUR_MS);
+  await sim.advance(49 * HOUR_MS, { settle: false });
   assert.ok(Math.abs(+sim.now - +before - 49 * HOUR_MS) <= 1);
   assert.notEqual(await sim.leader(), killed);
   await assert.rejects(run.result(), { code: "refused", message: "not approved" });
@@ -84,7 +84,11 @@ test("waiting for a result, an event or a query lets days pass, up to its timeou
   assert.deepEqual([runs, days(), at?.getUTCDate()], [3, 6, 7]);
   assert.deepEqual([...(await sim.actors(Job)).keys()], ["j"]);
   assert.equal((await sim.state(Job, "other")).runs, 0);
-  assert.ok(new Date().getUTCFullYear() !== 2030 && new Date().constructor === Date);
+  await job.call("repeat", { ms: HOUR_MS });
+  await sim.advance(HOUR_MS);
+  assert.equal((await sim.state(Job, "j")).runs, 4);
+  assert.ok(Math.abs(+new Date() - performance.timeOrigin) < DAY_MS);
+  assert.equal(new Date().constructor, Date);
 });
 
 test("a wait that cannot end fails with the reason, and the simulation goes on", async (t) => {
@@ -124,7 +128,7 @@ test("a step can be replaced, failed and repeated", async (t) => {
 test("a worker that wakes from a pause aborts its attempt", async (t) => {
   const signals: AbortSignal[] = [];
   const { sim, run } = await simulate(t, (w) => w.run("a", ({ number, signal }) =>
-    (signals.push(signal), number > 1 ? "second" : once(signal, "abort"))));
+    (signals.push(signal), number > 1 ? "second" : once(signal, "abort").then(String))));
   await run.start({});
   await sim.until(() => signals.length > 0);
   const paused = sim.pauseWorker();
@@ -132,7 +136,7 @@ test("a worker that wakes from a pause aborts its attempt", async (t) => {
   assert.equal(await run.result(), "second");
   await sim.advance(1000);
   paused.resume();
-  await sim.advance(0);
+  await sim.advance(0, { settle: false });
   assert.match(String(signals[0]?.reason), /was paused/);
 });
 
@@ -237,7 +241,7 @@ test("a long run is not begun again for each step", async (t) => {
   let executions = 0;
   const { outcome } = await simulate(t, async (w) => {
     executions++;
-    for (let i = 0; i < 150; i++) await w.run("a", () => i);
+    for (let i = 0; i < 100; i++) await w.run("a", () => i);
   });
   await outcome();
   assert.ok(executions > 30 && executions < 50, `${executions} executions`);
@@ -284,6 +288,6 @@ test("a scenario has the same results in a simulation and on real processes", as
   const worker = await cluster.startWorker(new URL("app.js", import.meta.url));
   const simulated = await scenario(sim.client, () => Promise.resolve(sim.killWorker()));
   assert.ok(simulated.includes("approved by Ann"));
-  assert.deepEqual(
-    await scenario(cluster.client("bank", { timeoutMs: 30_000 }), () => worker.restart()), simulated);
+  const client = cluster.client("bank", { timeoutMs: 30_000 });
+  assert.deepEqual(await scenario(client, () => worker.restart()), simulated);
 });

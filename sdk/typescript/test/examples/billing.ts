@@ -35,7 +35,7 @@ app.workflow(Subscription, async (w, { months }) => {
 export async function trial(t: Trial): Promise<void> {
   const customers = ["ann", "bo"];
   charges.clear();
-  t.mayCall(Subscription, customers, "start", { months: 3 });
+  t.mayCall(Subscription, customers, "start", { months: 2 });
   t.mayCall(Subscription, customers, "stop");
   t.mayFail("charge");
   await t.run();

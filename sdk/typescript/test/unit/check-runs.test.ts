@@ -19,10 +19,11 @@ function appOf(name: string, result: z.ZodType = z.object({ cents: z.int() })): 
   });
 }
 
-async function fileOf(t: TestContext, runs: unknown[]): Promise<string> {
+async function fileOf(t: TestContext, runs: unknown[], isUtf16 = false): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "troupe-"));
   t.after(() => rm(folder, { recursive: true }));
-  await writeFile(join(folder, "runs"), runs.map((run) => `${JSON.stringify(run)}\n`).join(""));
+  const text = runs.map((run) => `${JSON.stringify(run)}\r\n`).join("");
+  await writeFile(join(folder, "runs"), isUtf16 ? Buffer.from(`\ufeff${text}`, "utf16le") : text);
   return join(folder, "runs");
 }
 
@@ -37,11 +38,12 @@ test("live and released runs that the code no longer fits are listed", async (t)
   const [started] = await turns.run("Flow", "old", [item("call", "start")]);
   const path = await fileOf(t, [
     { ...head, key: "live", seed: "s", records },
+    { ...head, key: "resumed", seed: "s", records, version: 2, earlier_version: 1 },
     { ...head, key: "old", state: started?.state, state_version: 1 },
   ]);
   assert.deepEqual(await checkRuns(appOf("pay"), path), []);
   const renamed = await checkRuns(appOf("charge"), path);
-  assert.deepEqual(renamed.map(({ key, version }) => [key, version]), [["live", 1], ["old", 1]]);
+  assert.deepEqual(renamed.map(({ key }) => key), ["live", "resumed", "old"]);
   for (const { reason } of renamed) assert.match(reason, /\(effect pay\) is now effect charge/);
   const [unreadable] = await checkRuns(appOf("pay", z.object({ amount: z.int() })), path);
   assert.match(unreadable!.reason, /the result of step 1 .* cannot be read/);
@@ -49,8 +51,8 @@ test("live and released runs that the code no longer fits are listed", async (t)
 
 test("a run that cannot be checked is listed, and another file is an error", async (t) => {
   const runs = [{ app: "b" }, { type: "Gone" }, {}, { state: { journal: "{" } }];
-  const listed =
-    await checkRuns(appOf("pay"), await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run }))));
+  const path = await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run })), true);
+  const listed = await checkRuns(appOf("pay"), path);
   assert.deepEqual(listed.map(({ reason }) => /app b|no workflow|cannot be/.exec(reason)?.[0]),
     ["app b", "no workflow", "cannot be", "cannot be"]);
   await assert.rejects(checkRuns(appOf("pay"), await fileOf(t, [1])), /runs:1 is not a line/);

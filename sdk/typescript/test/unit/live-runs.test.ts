@@ -144,11 +144,14 @@ test("an undo action that uses a variable which is set later makes the run stuck
 
 test("an undo action may share names and objects with later results", async () => {
   const held = new Set<string>();
+  let settings: object | undefined;
+  const load = () => (settings ??= {}, settings);
   const { error } = await endOf(async (w) => {
     const order = { key: "o", payment: "" };
     const result = await w.run("a", () => (held.add("r7"), "r7"))
       .undo(({ result = "" }) => held.has(result) && held.delete(result));
-    order.payment = await w.run("b", () => result).undo(() => ({ order: order.key }));
+    order.payment = await w.run("b", () => result).undo(() => ({ order: order.key, ...load() }));
+    load();
     throw new Reject("no");
   });
   assert.deepEqual([error, held.size], ["no", 0]);

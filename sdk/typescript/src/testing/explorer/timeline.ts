@@ -56,7 +56,8 @@ function thrown(error: unknown): [string, string] {
 }
 
 function describeAction({ do: kind, type, key, name, timer, params, event }: SentAction): string {
-  if (type) return `${kind}s ${name}${argument(params)} ${kind === "send" ? "to" : "of"} ${type}/${key}`;
+  if (kind === "send") return `sends ${name}${argument(params)} to ${type}/${key}`;
+  if (kind === "request") return `requests ${name}${argument(params)} of ${type}/${key}`;
   if (timer) return `${kind === "set_timer" ? "sets" : "cancels"} the timer ${timer}`;
   return kind === "publish" ? `publishes${argument(event)}` : "destroys itself";
 }

@@ -2,7 +2,8 @@
 // waiting for real I/O or a real timer, and passes while they wait for the simulation or the test.
 
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
-import { setImmediate as immediate, setTimeout as sleep } from "node:timers/promises";
+import { performance } from "node:perf_hooks";
+import timers from "node:timers";
 import { locationIn } from "../../worker/location.js";
 import { shared } from "../patches.js";
 import type { Process } from "./world.js";
@@ -34,9 +35,15 @@ const NO_IO = new Set(["PROMISE", "TickObject", "Microtask", "Immediate", "troup
 /** A request on an open connection creates no resource of its own. */
 const OPEN_IO = /Socket|TLS|UDP|Req|Process|Http2/;
 
+// A test may replace these with fake timers later.
+const { setImmediate, setTimeout, clearTimeout } = timers;
 const storage = new AsyncLocalStorage<Activity | undefined>();
 /** The timers of all simulations in this process. */
 let polls = 0;
+
+export function immediate(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
 
 export function currentActivity(): Activity | undefined {
   const activity = storage.getStore();
@@ -143,17 +150,17 @@ export class Activities {
   }
 
   async #poll(): Promise<void> {
-    const ended = new AbortController();
-    this.#onEnd = () => ended.abort();
+    let timer: NodeJS.Timeout | undefined;
     polls++;
-    await sleep(POLL_MS, undefined, ended).catch(() => undefined);
+    await new Promise<void>((resolve) => (timer = setTimeout(this.#onEnd = resolve, POLL_MS)));
+    clearTimeout(timer);
     polls--;
     this.#onEnd = undefined;
     await immediate();
   }
 
-  #checkTimers({ label, timers }: Activity): void {
-    const live = [...timers].filter(([timer]) => timer.hasRef() && !timer._destroyed);
+  #checkTimers({ label, timers: own }: Activity): void {
+    const live = [...own].filter(([timer]) => timer.hasRef() && !timer._destroyed);
     const shortestMs = Math.min(...live.map(([timer]) => timer._idleTimeout ?? 0));
     if (live.length === 0 || shortestMs <= this.#limitMs) return;
     throw new Error(`${label} waits for a real timer of ${shortestMs} ms; replace it, and wait ` +

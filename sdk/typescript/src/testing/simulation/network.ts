@@ -36,9 +36,9 @@ function responseOf({ status, headers, body }: SimulatorEvent): Response {
 
 export function networkOf(world: World, seed: number): Network {
   let [randoms, keys] = [0, 0];
-  const fetch: Fetch = (url, { method, headers, body, signal }) => new Promise((resolve, reject) => {
+  const fetch: Fetch = (url, { signal, ...options }) => new Promise((resolve, reject) => {
     const wait = waits.getStore();
-    const request = { ...destinationOf(url), method, headers, body };
+    const request = { ...destinationOf(url), ...options };
     const cancel = world.request(world.current, request, (event) => {
       if (wait?.isOver) return;
       if (event.kind === "response") resolve(responseOf(event));

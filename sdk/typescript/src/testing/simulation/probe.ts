@@ -87,6 +87,7 @@ export class WorkerProbe extends Reader implements Probe {
 
   review(execution: Execution): boolean {
     const { run } = execution;
+    this.#process.world.activeMs = this.#process.world.nowMs;
     this.#observer?.run(execution);
     let check = this.#checks.get(execution);
     if (!check) this.#checks.set(execution, (check = new ReplayCheck(execution)));
@@ -133,8 +134,9 @@ export class WorkerProbe extends Reader implements Probe {
 
   #asActivity(label: string, body: () => unknown): unknown {
     const process = this.#process;
-    // The code that has killed or paused its own worker may have had more to run.
+    // The code that has killed its own worker may have had more to run.
     if (process.state === "ended") return never();
+    process.world.activeMs = process.world.nowMs;
     return this.#activities.run(label, process, body);
   }
 

@@ -28,7 +28,7 @@ export abstract class Reader {
 }
 
 const FRAME = /^ +at (?:.*?\(|async )?(.+):(\d+):(\d+)\)?$/m;
-const LOGS = /(\b(console|log|logger)\.\w+|\b(log|debug))\s*$/i;
+const LOGS = /(\b(console|log|logger)\.\w+|(?<!Math\.)\b(log|debug))\s*$/i;
 const FRAMES = 50;
 const LOG_CHARACTERS_MAX = 1000;
 
@@ -65,7 +65,8 @@ function noteRead(
 ): number | undefined {
   const scope = origin.getStore();
   if (!scope) return undefined;
-  const execution = "noteResource" in scope && driver.current instanceof Execution && driver.current;
+  const { current } = driver;
+  const execution = "noteResource" in scope && current instanceof Execution && current;
   const reader = execution && execution.run.code.probe;
   const activity = isDate && currentActivity();
   if (!(reader instanceof Reader) && !activity) return undefined;
@@ -118,7 +119,8 @@ export const watchReads = shared(() => {
     watch(performance, "now", "performance.now()"),
     watch(process.hrtime, "bigint", "process.hrtime.bigint()"),
     watch(process, "hrtime", "process.hrtime()"),
-    ...["randomUUID", "randomBytes", "randomInt", "randomFillSync"].map((one) => watch(crypto, one)),
+    ...["randomUUID", "randomBytes", "randomInt", "randomFillSync"]
+      .map((one) => watch(crypto, one)),
     ...["randomUUID", "getRandomValues"].map((one) => watch(crypto.webcrypto, one)),
   ];
   // For `import { randomUUID } from "node:crypto"`.

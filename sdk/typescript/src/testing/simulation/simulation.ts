@@ -27,7 +27,7 @@ export interface SimulationOptions {
   nodes?: number;
   /** The time at the start. Default: the beginning of 2030. */
   now?: Date;
-  /** The program. Default: the variable TROUPE_SIMULATOR, or `troupe-simulator` beside `trouped`. */
+  /** The program. Default: the variable TROUPE_SIMULATOR, or the one beside `trouped`. */
   simulator?: string;
   /** Gets the workers' log lines. By default they are only in `logs`. */
   logger?: Logger;
@@ -49,6 +49,8 @@ export interface Exploration {
 
 const OPTIONS = ["seed", "nodes", "now", "simulator", "logger", "ioTimeoutMs", "busyMsMax"];
 const WORKER_OPTIONS = ["concurrency", "maxBytes", "graceMs", "keepRuns"];
+const SETTLE_MS = 100;
+const SETTLE_ROUNDS = 10;
 const LEADER_WAIT_MS = 30_000;
 const LOG_LINES_MAX = 10_000;
 
@@ -145,8 +147,21 @@ export class Simulation {
     return [...this.#launches.keys()].filter(({ state }) => state !== "ended");
   }
 
-  /** Lets this much virtual time pass. */
-  async advance(ms: number): Promise<void> {
+  /**
+   * Lets this much virtual time pass. Unless `settle` is false, the work that is then due also
+   * ends, which takes a further 0.1 to 1 s.
+   */
+  async advance(ms: number, options: { settle?: boolean } = {}): Promise<void> {
+    checkOptions(options, ["settle"], "advance");
+    await this.#pass(ms);
+    for (let rounds = options.settle === false ? 0 : SETTLE_ROUNDS; rounds > 0; rounds--) {
+      const beganMs = this.world.nowMs;
+      await this.#pass(SETTLE_MS);
+      if (this.world.activeMs < beganMs) return;
+    }
+  }
+
+  async #pass(ms: number): Promise<void> {
     const deadline = this.world.timeMs + milliseconds(ms, "the time to advance");
     if (deadline >= TIME_MS_MAX) throw new RangeError("a simulation ends before the year 2200");
     const goal = { what: `${ms} ms to pass`, deadline };
@@ -156,7 +171,7 @@ export class Simulation {
   /** For a stub or mock: takes this much virtual time. */
   sleep(ms: number): Promise<void> {
     const { current, test } = this.world;
-    if (current === test) return this.advance(ms);
+    if (current === test) return this.#pass(ms);
     return sleepIn(current, ms === Infinity ? ms : milliseconds(ms, "a sleep"));
   }
 
@@ -217,7 +232,7 @@ export class Simulation {
     for (const endMs = this.world.nowMs + LEADER_WAIT_MS; this.world.nowMs < endMs;) {
       const { node } = await this.world.command<{ node: number }>({ do: "leader", app, shard });
       if (node !== 0) return node;
-      await this.advance(100);
+      await this.#pass(SETTLE_MS);
     }
     throw new Error(`found no leader of shard ${shard} of ${app} in ${LEADER_WAIT_MS} ms`);
   }
@@ -261,7 +276,7 @@ export class Simulation {
    */
   failStep(name: string, options: { error?: Error; times?: number } = {}): void {
     checkOptions(options, ["error", "times"], "failStep");
-    const { error = new Reject(`the test has failed the step ${name}`), times = Infinity } = options;
+    const { error = new Reject(`the test has failed ${name}`), times = Infinity } = options;
     if (!(times >= 0)) throw new RangeError(`times must be a number from 0, not ${times}`);
     this.faults.failures.set(name, { error, times });
   }
@@ -343,8 +358,9 @@ export class Simulation {
     });
     const [pending] = this.#activities.labels;
     const isStuck = status?.phase === "stuck";
+    const what = goal?.what ?? "a response";
     return new Error([
-      `the test waits for ${goal?.what ?? "a response"}, but ${isStuck ? "it cannot come" : reason}.`,
+      `the test waits for ${what}, but ${isStuck ? "it cannot come" : reason}.`,
       status && describeStatus(status),
       !this.workers.some(({ state }) => state === "running") && "No worker is running.",
       this.#downNodes.size > 0 && `These nodes are down: ${[...this.#downNodes].join(", ")}.`,

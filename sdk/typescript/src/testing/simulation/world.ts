@@ -2,11 +2,10 @@
 // woken waits again. Virtual time passes only when no task is left, and the test waits for it.
 
 import { AsyncResource } from "node:async_hooks";
-import { setImmediate } from "node:timers";
 import type { Goal } from "../../client/network.js";
 import { never } from "../../workflow/code.js";
 import { driver } from "../../workflow/live/driver.js";
-import { currentActivity, type Activities } from "./activities.js";
+import { currentActivity, immediate, type Activities } from "./activities.js";
 import type { HttpRequest, Line, Progress, Simulator, SimulatorEvent } from "./simulator.js";
 
 type Task = () => void;
@@ -76,6 +75,8 @@ export class World {
   nowMs: number;
   /** The time of day, which also jumps. */
   timeMs: number;
+  /** When a handler, an attempt or a workflow's function last ran. */
+  activeMs = 0;
   /** Work that the cluster cannot see, and that no jump may pass. */
   chores = 0;
   /** Lines of the timeline that the simulator does not have yet. */
@@ -243,7 +244,7 @@ export class World {
       const command = this.#command;
       this.#command = undefined;
       if (command) await command;
-      await new Promise(setImmediate);
+      await immediate();
       if (driver.isIdle && activities.isWorking) await activities.finish();
     } while (!driver.isIdle || this.#command);
   }

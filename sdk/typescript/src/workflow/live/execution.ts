@@ -128,7 +128,7 @@ export class Execution {
 
   constructor(readonly run: RunView, finder?: Finder) {
     this.#finder = finder;
-    if (!finder) this.#lateVariables = new LateVariables(run.code);
+    if (!finder) this.#lateVariables = new LateVariables(this);
     this.nowMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
     this.#scope = {
@@ -155,10 +155,9 @@ export class Execution {
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
-    const mistake = this.#isInSlice && !this.ending &&
-      this.#lateVariables?.afterSlice(this.steps, this.#isOver);
+    if (this.#isInSlice && !this.ending) this.#lateVariables?.afterSlice(this.#isOver);
     this.#isInSlice = false;
-    if (mistake) this.stick(mistake);
+    if (this.#lateVariables?.next()) return true;
     this.#abandonLosers();
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
@@ -278,7 +277,7 @@ export class Execution {
       : this.planEffect(name, first as Action, rest[0] ?? {});
     if (!this.#mayAct() || !step.entry) return;
     this.#undoing.add(step, plan);
-    if (plan.effect) this.#lateVariables?.addUndo(step, plan.effect.action);
+    if (plan.effect) this.#lateVariables?.addUndo(step, plan.effect);
   }
 
   /** With `stops`, adds to them how to stop waiting. */
