@@ -46,7 +46,7 @@ const TURN_CHARACTERS_MAX = 256 * 1024;
 const RESULT_BYTES_MAX = 12 * 1024 * 1024;
 const RESULT_VALUES_MAX = 900_000;
 
-function isThenable(value: unknown): value is PromiseLike<unknown> {
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
 }
 

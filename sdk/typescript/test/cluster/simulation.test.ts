@@ -147,6 +147,8 @@ test("an old worker keeps its runs beside a new version, until it stops", async 
   const other = sim.client.workflow(Flow, "other");
   for (const one of [run, other]) await one.start({});
   await sim.startWorker(appOf(body(2), 2));
+  await sim.client.workflow(Flow, "new").start({});
+  assert.equal((await sim.client.workflow(Flow, "new").status()).version, 2);
   await sim.advance(5000);
   assert.deepEqual(sim.workers.map(({ version }) => version), [1, 2]);
   await run.signal("go", {});
@@ -209,7 +211,7 @@ test("a function that a replay would not repeat fails the test with its line", a
     [async (w) => [await w.sleep(1), new Date().getDay() > 9], /calls new Date\(\)/],
     [async (w) => w.sleep(Math.random() < 2 ? 1 : 2), /calls Math.random\(\)/],
     [(w) => w.run(randomUUID(), () => 1), /calls randomUUID\(\)/],
-    [(w) => ((at) => w.run("a", () => at))(library()), /at is \d+, but.*A library calls Date/],
+    [(w) => ((at) => w.run("a", () => at))(library()), /at is \d+, but.*It reaches Date/],
     [(w) => w.sleep(++executions).then(), /step 1 \(sleep\) now has other arguments/],
     [async (w) => {
       const list: number[] = [];

@@ -67,7 +67,7 @@ export class Trial {
   static async start(app: App, simulator: Simulator, options: SimulationOptions): Promise<Trial> {
     const trial = new Trial(app, options.seed ?? 1);
     const observer = new Timeline({
-      add: (line) => void (trial.simulation.world.failure ?? trial.simulation.world.log.push(line)),
+      add: (line) => void trial.simulation.world.log.push(line),
       stored: (type, key, state) => trial.#checkInvariants(type, key, state),
     });
     const onEvent = (event: SimulatorEvent): void => trial.#perform(event);

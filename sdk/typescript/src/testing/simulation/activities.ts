@@ -5,6 +5,7 @@ import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 import { locationIn } from "../../worker/location.js";
+import { isThenable } from "../../worker/turn.js";
 import { shared } from "../patches.js";
 import type { Process } from "./world.js";
 
@@ -64,10 +65,6 @@ export const watchActivities = shared(() => {
   hook.enable();
   return [() => void hook.disable()];
 });
-
-export function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
-}
 
 /** Calls `done` when the body has returned or thrown, at once if it is synchronous. */
 export function observing(

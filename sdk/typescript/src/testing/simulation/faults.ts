@@ -1,8 +1,9 @@
 // What a test or a plan has asked to happen to steps and handlers, by their names.
 
-import type { Attempt } from "../../workflow/context.js";
+import type { UndoAttempt } from "../../workflow/context.js";
 
-export interface StubAttempt extends Attempt {
+/** `undoneKey` and `result` are only for an undo step. */
+export interface StubAttempt extends UndoAttempt<unknown> {
   /** The key of the workflow's run. */
   readonly run: string;
 }

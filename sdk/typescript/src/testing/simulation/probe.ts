@@ -13,7 +13,7 @@ import type { Execution, RunView } from "../../workflow/live/execution.js";
 import { copyAction } from "../../workflow/live/lost-changes.js";
 import type { Action, LiveStep } from "../../workflow/live/step.js";
 import { currentActivity, observing, type Activities } from "./activities.js";
-import type { Fault, Faults } from "./faults.js";
+import type { Fault, Faults, StubAttempt } from "./faults.js";
 import { Reader, type Read } from "./reads.js";
 import { ReplayCheck } from "./replay-check.js";
 import type { Process } from "./world.js";
@@ -76,7 +76,7 @@ export class WorkerProbe extends Reader implements Probe {
 
   noteRead({ run, isReplica }: Execution, read: Read | undefined): number {
     const { world } = this.#process;
-    if (read?.isDirect) {
+    if (read?.isMistake) {
       world.fail(new Nondeterminism(`${run.label} calls ${read.what} outside a step, so a replay ` +
         `would differ; use w.now or w.random(), or move it into w.run (${read.location})`));
     } else if (read) {
@@ -94,7 +94,7 @@ export class WorkerProbe extends Reader implements Probe {
     if (check.next()) return true;
     if (!check.difference) return false;
     const read = this.#libraryReads.get(run);
-    const cause = read ? `A library calls ${read.what} outside a step (${read.location}).`
+    const cause = read ? `It reaches ${read.what} outside a step (${read.location}).`
       : "Look for an action that changes the function's variables, and for a clock, random " +
         `number or shared variable outside a step (${run.code.location}).`;
     this.#process.world.fail(
@@ -148,8 +148,8 @@ export class WorkerProbe extends Reader implements Probe {
     const call = (remark: string): unknown => {
       const note = this.#observer?.handler(type, name, c, input);
       return observing(() => handler(c, input), (outcome) => {
-        this.#check(outcome);
         note?.(outcome, remark);
+        this.#check(outcome);
       });
     };
     const fault = c.item.kind !== "query" && this.#faults.takeForHandler(`${type.name}.${name}`);
@@ -165,9 +165,10 @@ export class WorkerProbe extends Reader implements Probe {
   #call(step: LiveStep, attempt: Attempt, action: Action, remark: string): unknown {
     const stub = this.#faults.stubs.get(step.plan.request.name);
     const { key: run } = step.execution.run;
-    return observing(() => (stub ? stub({ ...attempt, run }) : action(attempt)), (outcome) => {
-      this.#check(outcome);
+    const call = (): unknown => (stub ? stub({ ...attempt, run } as StubAttempt) : action(attempt));
+    return observing(call, (outcome) => {
       this.#observer?.attempt(step, outcome, remark);
+      this.#check(outcome);
     });
   }
 

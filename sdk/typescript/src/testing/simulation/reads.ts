@@ -4,7 +4,6 @@
 import crypto from "node:crypto";
 import { readFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { locationIn, OWN_FOLDER } from "../../worker/location.js";
 import { origin } from "../../worker/rejections.js";
@@ -17,8 +16,8 @@ export interface Read {
   /** Such as "Date.now()". */
   what: string;
   location: string | undefined;
-  /** Otherwise a library has made it, perhaps only for its log. */
-  isDirect: boolean;
+  /** Otherwise it may be harmless, as in a logging library, and only a replay can tell. */
+  isMistake: boolean;
 }
 
 /** The probe of a workflow in a simulation. */
@@ -41,13 +40,13 @@ function stackAbove(callee: (...args: never[]) => unknown, frames: number): stri
   return holder.stack;
 }
 
-/** Whether that place is among the arguments of a call that logs. */
-function isLogged(file: string, line: number, column: number): boolean {
+/** Whether that place is among the arguments of a call that logs. Undefined without the file. */
+function isLogged(file: string, line: number, column: number): boolean | undefined {
   let lines: string[];
   try {
     lines = readFileSync(file.startsWith("file:") ? fileURLToPath(file) : file, "utf8").split("\n");
   } catch {
-    return false;
+    return undefined;
   }
   const before = [...lines.slice(0, line - 1), lines[line - 1]?.slice(0, column - 1)].join("\n")
     .slice(-LOG_CHARACTERS_MAX).replace(/"[^"\n]*"|'[^'\n]*'/g, "");
@@ -77,12 +76,11 @@ function noteRead(
   if (!execution || !(reader instanceof Reader)) {
     return activity ? activity.process.world.timeMs : undefined;
   }
-  const isDirect = locationIn(frame) !== undefined;
+  const logs = locationIn(frame) ? isLogged(file, Number(line), Number(column)) : undefined;
   // A schema may have a default that is not constant.
-  const isAllowed = file.startsWith(`${OWN_FOLDER}`) || stack.includes(`${OWN_FOLDER}values`) ||
-    (isDirect && isLogged(file, Number(line), Number(column)));
-  const location = isDirect ? `${basename(file)}:${line}` : locationIn(stack);
-  return reader.noteRead(execution, isAllowed ? undefined : { what, location, isDirect });
+  const isOwn = file.startsWith(`${OWN_FOLDER}`) || stack.includes(`${OWN_FOLDER}values`);
+  const read = { what, location: locationIn(stack), isMistake: logs === false };
+  return reader.noteRead(execution, isOwn || logs ? undefined : read);
 }
 
 function watch(owner: object, name: string, what = `${name}()`): Undo {

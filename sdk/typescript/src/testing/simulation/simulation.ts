@@ -128,7 +128,7 @@ export class Simulation {
       const command = { do: "start", protocol: 1, seed, nodes, time_ms: now?.getTime() };
       const [start] = await Promise.all([simulator.ask<Progress>(command), loadInspector()]);
       made = new Simulation(app, simulator, start, options, within);
-      await made.startWorker(app, { keepRuns: within !== undefined });
+      await made.#register(app, { keepRuns: within !== undefined });
       return made;
     } catch (error) {
       await made?.close();
@@ -195,16 +195,18 @@ export class Simulation {
   /** Starts another worker, by default of the app that was started last. */
   async startWorker(app?: App, options: SimulatedWorkerOptions = {}): Promise<SimulatedWorker> {
     checkOptions(options, WORKER_OPTIONS, "startWorker");
-    const worker = this.#launch(app ?? this.#app, options);
-    const goal = { what: "a worker to register", deadline: Infinity };
-    await this.world.wait({ goal }, () => worker.started);
+    const worker = await this.#register(app ?? this.#app, options);
+    // Its first request for work activates a new version.
+    await this.#pass(SETTLE_MS);
     if (app?.name === this.#app.name) this.#app = app;
     return worker;
   }
 
   /** @internal The same without waiting. */
   launch(app: App, options: SimulatedWorkerOptions): void {
-    this.#launch(app, options).started.catch((error: unknown) => this.world.fail(error));
+    this.#launch(app, options).started.catch((error: unknown) => {
+      if (!(error instanceof TroupeError && error.code === "superseded")) this.world.fail(error);
+    });
   }
 
   /**
@@ -317,6 +319,13 @@ export class Simulation {
 
   get #connection(): { endpoints: string[]; token: string } {
     return { endpoints: this.#endpoints, token: "" };
+  }
+
+  async #register(app: App, options: SimulatedWorkerOptions): Promise<SimulatedWorker> {
+    const worker = this.#launch(app, options);
+    const goal = { what: "a worker to register", deadline: Infinity };
+    await this.world.wait({ goal }, () => worker.started);
+    return worker;
   }
 
   #launch(app: App, options: SimulatedWorkerOptions): SimulatedWorker {

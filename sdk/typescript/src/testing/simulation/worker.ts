@@ -77,7 +77,7 @@ export class SimulatedWorker {
     world.chores++;
     this.started = new Promise<void>((resolve, reject) => {
       this.#onStarted = resolve;
-      world.detached(() => Worker.start(program, options, platformOf(process)).then((worker) => {
+      void world.detached(() => Worker.start(program, options, platformOf(process)).then((worker) => {
         this.#worker = worker;
         resolve();
         return worker.stopped.catch((error: unknown) => world.fail(error));

@@ -74,7 +74,7 @@ export class Uses {
         const own = Object.getOwnPropertyDescriptor(value, name);
         // A method may read all of it.
         if (!own && name in (value as object)) break;
-        [value, reached] = [own?.value, `${reached}.${name}`];
+        [value, reached] = [own?.value as unknown, `${reached}.${name}`];
       }
       if (typeof value !== "function") {
         all.set(reached, see(value));
