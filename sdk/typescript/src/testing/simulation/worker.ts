@@ -77,7 +77,8 @@ export class SimulatedWorker {
     world.chores++;
     this.started = new Promise<void>((resolve, reject) => {
       this.#onStarted = resolve;
-      void world.detached(() => Worker.start(program, options, platformOf(process)).then((worker) => {
+      const platform = platformOf(process);
+      void world.detached(() => Worker.start(program, options, platform).then((worker) => {
         this.#worker = worker;
         resolve();
         return worker.stopped.catch((error: unknown) => world.fail(error));
