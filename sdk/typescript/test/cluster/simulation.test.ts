@@ -246,7 +246,7 @@ test("a long run is not begun again for each step", async (t) => {
     for (let i = 0; i < 100; i++) await w.run("a", () => i);
   });
   await outcome();
-  assert.ok(executions > 30 && executions < 50, `${executions} executions`);
+  assert.ok(executions > 10 && executions < 30, `${executions} executions`);
 });
 
 test("a missing simulator is reported, and a forgotten close keeps no process alive", async () => {

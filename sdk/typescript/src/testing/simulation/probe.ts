@@ -59,6 +59,7 @@ export class WorkerProbe extends Reader implements Probe {
   readonly #faults: Faults;
   readonly #observer: Observer | undefined;
   readonly #checks = new WeakMap<Execution, ReplayCheck>();
+  readonly #comparisons = new Map<string, number>();
   readonly #libraryReads = new WeakMap<RunView, Read>();
 
   constructor(process: Process, activities: Activities, faults: Faults, observer?: Observer) {
@@ -89,8 +90,8 @@ export class WorkerProbe extends Reader implements Probe {
     const { run } = execution;
     this.#process.world.activeMs = this.#process.world.nowMs;
     this.#observer?.run(execution);
-    let check = this.#checks.get(execution);
-    if (!check) this.#checks.set(execution, (check = new ReplayCheck(execution)));
+    const check = this.#checks.get(execution) ?? new ReplayCheck(execution, this.#comparisons);
+    this.#checks.set(execution, check);
     if (check.next()) return true;
     if (!check.difference) return false;
     const read = this.#libraryReads.get(run);

@@ -11,8 +11,10 @@ import type { Action } from "../../workflow/live/step.js";
 import { isData } from "../../workflow/live/uses.js";
 
 /** Up to here, every replay begins again. Later, one does whenever the run has grown by 25%. */
-const DELIVERIES_REPLAYED = 30;
+const DELIVERIES_REPLAYED = 8;
 const GROWTH = 1.25;
+/** Reading variables is slow, so a worker compares this many actions with one source text. */
+const COMPARISONS_MAX = 100;
 /** For one action. */
 const VALUES_MAX = 2000;
 
@@ -74,6 +76,7 @@ export class ReplayCheck {
   /** Set if the replay differs. */
   difference: string | undefined;
   readonly #live: Execution;
+  readonly #comparisons: Map<string, number>;
   /** The replay's actions that were not compared yet, by their index. */
   readonly #actions = new Map<number, { name: string; action: Action }>();
   #replay: Execution | undefined;
@@ -82,8 +85,10 @@ export class ReplayCheck {
   #comparedDeliveries = -1;
   #beginsAgainAt = 0;
 
-  constructor(live: Execution) {
+  /** `comparisons` counts those of actions, by their source text. */
+  constructor(live: Execution, comparisons: Map<string, number>) {
     this.#live = live;
+    this.#comparisons = comparisons;
   }
 
   /** Begins a slice of the replay, or returns false if the run has been compared. */
@@ -118,7 +123,10 @@ export class ReplayCheck {
     }
     for (const [index, { name, action }] of this.#actions) {
       const own = live.openEffects.get(index)?.action;
-      const difference = own && differenceOf(own, action);
+      const count = this.#comparisons.get(sourceOf(action)) ?? 0;
+      if (!own || count === COMPARISONS_MAX) continue;
+      this.#comparisons.set(sourceOf(action), count + 1);
+      const difference = differenceOf(own, action);
       if (difference) return `for the step ${name}, ${difference}`;
     }
     return undefined;
