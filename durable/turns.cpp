@@ -29,18 +29,27 @@ void fields(auto& f, codec::is<wanted_run> auto& m) {
   f("absent", m.absent);
 }
 
+void fields(auto& f, codec::is<wanted_journal> auto& m) {
+  f("run", m.run);
+  f("from", m.from, codec::as::binary{});
+}
+
 void fields(auto& f, codec::is<turn_search> auto& m) {
   f("wanted", m.wanted, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
   f("query", m.query, codec::as::optional{codec::as::tuple{5}});
   f("list_from", m.list_from, codec::as::optional{codec::as::binary{}});
-  if (!final_part(f, m.bytes_max != 0 || m.is_for_runs())) return;
+  if (!final_part(f, m.bytes_max != 0 || m.is_for_runs() || m.journal)) return;
   f("bytes_max", m.bytes_max);
-  if (!final_part(f, m.is_for_runs())) {
+  if (!final_part(f, m.is_for_runs() || m.journal)) {
     return f.require(m.bytes_max != 0, "bytes_max: must be left out if it is 0");
   }
   f("runs", m.runs, codec::as::list{read_turns_max, "run", codec::as::tuple{3}});
   f("queue", m.queue, codec::as::optional{codec::as::at_most{UINT64_MAX - 1}});
-  f.require(m.is_for_runs(), "runs: must be left out if there are none");
+  if (!final_part(f, m.journal.has_value())) {
+    return f.require(m.is_for_runs(), "runs: must be left out if there are none");
+  }
+  f("journal", m.journal, codec::as::optional{codec::as::tuple{3}});
+  f.require(m.journal.has_value(), "journal: must be left out if there is none");
 }
 
 void fields(auto& f, codec::is<held_work> auto& m) {

@@ -143,7 +143,12 @@ struct wanted_run {
   std::string absent{};  ///< the turn is for any worker if this one owns the run
 };
 
-/// The contents of a turns_query. It asks for one of four things.
+struct wanted_journal {
+  actor_address run{};
+  std::string from{};  ///< journal_page::next; empty for the first page
+};
+
+/// The contents of a turns_query. It asks for one of five things.
 struct turn_search {
   std::vector<wanted_turn> wanted{};
   std::optional<actor_query> query{};      ///< a turn for this query
@@ -151,6 +156,8 @@ struct turn_search {
   std::uint32_t bytes_max = 0;             ///< 0, or where the wanted turns end
   std::vector<wanted_run> runs{};
   std::optional<run_queue> queue{};  ///< `list_from` is for the runs in it
+  /// Also in a C++ app. The reply is a journal_page; see shard/handlers/journal_pages.hpp.
+  std::optional<wanted_journal> journal{};
 
   [[nodiscard]] bool is_for_runs() const { return queue || !runs.empty(); }
 };

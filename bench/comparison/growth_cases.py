@@ -26,6 +26,7 @@ NOT_TIMED = {
     r"troupectl (actor (pause|resume|purge|delete|cancel-timer)|app (paused|resume|cancel-effect))":
         "needs an actor with waiting work",
     r"POST .*-runs$": "acts on one bounded page of a list of actors",
+    r"GET .*/journal$": "reads one bounded page of one run",
     r"troupectl workflow ": "timed as troupectl actor list and actor call",
     r"troupectl node can-stop": "timed as its route",
     r"troupectl app workers": "timed as troupectl app list",

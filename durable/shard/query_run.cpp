@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "durable/shard/handlers/journal_pages.hpp"
 #include "durable/shard/handlers/turn_reads.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channel_check.hpp"
@@ -28,8 +29,12 @@ class query_run {
   query_run(const run_scope& scope, const schema& active) : scope_(scope), active_(active) {}
 
   reply operator()(const turns_query& query) const {
-    if (!scope_.mode.has_workers) return reply::refused("the app has no workers");
     const auto search = decode_turns<turn_search>(query.search);
+    if (search && search->journal) {
+      const auto page = read_journal_page(scope_, *search->journal);
+      return page ? reply::ok(encode_journal_page(*page)) : failed_reply(page.error());
+    }
+    if (!scope_.mode.has_workers) return reply::refused("the app has no workers");
     if (!search) return failed_reply(search.error());
     if (search->query && scope_.shard.status.schema_version == 0) {
       return failed_reply(error_code::no_leader, "no worker has stored the app's schema yet");

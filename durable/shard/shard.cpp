@@ -292,7 +292,7 @@ bool shard::query_may_scan(std::string_view request) const {
   if (what == operation::read_turns) {
     const auto sent = decode_query(request);
     const auto search = decode_turns<turn_search>(sent ? std::get<turns_query>(*sent).search : "");
-    return search && search->list_from;
+    return search && (search->list_from || search->journal);
   }
   return what == operation::list_actors || what == operation::inspect ||
          what == operation::list_dead_letters || what == operation::list_channels ||

@@ -314,16 +314,22 @@ void append_run(std::string& out, const schema& active, const turn& read, fideli
     add.text("traceparent", parent);
   }
   if (page->has_more) add.json("more", "true");
-  add.json("records", "[");
-  record_writer writer(out, active, read.basis.actor.type, detail);
-  for (codec::field_reader in(page->records); in.bytes_left() > 0;) {
+  append_records(out, active, read.basis.actor.type, page->records, detail);
+  out += '}';
+}
+
+void append_records(std::string& out, const schema& active, std::string_view type,
+                    std::string_view records, fidelity detail) {
+  out += R"(,"records":[)";
+  record_writer writer(out, active, type, detail);
+  for (codec::field_reader in(records); in.bytes_left() > 0;) {
     const auto number = in.integer("number");
     const auto record = read_record(in);
     if (!in.ok()) throw bad_member{{error_code::invalid_argument, in.error().what, {}}};
     if (out.back() != '[') out += ',';
     writer.write(number, record);
   }
-  out += "]}";
+  out += ']';
 }
 
 }  // namespace troupe::durable

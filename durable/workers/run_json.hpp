@@ -21,5 +21,8 @@ read_records read_append(const json_object& finished, const schema& active, std:
                          fidelity detail);
 /// Appends the members `timeout_ms` and `run` to an open object. Throws bad_member.
 void append_run(std::string& out, const schema& active, const turn& read, fidelity detail);
+/// Appends the member `records`, from run_page::records. Throws bad_member.
+void append_records(std::string& out, const schema& active, std::string_view type,
+                    std::string_view records, fidelity detail);
 
 }  // namespace troupe::durable

@@ -3,10 +3,10 @@
 #include <array>
 #include <utility>
 
-#include "codec/big_endian.hpp"
 #include "codec/fields.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/workflow/journal.hpp"
+#include "durable/workflow/journal_rows.hpp"
 
 namespace troupe::durable {
 
@@ -70,23 +70,11 @@ void fields(auto& f, codec::is<journal_totals> auto& m) {
 
 namespace {
 
-constexpr std::string_view journal_table = "troupe_journal";
-/// Has the results that do not fit into a C++ run, by step number in decimal.
-constexpr std::string_view spilled_table = "troupe_results";
-constexpr char segment_row = 'r';
-constexpr char step_row = 's';
-
 /// Each command rewrites the field, so it holds only this much of the records and steps.
 constexpr std::size_t tail_bytes_max = 2048;
 constexpr std::size_t unwritten_steps_max = 16;
 /// A little less than the smallest pair of a step and its result.
 constexpr std::size_t step_bytes_typical = 32;
-
-std::string journal_row_key(char kind, std::uint32_t number) {
-  std::string key(1 + sizeof(number), kind);
-  codec::store_big_endian(number, key.data() + 1);
-  return key;
-}
 
 /// What follows the format in all of them.
 void common_header_fields(auto& f, auto& header) {

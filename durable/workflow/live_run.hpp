@@ -67,6 +67,9 @@ struct live_header {
   step_set unanswered{};  ///< delivered, and no step has started since
 };
 
+/// Appends a record to run_page::records. In live_turns.cpp.
+void add_to_page(std::string& records, std::uint32_t number, run_record record);
+
 class live_run final : public run_engine {
  public:
   /// The arguments must outlive it.
@@ -76,6 +79,7 @@ class live_run final : public run_engine {
   encoded_outcome handle(const work_item& item, std::uint64_t input_hash);
   /// Whether the item was a request that gets its response when the run ends.
   [[nodiscard]] bool responds_later() const { return responds_later_; }
+  [[nodiscard]] std::uint32_t earlier_version() const { return live_.earlier_version; }
 
   // In live_turns.cpp.
   struct next_turn {

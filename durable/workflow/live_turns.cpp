@@ -58,6 +58,13 @@ std::optional<std::string_view> why_stuck(std::string_view records) {
 
 // ---- turns -------------------------------------------------------------------------------------
 
+void add_to_page(std::string& records, std::uint32_t number, run_record record) {
+  if (record.kind == record_kind::step) record.value = {};
+  codec::field_writer numbered;
+  numbered.integer(number);
+  records += std::move(numbered).take() + encode_record(record);
+}
+
 std::uint64_t live_run::check_of(const journal_position& position) {
   return codec::checksum64(journal_.segment(position.end.segment).substr(0, position.end.offset),
                            std::to_string(position.records));
@@ -81,7 +88,7 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
     const auto records = journal_.segment(index);
     codec::field_reader in(records.substr(index == at.end.segment ? at.end.offset : 0));
     while (in.bytes_left() > 0) {
-      auto record = read_record(in);
+      const auto record = read_record(in);
       if (!in.ok()) fail_as_damaged(in.error().what);
       const bool is_own = is_for_owner && at.records >= live_.records_before_owner &&
                           record.has(record_flag::by_worker);
@@ -92,10 +99,7 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
       if (page.has_more) break;
       at = {at.records + 1, {index, static_cast<std::uint32_t>(records.size() - in.bytes_left())}};
       if (!is_sent) continue;
-      if (record.kind == record_kind::step) record.value = {};
-      codec::field_writer number;
-      number.integer(at.records);
-      page.records += std::move(number).take() + encode_record(record);
+      add_to_page(page.records, at.records, record);
       ++count;
     }
   }

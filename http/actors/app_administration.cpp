@@ -8,6 +8,7 @@
 #include "http/actors/across_shards.hpp"
 #include "http/actors/app_operations.hpp"
 #include "http/actors/app_status.hpp"
+#include "http/actors/run_export.hpp"
 #include "http/actors/run_operations.hpp"
 
 namespace troupe::http {
@@ -250,6 +251,7 @@ void add_app_routes(router& routes, const app_source& apps) {
   add("GET", "dead-letters", list_dead_letters);
   add("GET", "paused", list_paused);
   add("GET", "versions", list_app_versions);
+  add("GET", "journal", export_journal);
   add("POST", "activate", activate_app_version);
   add("POST", "resume", resume_app);
   add("POST", "cancel-effect", cancel_effect);

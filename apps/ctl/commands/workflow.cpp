@@ -1,10 +1,11 @@
-// troupectl workflow: lists, counts, shows, starts, signals and repairs the runs of workflows.
+// troupectl workflow: lists, counts, shows, exports, starts, signals and repairs runs of workflows.
 #include <algorithm>
 #include <iostream>
 #include <map>
 #include <tuple>
 
 #include "apps/ctl/actor_values.hpp"
+#include "apps/ctl/run_export.hpp"
 #include "apps/ctl/run_selection.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
@@ -385,7 +386,7 @@ void add_workflow_commands(CLI::App& app, command& selected) {
       app.add_subcommand("workflow", "inspect and control workflow runs")->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, decltype(&show_run) run) {
     const auto [added, given] = add_command(*workflow, name, help, selected, run);
-    add_address_arguments(*added, *given, run != list_runs && run != count_runs);
+    add_address_arguments(*added, *given, run == show_run || run == command_run || run == operate);
     given->name = name;
     if (run == command_run) add_idempotency_option(*added, *given);
     if (run != command_run && run != show_run) {
@@ -404,6 +405,10 @@ void add_workflow_commands(CLI::App& app, command& selected) {
       add_command(*workflow, "versions", "show the unfinished runs of each version", selected,
                   list_run_versions);
   versions->add_option("app", of_app->app, "name of the app")->required();
+
+  const auto [dump, dumped] =
+      add("export", "print the journals of unfinished runs, one line of JSON each", export_runs);
+  add_list_options(*dump, *dumped);
 
   add("show", "show a run's status and steps", show_run);
   const auto [start, started] = add("start", "start a run", command_run);

@@ -1,0 +1,138 @@
+#include "apps/ctl/run_export.hpp"
+
+#include <iostream>
+#include <unordered_set>
+#include <utility>
+
+#include "apps/ctl/actor_values.hpp"
+#include "apps/ctl/shown_text.hpp"
+#include "http/wire/text_forms.hpp"
+
+namespace troupe::apps {
+namespace {
+
+/// For a run that restarts between two pages.
+constexpr int export_attempts_max = 10;
+
+/// Removes the member `next`, with which a page starts unless it is the last, and returns it.
+std::string take_next_page(std::string& page) {
+  constexpr std::string_view start = R"({"next":")";
+  if (!page.starts_with(start)) return {};
+  const auto end = std::min(page.find('"', start.size()), page.size());
+  auto next = page.substr(start.size(), end - start.size());
+  page.replace(0, end + 2, "{");
+  return next;
+}
+
+/// Such text survives a shell that re-encodes what it redirects, as PowerShell does.
+std::string json_in_ascii(std::string_view json) {
+  std::string out;
+  out.reserve(json.size());
+  const auto escape = [&](std::uint32_t unit) {
+    out += "\\u";
+    for (const auto shift : {12U, 8U, 4U, 0U}) out += "0123456789abcdef"[(unit >> shift) & 15U];
+  };
+  for (std::size_t at = 0; at < json.size();) {
+    std::uint32_t code = static_cast<unsigned char>(json[at++]);
+    if (code < 0x7f) {
+      out += static_cast<char>(code);
+      continue;
+    }
+    auto more = code >= 0xf0 ? 3U : code >= 0xe0 ? 2U : code >= 0xc0 ? 1U : 0U;
+    if (more > 0) code &= 0x3fU >> more;
+    for (; more > 0 && at < json.size(); --more) {
+      code = (code << 6U) | (static_cast<unsigned char>(json[at++]) & 0x3fU);
+    }
+    if (code > 0xffff) escape(0xd800 + ((code - 0x10000) >> 10U));
+    escape(code > 0xffff ? 0xdc00 + (code & 0x3ffU) : code);
+  }
+  return out;
+}
+
+/// Joins the pages of a run.
+raft::expected<std::string, failure> read_whole_run(session& s, const std::string& target) {
+  std::string line;
+  std::size_t list_at = 0;
+  std::string from;
+  do {
+    const auto page_target = from.empty() ? target : target + "&from=" + http::percent_encode(from);
+    auto received = s.client.send({"GET", page_target, {}, {}, true});
+    if (!received) return raft::unexpected<failure>(received.error());
+    auto& page = received->body;
+    from = take_next_page(page);
+    if (!page.starts_with(line.empty() ? R"({"app":)" : R"({")") || !page.ends_with('}')) {
+      return raft::unexpected<failure>(
+          {exit_refused, "the response to " + target + " is no journal; is this a Troupe node?"});
+    }
+    if (line.empty()) {
+      line = std::move(page);
+      // The texts before them are strings, in which a quote is escaped.
+      list_at = std::min(line.find(R"(,"records":[)"), line.find(R"(,"rows":[)"));
+    } else if (page.starts_with(R"({"unreadable":)")) {
+      return line.substr(0, list_at) + ',' + page.substr(1);
+    } else if (!page.ends_with("[]}")) {
+      line.resize(line.size() - 2);
+      line.append(line.back() == '[' ? "" : ",").append(page, page.find('[') + 1);
+    }
+  } while (!from.empty());
+  return line;
+}
+
+/// Whether the run was printed. It may have ended or been deleted since it was listed.
+raft::expected<bool, failure> export_run(session& s, const actor_arguments& run) {
+  const auto target = "/admin/v1/apps/" + http::percent_encode(run.app) +
+                      "/journal?type=" + http::percent_encode(run.type) +
+                      "&key=" + http::percent_encode(run.key);
+  auto line = read_whole_run(s, target);
+  for (int attempt = 1; attempt < export_attempts_max; ++attempt) {
+    if (line || line.error().message.find("has been replaced") == std::string::npos) break;
+    line = read_whole_run(s, target);
+  }
+  if (line) {
+    const auto phase = std::string_view(*line).substr(line->find(R"(,"phase":")") + 1);
+    if (!phase.starts_with(R"("phase":"running")") && !phase.starts_with(R"("phase":"stuck")")) {
+      return false;
+    }
+    std::cout << json_in_ascii(*line) << '\n';
+    return true;
+  }
+  auto why = std::move(line).error();
+  if (why.code == "not_found" && why.message.ends_with("does not exist")) return false;
+  if (why.code == "not_found") why.message = "the node has an earlier release; upgrade every node";
+  why.message = "cannot export " + printable(run.type + '/' + run.key) + ": " + why.message;
+  return raft::unexpected<failure>(std::move(why));
+}
+
+}  // namespace
+
+outcome export_runs(session& s, const run_arguments& given) {
+  const auto types = find_workflows(s, given);
+  if (!types) return raft::unexpected<failure>(types.error());
+  actor_arguments run = given;
+  auto left = given.limit;
+  for (const auto& type : *types) {
+    run.type = type;
+    std::unordered_set<std::string> exported;
+    // The index spares a walk through all finished runs. Stuck ones are listed twice, so that a run
+    // that is resumed or gets stuck meanwhile is not missed.
+    for (const std::string phase : {"stuck", "running", "stuck"}) {
+      const auto target = [&] {
+        return run.type_target() + "?limit=1000&where.phase=" + phase + given.filter_query();
+      };
+      outcome each;
+      const auto listed = visit_run_pages(s, "GET", target, [&](const nlohmann::json& page) {
+        for (const auto& key : page.at("keys")) {
+          if (!exported.insert(run.key = key.get<std::string>()).second) continue;
+          const auto is_printed = export_run(s, run);
+          if (!is_printed) each = raft::unexpected<failure>(is_printed.error());
+          if (!is_printed || (*is_printed && --left == 0) || !std::cout.good()) return false;
+        }
+        return true;
+      });
+      if (!listed || !each || left == 0 || !std::cout.good()) return listed ? each : listed;
+    }
+  }
+  return {};
+}
+
+}  // namespace troupe::apps

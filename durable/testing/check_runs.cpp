@@ -1,0 +1,137 @@
+#include "troupe/check_runs.hpp"
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <system_error>
+#include <utility>
+
+#include "codec/base64.hpp"
+#include "durable/api/define_actor.hpp"
+#include "durable/testing/detached_backend.hpp"
+#include "durable/trace_link.hpp"
+#include "durable/workflow/journal.hpp"
+#include "durable/workflow/run_handlers.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// Reads lines of JSON in UTF-8 or UTF-16, with or without a byte order mark.
+class export_reader {
+ public:
+  explicit export_reader(const std::string& path) : in_(path, std::ios::binary) {
+    if (!in_ || std::filesystem::is_directory(path)) {
+      throw testing::failure(path + ": " + std::generic_category().message(in_ ? EISDIR : errno));
+    }
+    // A pipe cannot seek, so it decides byte by byte. A line starts with a brace or a blank.
+    const auto first = in_.peek();
+    is_big_endian_ = first == 0xfe || first == 0;
+    is_wide_ = is_big_endian_ || first == 0xff;
+    if (first == 0xef || first == 0xfe || first == 0xff) in_.ignore(is_wide_ ? 2 : 3);
+  }
+
+  bool read(std::string& line) {
+    if (!is_wide_) return static_cast<bool>(std::getline(in_, line));
+    line.clear();
+    for (auto first = in_.get(); in_; first = in_.get()) {
+      const auto second = in_.get() & 0xff;
+      const auto unit = is_big_endian_ ? (first << 8) | second : (second << 8) | first;
+      if (unit == '\n') return true;
+      if (unit < 0x80) {
+        line += static_cast<char>(unit);
+      } else {
+        // In JSON it can only be part of a string.
+        line += "\\u" + hex_of_number(static_cast<std::uint64_t>(unit)).substr(12);
+      }
+    }
+    return !line.empty();
+  }
+
+ private:
+  std::ifstream in_;
+  bool is_wide_ = false;
+  bool is_big_endian_ = false;
+};
+
+std::string bytes_in(const nlohmann::json& object, const char* member) {
+  auto bytes = codec::from_base64(object.at(member).get_ref<const std::string&>());
+  if (!bytes) fail_as_damaged(std::string(member) + ": is not Base64");
+  return *std::move(bytes);
+}
+
+/// Runs the function once, and returns the run's state afterwards.
+run_state replayed(const app_definition& app, const actor_definition& type,
+                   const nlohmann::json& exported) {
+  copied_tables tables;
+  for (const auto& row : exported.at("rows")) {
+    tables[row.at("table").get<std::string>()][bytes_in(row, "key")] = bytes_in(row, "value");
+  }
+  detached_backend backend(app.schema, exported.at("key").get<std::string>(), std::move(tables));
+  auto state = decode_or_fail<run_state>("the run", bytes_in(exported, "stored"));
+  if (run_phase::is_final(state.phase)) return state;
+  // The timer replays a run that awaits nothing. The waiting signals are not in the export.
+  journal recorded(state.journal.view(), &backend);
+  recorded.header().awaited.clear();
+  recorded.header().waiting.clear();
+  auto field = recorded.save();
+  state.journal = raft::bytes(std::move(field));
+  const auto& handler = *type.find_handler(state.phase == run_phase::stuck ? "resume" : wake_name);
+  const auto message = state.phase == run_phase::stuck ? encoded_defaults : encoded_nothing;
+  const auto ran =
+      run_handler(app, type, handler, backend, {.state = encode_value(state), .message = message});
+  if (!ran) throw handler_failure(ran.error().code, ran.error().message);
+  return decode_or_fail<run_state>("the run", ran->state);
+}
+
+/// Nullopt if the run fits the code.
+std::optional<std::string> why_stuck(const app_definition& app, const nlohmann::json& exported) {
+  const auto name = exported.at("app").get<std::string>();
+  if (name != app.name) return "it belongs to the app " + name + ", not to " + app.name;
+  const auto type_name = exported.at("type").get<std::string>();
+  const auto* const type = app.find_actor(type_name);
+  if (type == nullptr || !type->is_workflow) return "the app has no workflow " + type_name;
+  if (exported.contains("unreadable")) return exported.at("unreadable").get<std::string>();
+  if (!exported.contains("stored")) return "it is a run of a worker; check it with that SDK";
+  if (exported.contains("next")) {
+    return "the file has only the first page of its journal; use troupectl workflow export";
+  }
+  try {
+    auto after = replayed(app, *type, exported);
+    return after.phase == run_phase::stuck ? std::optional(std::move(after.error)) : std::nullopt;
+  } catch (const handler_failure& e) {
+    return e.what();
+  }
+}
+
+}  // namespace
+}  // namespace troupe::durable
+
+namespace troupe::testing {
+
+std::vector<stuck_run> check_runs(const app& tested, const std::string& path) {
+  const auto defined = tested.definition();
+  if (!defined) throw failure(defined.error().message);
+  std::vector<stuck_run> found;
+  durable::export_reader file(path);
+  std::string line;
+  for (std::size_t number = 1; file.read(line); ++number) {
+    if (line.find_first_not_of(" \t\r") == std::string::npos) continue;
+    try {
+      const auto run = nlohmann::json::parse(line);
+      if (auto reason = durable::why_stuck(**defined, run)) {
+        found.push_back({run.at("type").get<std::string>(), run.at("key").get<std::string>(),
+                         run.at("version").get<std::uint32_t>(), *std::move(reason)});
+      }
+    } catch (const nlohmann::json::exception& e) {
+      const bool is_wide = line.find('\0') != std::string::npos;
+      throw failure(path + ", line " + std::to_string(number) +
+                    ": not a run from troupectl workflow export: " +
+                    (is_wide ? "use UTF-8, or UTF-16 with a byte order mark"
+                             : std::string(e.what()).substr(0, 200)));
+    }
+  }
+  return found;
+}
+
+}  // namespace troupe::testing
