@@ -65,6 +65,16 @@ class trial {
 
   // Before run().
 
+  /// Sends this command before the plan begins, without faults. The app handles all that follows
+  /// from it, except for timers, before the next. A command that fails ends the exploration.
+  template <class Actor, class Message>
+  void set_up(std::string key, const Message& message) {
+    const auto& type = durable::type_of<Message>();
+    declare("set_up").preparations.push_back(
+        {{std::string(Actor::troupe_name()), std::move(key)},
+         &type,
+         durable::encode_message(type, std::addressof(message))});
+  }
   /// Lets the plan call actors or workflows with these keys. `source` is a message, or a function
   /// that returns one and may use number() and pick().
   template <class Actor, class Source>

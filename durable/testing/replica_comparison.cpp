@@ -33,10 +33,16 @@ std::size_t recording_batch::hash() const {
   return all;
 }
 
-std::string replica_comparison::compare(int node, const command& entry, const reply& replied,
+written_rows recording_batch::rows() const {
+  written_rows all;
+  for (const auto& [key, hash] : value_hashes_) all[key] = target_.get(key);
+  return all;
+}
+
+std::string replica_comparison::compare(applier by, const command& entry, const reply& replied,
                                         std::size_t writes_hash) {
   // A rejection undoes the writes. Its text is for people, and may differ.
-  const run now{node, entry.version, replied.success ? writes_hash : 0,
+  const run now{by, entry.version, replied.success ? writes_hash : 0,
                 replied.success ? text_hash(replied.data) : static_cast<std::size_t>(replied.code)};
   const run& first = first_runs_.try_emplace(entry.index.value(), now).first->second;
   const char* different = nullptr;
@@ -45,8 +51,8 @@ std::string replica_comparison::compare(int node, const command& entry, const re
   if (first.version != now.version) different = "versions";
   if (different == nullptr) return {};
   return std::string("the ") + different + " of entry " + to_string(entry.index) +
-         " differ between node " + std::to_string(first.node) + " and " +
-         (first.node == node ? "its replay" : "node " + std::to_string(node));
+         " differ between node " + std::to_string(first.by.node) + " and " +
+         (first.by.node == by.node ? "its replay" : "node " + std::to_string(by.node));
 }
 
 }  // namespace troupe::durable

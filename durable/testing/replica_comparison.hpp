@@ -39,6 +39,8 @@ class recording_batch final : public state_batch {
 
   /// Independent of the order in which different keys were written.
   [[nodiscard]] std::size_t hash() const;
+  /// The rows that have been written, with their present values.
+  [[nodiscard]] written_rows rows() const;
 
  private:
   state_batch& target_;
@@ -46,18 +48,28 @@ class recording_batch final : public state_batch {
   std::map<std::string, std::size_t> value_hashes_;  ///< 0 for an erased key
 };
 
+/// A node, with the version of the program that it ran then.
+struct applier {
+  int node = 0;
+  std::uint32_t program_version = 0;  ///< 0 without an app
+};
+
 class replica_comparison {
  public:
   /// Returns how this run of the entry differs from the first one, or nothing.
-  [[nodiscard]] std::string compare(int node, const command& entry, const reply& replied,
+  [[nodiscard]] std::string compare(applier by, const command& entry, const reply& replied,
                                     std::size_t writes_hash);
+  /// The entry must have run.
+  [[nodiscard]] applier first_applier(raft::log_index index) const {
+    return first_runs_.at(index.value()).by;
+  }
   [[nodiscard]] bool has_run(raft::log_index index) const {
     return first_runs_.contains(index.value());
   }
 
  private:
   struct run {
-    int node = 0;
+    applier by{};
     std::uint32_t version = 0;
     std::size_t writes_hash = 0;
     std::size_t reply_hash = 0;

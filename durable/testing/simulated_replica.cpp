@@ -41,6 +41,7 @@ simulated_replica::simulated_replica(simulated_cluster& cluster, int node, std::
       node_(node),
       index_(index),
       is_app_(program.app != nullptr),
+      program_version_(is_app_ ? program.app->version : 0),
       processor_(program.make([this](const commit_summary& s) { summary_ = s; }, index)) {
   if (auto* const hosted = dynamic_cast<shard*>(processor_.get())) {
     hosted->set_query_clock(std::move(cluster_time_ms));
@@ -96,15 +97,20 @@ void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
     if (const auto held = write->read_status(); !held.ok()) {
       cluster_.fail("node " + std::to_string(node_) + " cannot apply " + held.message());
     }
+    const applier self{node_, program_version_};
+    const auto applied = [&](written_rows written) {
+      return committed_entry{index_, entry.data, replied.data, {}, std::move(written), e->index,
+                             self};
+    };
     const auto difference =
-        cluster_.comparison(index_).compare(node_, entry, replied, recorded.hash());
+        cluster_.comparison(index_).compare(self, entry, replied, recorded.hash());
     if (!difference.empty()) {
+      auto own = applied(recorded.rows());
       commit(*write, *e);  // for the summary, which names the handlers
-      cluster_.fail(difference + ": " + describe(entry) + " is not deterministic");
+      own.summary = summary_;
+      fail_as_diverged(difference, entry, own);
     }
-    if (is_observed && replied.success && !rows.empty()) {
-      observed = committed_entry{index_, entry.data, replied.data, {}, std::move(rows)};
-    }
+    if (is_observed && replied.success && !rows.empty()) observed = applied(std::move(rows));
     results.push_back(to_result(std::move(replied), e->index, e->term));
   }
   commit(*write, *committed.back());
@@ -113,6 +119,22 @@ void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
     cluster_.hooks()->committed(*std::move(observed));
   }
   wake_polls();
+}
+
+void simulated_replica::fail_as_diverged(const std::string& difference, const command& entry,
+                                         const committed_entry& own) const {
+  const auto first = cluster_.comparison(index_).first_applier(entry.index);
+  auto text = difference + ": " + describe(entry);
+  if (first.program_version == program_version_) {
+    text += " is not deterministic";
+  } else {
+    text += " acts differently in the programs of versions " +
+            std::to_string(first.program_version) + " and " + std::to_string(program_version_) +
+            " while version " + std::to_string(entry.version) +
+            " is active; the newer one must test version() before it changes what a handler does";
+  }
+  auto* const hooks = cluster_.hooks();
+  cluster_.fail(hooks == nullptr ? text : text + hooks->diverged(first, own));
 }
 
 void simulated_replica::commit(persistence::state_write& write, const raft::entry& last) {

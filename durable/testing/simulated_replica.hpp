@@ -19,6 +19,7 @@
 namespace troupe::durable {
 
 class simulated_cluster;
+struct committed_entry;
 
 /// What a node runs.
 struct simulated_program {
@@ -63,6 +64,8 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
 
   void apply_batch(std::span<const raft::entry_ptr> committed, std::vector<result>& results);
   void commit(persistence::state_write& write, const raft::entry& last);
+  [[noreturn]] void fail_as_diverged(const std::string& difference, const command& entry,
+                                     const committed_entry& own) const;
   [[nodiscard]] std::string describe(const command& entry) const;
   /// Responds unless the poll may wait longer, and returns whether it did.
   bool try_poll(const waiting_poll& poll, bool may_wait) const;
@@ -72,6 +75,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   int node_;
   std::uint32_t index_;  ///< of the shard
   bool is_app_;
+  std::uint32_t program_version_;
   commit_summary summary_;
   std::shared_ptr<processor> processor_;
   std::unique_ptr<persistence::memory_state> state_;

@@ -23,6 +23,8 @@ struct committed_entry {
   std::string reply{};
   commit_summary summary{};  ///< of this entry alone
   written_rows rows{};
+  raft::log_index index{};
+  applier by{};
 };
 
 class simulation_hooks {
@@ -31,6 +33,9 @@ class simulation_hooks {
 
   /// Once for each entry, when the first replica has applied it.
   virtual void committed(committed_entry entry) = 0;
+  /// A later replica has applied an entry differently from the one `first`. Returns lines that say
+  /// how, each after a line break.
+  virtual std::string diverged(applier first, const committed_entry& later) = 0;
   /// Runs the attempt, and calls `done` once, from a later event.
   virtual void attempt(simulated_cluster& cluster, std::shared_ptr<const app_definition> app,
                        effect_attempt effect, std::function<void(attempt_result)> done) = 0;

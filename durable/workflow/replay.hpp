@@ -30,6 +30,11 @@ struct pass_result {
   bool has_diverged = false;
 };
 
+/// The explorer sets it for its timeline. A pass then logs this line where it throws a cancellation
+/// that no earlier pass has thrown.
+inline thread_local bool logs_cancellations = false;
+inline constexpr std::string_view cancellation_line = "the function gets its cancellation";
+
 /// The functions behind troupe::workflow and troupe::step.
 class replay {
  public:

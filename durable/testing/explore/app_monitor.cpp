@@ -1,11 +1,11 @@
 #include "durable/testing/explore/app_monitor.hpp"
 
-#include <memory>
+#include <algorithm>
 #include <utility>
 
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/shard/storage/rows.hpp"
-#include "durable/testing/explore/entry_text.hpp"
+#include "durable/workflow/journal_rows.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
@@ -37,6 +37,19 @@ std::vector<const type_info*> row_types_named(const std::string& name) {
   return types;
 }
 
+/// The key of a table's row ends with the table's name and the row's own key.
+void copy_segments(const written_rows& rows, copied_tables& into) {
+  const auto own_bytes = journal_row_key(segment_row, 0).size();
+  for (const auto& [key, value] : rows) {
+    if (!value || static_cast<row_kind>(key.front()) != row_kind::table) continue;
+    const auto own_at = key.size() - std::min(key.size(), own_bytes);
+    if (std::string_view(key).substr(0, own_at).ends_with(journal_table) &&
+        key[own_at] == segment_row) {
+      into[std::string(journal_table)][key.substr(own_at)] = *value;
+    }
+  }
+}
+
 }  // namespace
 
 app_monitor::app_monitor(const scenario& declared, const testing::explore_options& options,
@@ -53,30 +66,49 @@ void app_monitor::fail(finding found) {
   events_.close();
 }
 
-void app_monitor::observe(committed_entry entry) {
-  const auto kept = std::make_shared<const committed_entry>(std::move(entry));
-  shards_[kept->shard] = kept->summary.status;
-  const auto& described = declared_.at(kept->summary.status.version).schema;
-  for (const auto& ran : kept->summary.handlers) {
-    const auto stored = states_.find(ran.actor);
-    events_.add([&described, kept, &ran, old = stored == states_.end() ? "" : stored->second] {
-      return describe_handler(described, *kept, ran, old);
-    });
+std::string app_monitor::state_of(const committed_entry& entry) const {
+  const auto& handlers = entry.summary.handlers;
+  const auto stored = handlers.empty() ? states_.end() : states_.find(handlers.front().actor);
+  return stored == states_.end() ? "" : stored->second;
+}
+
+void app_monitor::observe(committed_entry committed) {
+  auto old_state = state_of(committed);
+  const auto seen = std::make_shared<observed_entry>();
+  *seen = {std::move(committed), std::move(old_state)};
+  entries_.push_back(seen);
+  const auto& entry = seen->entry;
+  shards_[entry.shard] = entry.summary.status;
+  const auto& described = declared_.at(entry.summary.status.version).schema;
+  for (const auto& ran : entry.summary.handlers) {
+    events_.add([&described, seen, &ran] { return describe_handler(described, *seen, ran); });
     covered_.note(address_text(ran.actor), ran.actor.type + '.' + ran.name +
                                                (ran.has_changed ? '+' : '=') +
                                                std::to_string(static_cast<int>(ran.how)));
-    observe_actor(*kept, ran.actor);
+    observe_actor(*seen, ran.actor);
     if (++handlers_ > options_.handlers_max) {
       fail({"never drains", "it ran more than " + std::to_string(options_.handlers_max) +
                                 " handlers (explore_options::handlers_max)"});
     }
   }
-  for (const auto& [key, value] : kept->rows) observe_row(*kept, key, value);
+  for (const auto& [key, value] : entry.rows) observe_row(entry, key, value);
 }
 
-void app_monitor::observe_actor(const committed_entry& entry, const actor_address& actor) {
-  const auto row = entry.rows.find(actor_key(actor.type, actor.key));
-  if (row == entry.rows.end()) return;
+std::string app_monitor::compare(applier first, const committed_entry& later) const {
+  const auto found = std::ranges::find_if(entries_, [&](const auto& one) {
+    return one->entry.shard == later.shard && one->entry.index == later.index;
+  });
+  // An entry that is rejected or writes nothing is not observed.
+  const auto earlier =
+      found != entries_.end() ? **found : observed_entry{{.by = first}, state_of(later)};
+  return describe_divergence(declared_.last().schema, earlier,
+                             {later, earlier.old_state, earlier.journal_rows});
+}
+
+void app_monitor::observe_actor(observed_entry& seen, const actor_address& actor) {
+  const auto& rows = seen.entry.rows;
+  const auto row = rows.find(actor_key(actor.type, actor.key));
+  if (row == rows.end()) return;
   if (!row->second) {
     states_.erase(actor);
     workflows_.erase(actor);
@@ -85,7 +117,9 @@ void app_monitor::observe_actor(const committed_entry& entry, const actor_addres
   auto record = decode_row<actor_record>(*row->second);
   const auto* type = declared_.last().find_actor(actor.type);
   if (type != nullptr && type->is_workflow) {
-    workflows_[actor] = decode_or_fail<workflow_state>("the run", record.state);
+    const auto& run = workflows_[actor] = decode_or_fail<workflow_state>("the run", record.state);
+    copy_segments(rows, journals_[actor]);
+    if (run.phase == "completed") seen.journal_rows = journals_[actor];
   }
   check_invariants(actor, record.state, record.version);
   states_[actor] = std::move(record.state);

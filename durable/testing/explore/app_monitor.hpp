@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "durable/testing/explore/coverage.hpp"
+#include "durable/testing/explore/entry_text.hpp"
 #include "durable/testing/explore/timeline.hpp"
 #include "durable/testing/simulation_hooks.hpp"
 #include "troupe/explore.hpp"
@@ -21,10 +23,13 @@ class app_monitor {
   app_monitor(const scenario& declared, const testing::explore_options& options, timeline& events);
 
   /// The entry must have run at most one handler.
-  void observe(committed_entry entry);
+  void observe(committed_entry committed);
+  /// See simulation_hooks::diverged().
+  [[nodiscard]] std::string compare(applier first, const committed_entry& later) const;
   /// Keeps the first finding, and ends the timeline there.
   void fail(finding found);
   void check_workflows();
+  void begin_action() { covered_.begin_action(); }
 
   [[nodiscard]] const std::optional<finding>& failure() const { return failure_; }
   [[nodiscard]] int handlers() const { return handlers_; }
@@ -42,7 +47,8 @@ class app_monitor {
  private:
   void observe_row(const committed_entry& entry, const std::string& key,
                    const std::optional<std::string>& value);
-  void observe_actor(const committed_entry& entry, const actor_address& actor);
+  void observe_actor(observed_entry& seen, const actor_address& actor);
+  [[nodiscard]] std::string state_of(const committed_entry& entry) const;
   void check_invariants(const actor_address& actor, const std::string& state,
                         std::uint32_t version);
   void check_fields(std::vector<const type_info*> types);
@@ -53,6 +59,7 @@ class app_monitor {
   std::optional<finding> failure_;
   int handlers_ = 0;
   coverage covered_;
+  std::vector<std::shared_ptr<const observed_entry>> entries_;
   std::vector<shard_status> shards_;
   std::map<actor_address, std::string> states_;
   std::map<std::string, work_item> timers_;  ///< by row key
@@ -64,6 +71,7 @@ class app_monitor {
     TROUPE_FIELDS(workflow_state, phase, error)
   };
   std::map<actor_address, workflow_state> workflows_;
+  std::map<actor_address, copied_tables> journals_;  ///< only the segments
 };
 
 }  // namespace troupe::durable::explorer

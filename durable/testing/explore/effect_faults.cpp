@@ -67,6 +67,8 @@ void effect_faults::run_with(const action& fault, const running_ptr& one) {
     finish(one, {.should_retry = true, .failure = injected});
   } else if (fault.kind == action_kind::effect_repeat) {
     finish(one, run_stub(*one, ""));
+    const auto* const defined = one->app->find_effect(one->effect.name);
+    if (defined != nullptr && defined->options.at_most_once) return;
     one->cluster.events().after_elapsed(std::chrono::milliseconds(fault.amount),
                                         [this, one] { run_stub(*one, ", as a late repeat"); });
   } else {

@@ -6,6 +6,8 @@
 
 #include "durable/encoding/json.hpp"
 #include "durable/shard/storage/rows.hpp"
+#include "durable/workflow/inspection.hpp"
+#include "durable/workflow/replay.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
@@ -47,23 +49,26 @@ std::map<std::string_view, std::string_view> members_of(std::string_view object)
 
 class handler_text {
  public:
-  handler_text(const schema& described, const committed_entry& entry, const handler_report& ran)
-      : schema_(described), entry_(entry), ran_(ran) {}
+  handler_text(const schema& described, const observed_entry& seen, const handler_report& ran)
+      : schema_(described), seen_(seen), entry_(seen.entry), ran_(ran) {}
 
-  std::string all(std::string_view old_state) && {
+  std::string all() && {
     const auto sent = decode_command(entry_.command.view());
     const auto* call = sent && !ran_.kind ? std::get_if<call_command>(&sent->command) : nullptr;
     const auto* handler = find_handler(ran_.actor, ran_.name);
     if (call != nullptr && handler != nullptr) {
       add("called" + value_text(schema_, handler->message, call->message));
     }
-    add_state(old_state);
+    if (std::ranges::count(ran_.log, cancellation_line) != 0) add(std::string(cancellation_line));
+    add_state(seen_.old_state);
     add_rows();
     if (call != nullptr && handler != nullptr) {
       const auto replied = decode_reply<call_reply>(entry_.reply);
       if (replied) add_result(handler->result, replied->value, replied->failure);
     }
-    for (const auto& line : ran_.log) add("logs: " + shortened(line));
+    for (const auto& line : ran_.log) {
+      if (line != cancellation_line) add("logs: " + shortened(line));
+    }
     if (!ran_.exception.empty()) add("fails: " + shortened(ran_.exception));
     if (!ran_.warning.empty()) add("warning: " + ran_.warning);
     return std::move(text_);
@@ -102,12 +107,29 @@ class handler_text {
     const auto& state = type->second.state;
     const auto before =
         value_to_json(schema_, state, old_state.empty() ? encoded_defaults : old_state);
-    const auto after = value_to_json(schema_, state, decode_row<actor_record>(*row->second).state);
+    const auto new_state = decode_row<actor_record>(*row->second).state;
+    const auto after = value_to_json(schema_, state, new_state);
     if (!before || !after) return;
     auto old_fields = members_of(*before);
     for (const auto& [name, value] : members_of(*after)) {
       if (type->second.is_workflow && name != "phase" && name != "error") continue;
       add_change(std::string(name), old_fields[name], value);
+      if (type->second.is_workflow && value == R"("completed")" && old_fields[name] != value) {
+        add_run_result(new_state);
+      }
+    }
+  }
+
+  void add_run_result(std::string_view state) {
+    detached_backend rows(schema_, ran_.actor.key, seen_.journal_rows);
+    try {
+      const auto run = decode_or_fail<run_state>("the run", state);
+      journal recorded(run.journal.view(), &rows);
+      const auto* const type = result_type_of(schema_, ran_.actor.type);
+      if (type == nullptr || recorded.result() == encoded_nothing) return;
+      add("result:" + value_text(schema_, *type, recorded.result()));
+    } catch (const handler_failure&) {
+      return;  // a replica that has diverged may have other segments
     }
   }
 
@@ -189,10 +211,32 @@ class handler_text {
   }
 
   const schema& schema_;
+  const observed_entry& seen_;
   const committed_entry& entry_;
   const handler_report& ran_;
   std::string text_;
 };
+
+std::string entry_detail(const schema& described, const observed_entry& seen) {
+  const auto& handlers = seen.entry.summary.handlers;
+  if (handlers.empty()) return "runs no handler";
+  auto text = handler_text(described, seen, handlers.front()).all();
+  return text.empty() ? "changes nothing" : text;
+}
+
+/// For a difference that entry_detail() does not show.
+std::string hidden_difference(const written_rows& first, const written_rows& later) {
+  const auto differs = [&](row_kind kind) {
+    const auto of_kind = [kind](written_rows rows) {
+      std::erase_if(rows, [kind](auto& row) { return row.first[0] != static_cast<char>(kind); });
+      return rows;
+    };
+    return of_kind(first) != of_kind(later);
+  };
+  if (differs(row_kind::table)) return "a table's rows";
+  if (differs(row_kind::event)) return "the published events";
+  return differs(row_kind::actor) ? "a long value or a run's journal" : "a long value or a time";
+}
 
 }  // namespace
 
@@ -207,9 +251,23 @@ std::string value_text(const schema& described, const schema_type& type, std::st
   return type.kind == type_kind::structure && *json == "{}" ? "" : ' ' + shortened(*json);
 }
 
-timeline::line describe_handler(const schema& described, const committed_entry& entry,
-                                const handler_report& ran, std::string_view old_state) {
-  return {address_text(ran.actor), ran.name, handler_text(described, entry, ran).all(old_state)};
+timeline::line describe_handler(const schema& described, const observed_entry& seen,
+                                const handler_report& ran) {
+  return {address_text(ran.actor), ran.name, handler_text(described, seen, ran).all()};
+}
+
+std::string describe_divergence(const schema& described, const observed_entry& first,
+                                const observed_entry& later) {
+  const auto line = [](applier by, const std::string& detail) {
+    return "\n  node " + std::to_string(by.node) + ", program of version " +
+           std::to_string(by.program_version) + ": " + detail;
+  };
+  const auto expected = entry_detail(described, first);
+  auto found = entry_detail(described, later);
+  if (found == expected) {
+    found = "the same, except for " + hidden_difference(first.entry.rows, later.entry.rows);
+  }
+  return line(first.entry.by, expected) + line(later.entry.by, found);
 }
 
 }  // namespace troupe::durable::explorer

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
-#include <utility>
 
 namespace troupe::durable::explorer {
 namespace {
@@ -36,6 +35,7 @@ class plan_generator {
     if (!space.failing_effects.empty()) kinds_.insert(kinds_.end(), weight(), effect_reject);
     if (kinds_.empty()) kinds_.push_back(wait);
     delay_ms_max_ = any_of(std::array<std::uint32_t, 4>{30, 300, 3'000, 10'000});
+    twin_one_in_ = any_of(std::array<std::uint32_t, 4>{0, 1, 2, 4});
   }
 
   std::vector<action> actions(std::uint32_t count_max) {
@@ -44,6 +44,10 @@ class plan_generator {
     const bool upgrades = space_.may_upgrade && random_.below(4) != 0;
     const auto upgrade_at = upgrades ? random_.below(count) : count;
     for (std::uint32_t i = 0; i < count; ++i) {
+      if (i > 0 && i != upgrade_at && gets_twin(all[i - 1])) {
+        all[i] = make_twin();
+        continue;
+      }
       // A wait ends just before a timer, so a call at that moment races with it.
       const bool races = i > 0 && all[i - 1].kind == action_kind::wait && !sources_.empty();
       const auto kind = races ? action_kind::call : any_of(kinds_);
@@ -57,6 +61,20 @@ class plan_generator {
   [[nodiscard]] bool applies_to_handlers(action_kind kind) const {
     return !space_.handlers.empty() &&
            (kind == action_kind::effect_late || kind == action_kind::effect_repeat);
+  }
+
+  /// A *twin* is a second call at the same moment, mostly with the same message. It has no twin.
+  bool gets_twin(const action& last) {
+    return last.kind == action_kind::call && last.delay_ms != 0 && twin_one_in_ != 0 &&
+           random_.below(twin_one_in_) == 0;
+  }
+
+  action make_twin() {
+    action made;
+    const bool is_alike = random_.below(3) != 0;
+    if (is_alike) last_key_.clear();
+    fill_call(made, is_alike ? *last_source_ : *any_of(sources_));
+    return made;
   }
 
   std::uint32_t weight() { return any_of(std::array<std::uint32_t, 4>{0, 1, 2, 4}); }
@@ -81,7 +99,7 @@ class plan_generator {
     const auto slowest_ms = space_.has_workers ? node_fault_ms_max : slowness_ms_max;
     using enum action_kind;
     if (kind == call) {
-      fill_call(made);
+      fill_call(made, *any_of(sources_));
     } else if (kind == wait) {
       made.index = random_.below(64);
       made.amount = spread(0, std::min(delay_ms_max_, 1'000U));
@@ -108,8 +126,8 @@ class plan_generator {
     return made;
   }
 
-  void fill_call(action& made) {
-    const auto& source = *any_of(sources_);
+  void fill_call(action& made, const plan_space::call& source) {
+    last_source_ = &source;
     const bool collides = random_.below(2) == 0 && std::ranges::count(source.keys, last_key_) > 0;
     if (!collides) last_key_ = any_of(source.keys);
     made.type = source.type;
@@ -124,6 +142,8 @@ class plan_generator {
   std::vector<const plan_space::call*> sources_;
   std::vector<action_kind> kinds_;
   std::uint32_t delay_ms_max_ = 0;
+  std::uint32_t twin_one_in_ = 0;  ///< 0: never
+  const plan_space::call* last_source_ = nullptr;
   std::string last_key_;
 };
 
@@ -132,31 +152,6 @@ class plan_generator {
 std::vector<action> generate_actions(const plan_space& space, raft::chance& random,
                                      int actions_max) {
   return plan_generator(space, random).actions(static_cast<std::uint32_t>(actions_max));
-}
-
-std::vector<action> vary_actions(std::vector<action> base, const std::vector<action>& spare,
-                                 raft::chance& random, int actions_max) {
-  const auto place_in = [&](const std::vector<action>& all) {
-    return static_cast<std::ptrdiff_t>(random.below(static_cast<std::uint32_t>(all.size())));
-  };
-  for (auto changes = 1 + random.below(4); changes > 0; --changes) {
-    const auto at = base.begin() + (base.empty() ? 0 : place_in(base));
-    const auto kind = base.size() < 2 ? 0 : random.below(5);
-    auto added = spare[place_in(spare)];
-    if (kind <= 1 && added.kind != action_kind::upgrade) {
-      // A race needs two calls at the same moment.
-      if (kind == 1) added.delay_ms = std::exchange(at->delay_ms, 0);
-      base.insert(at, std::move(added));
-    } else if (kind == 2) {
-      base.erase(at, at + 1 + std::min<std::ptrdiff_t>(random.below(4), base.end() - at - 1));
-    } else if (kind == 3) {
-      at->delay_ms = 0;
-    } else if (kind == 4) {
-      std::swap(*at, base[place_in(base)]);
-    }
-  }
-  base.resize(std::min(base.size(), static_cast<std::size_t>(actions_max)));
-  return base;
 }
 
 }  // namespace troupe::durable::explorer

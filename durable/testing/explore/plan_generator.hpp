@@ -35,8 +35,4 @@ struct plan_space {
 std::vector<action> generate_actions(const plan_space& space, raft::chance& random,
                                      int actions_max);
 
-/// A few small changes to `base`, which take any new actions from `spare`.
-std::vector<action> vary_actions(std::vector<action> base, const std::vector<action>& spare,
-                                 raft::chance& random, int actions_max);
-
 }  // namespace troupe::durable::explorer

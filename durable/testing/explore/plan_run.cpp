@@ -83,9 +83,12 @@ void plan_run::run(const plan& given) {
     throw misuse{"the plan's action '" + to_text(one) + "' does not fit this test: " + problem};
   }
   start(given.seed);
+  for (const auto& one : declared_.preparations) prepare(one);
+  if (!declared_.preparations.empty()) events_.add_note("the set-up has ended");
   for (const auto& next : given.actions) {
     run_for(next.delay_ms);
     if (monitor_.failure()) return;
+    monitor_.begin_action();
     perform(next);
   }
   drain();
@@ -113,6 +116,23 @@ void plan_run::start(std::uint64_t seed) {
   };
   if (!sim_->run_until(has_started, call_timeout)) throw misuse{"the app does not start"};
   events_.start_clock([this] { return sim_->cluster().events().elapsed(); });
+}
+
+void plan_run::prepare(const preparation& one) {
+  if (monitor_.failure()) return;
+  auto message = one.message;
+  message.name = declared_.receiver_of(one.actor.type, *one.type).handler;
+  const auto problem = std::make_shared<error>();
+  ++calls_in_flight_;
+  sim_->app_client()->call(one.actor, message, {.timeout = call_timeout},
+                           [this, problem](const outcome<encoded_reading>& r) {
+                             --calls_in_flight_;
+                             if (!r) *problem = r.error();
+                           });
+  pass_time(never_ms, 0);
+  if (problem->code == error_code::ok) return;
+  throw misuse{"set_up: " + message.name + " on " + address_text(one.actor) +
+               " failed: " + problem->message};
 }
 
 void plan_run::perform(const action& next) {
@@ -268,6 +288,10 @@ std::uint64_t plan_run::next_attempt_ms(const work_item& effect) const {
 
 void plan_run::committed(committed_entry entry) {
   monitor_.observe(std::move(entry));
+}
+
+std::string plan_run::diverged(applier first, const committed_entry& later) {
+  return monitor_.compare(first, later);
 }
 
 void plan_run::attempt(simulated_cluster& cluster, std::shared_ptr<const app_definition> app,

@@ -27,12 +27,14 @@ class plan_run final : public simulation_hooks {
   [[nodiscard]] const std::vector<finished_call>& calls() const { return calls_; }
 
   void committed(committed_entry entry) override;
+  std::string diverged(applier first, const committed_entry& later) override;
   void attempt(simulated_cluster& cluster, std::shared_ptr<const app_definition> app,
                effect_attempt effect, std::function<void(attempt_result)> done) override;
   [[nodiscard]] std::chrono::milliseconds stall_of(std::uint32_t shard) const override;
 
  private:
   void start(std::uint64_t seed);
+  void prepare(const preparation& one);
   void perform(const action& next);
   void call(const action& next);
   void wait_for_timer(const action& next);

@@ -24,6 +24,13 @@ struct call_source {
   std::function<encoded_message()> make;
 };
 
+/// A call before the plan.
+struct preparation {
+  actor_address actor;
+  const type_info* type = nullptr;
+  encoded_message message;
+};
+
 struct invariant {
   std::string name;
   const type_info* state = nullptr;
@@ -57,6 +64,7 @@ struct scenario {
   std::vector<invariant> invariants{};
   std::vector<effect_definition> stubs{};
   std::set<std::string> failing_effects{};  ///< may fail permanently
+  std::vector<preparation> preparations{};
 
   [[nodiscard]] const app_definition& first() const { return *programs.front()->definition; }
   [[nodiscard]] const app_definition& last() const { return *programs.back()->definition; }

@@ -5,9 +5,9 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <set>
 #include <sstream>
 
+#include "durable/testing/explore/plan_guide.hpp"
 #include "durable/testing/explore/shrinking.hpp"
 #include "troupe/explore.hpp"
 
@@ -20,9 +20,8 @@ constexpr std::uintmax_t plan_file_bytes_max = 64U << 20U;
 /// Shrinking ends after this many handlers. A run counts at least `run_cost_handlers`.
 constexpr int shrink_handlers_max = 200'000;
 constexpr int run_cost_handlers = 50;
-/// From this seed on, every other plan varies an earlier one that has reached something new.
-constexpr int first_varied_seed = 50;
-constexpr std::size_t kept_plans_max = 200;
+/// After this many plans, one in four is still entirely fresh.
+constexpr int unguided_plans = 20;
 
 struct search_task {
   const std::string& name;
@@ -150,22 +149,16 @@ bool replay_plan(const search_task& shared, const std::string& path) {
 
 void try_seeds(const search_task& shared) {
   const auto& options = shared.options;
-  std::set<std::uint64_t> reached;
-  std::vector<std::vector<action>> kept;
+  plan_guide guide;
   for (int i = 0; i < options.seeds; ++i) {
     const auto choose = [&](const plan_space& space, raft::chance& random) {
       auto fresh = generate_actions(space, random, options.actions);
-      if (i < first_varied_seed || i % 2 == 0 || kept.empty()) return fresh;
-      const auto& base = kept[random.below(static_cast<std::uint32_t>(kept.size()))];
-      return vary_actions(base, fresh, random, options.actions);
+      if (i < unguided_plans || i % 4 == 0) return fresh;
+      return guide.vary(std::move(fresh), random, options.actions);
     };
     const auto tried = shared.run({{shared.name, options.first_seed.value + i}, choose});
     if (tried->failure) shrink_and_report(shared, *tried);
-    const auto before = reached.size();
-    reached.insert(tried->covered.reached().begin(), tried->covered.reached().end());
-    if (reached.size() == before) continue;
-    if (kept.size() == kept_plans_max) kept.erase(kept.begin());
-    kept.push_back(tried->used.actions);
+    guide.learn(tried->used.actions, tried->covered);
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
+#include <map>
 #include <utility>
 
 namespace troupe::durable::explorer {
@@ -27,6 +29,65 @@ std::string on_one_line(std::string text) {
       text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
   text.erase(text.find_last_not_of(' ') + 1);
   return text + '\n';
+}
+
+struct timed_line {
+  std::string time;
+  timeline::line text;
+};
+
+/// Its words without those that have a digit, so that counters, dates and IDs do not matter.
+std::string pattern_of(const timeline::line& one) {
+  std::string pattern;
+  std::string word;
+  for (const unsigned char c : one.subject + ' ' + one.name + ' ' + one.detail + ' ') {
+    if (c >= 0x80 || std::isalnum(c) != 0) {
+      word += static_cast<char>(c);
+      continue;
+    }
+    if (!word.empty() && word.find_first_of("0123456789") == std::string::npos) {
+      pattern += word + ' ';
+    }
+    word.clear();
+  }
+  return pattern;
+}
+
+/// Between two of the plan's calls and faults, each pattern is needed twice, to show that it
+/// repeats, and for the last time, to show how it has ended.
+std::vector<bool> find_repeats(const std::vector<timed_line>& all) {
+  std::vector<bool> repeats(all.size());
+  std::map<std::string, std::vector<std::size_t>> places;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto& one = all[i].text;
+    if (one.subject.empty() || one.detail.starts_with("called")) {
+      places.clear();
+      continue;
+    }
+    auto& earlier = places[pattern_of(one)];
+    if (earlier.size() > 2) repeats[earlier.back()] = true;
+    earlier.push_back(i);
+  }
+  return repeats;
+}
+
+std::vector<timed_line> fold_repeats(std::vector<timed_line> all) {
+  constexpr std::size_t folded_min = 3;
+  const auto repeats = find_repeats(all);
+  std::vector<timed_line> kept;
+  for (std::size_t i = 0; i < all.size();) {
+    auto end = i;
+    while (end < all.size() && repeats[end]) ++end;
+    if (end - i < folded_min) {
+      kept.push_back(std::move(all[i++]));
+      continue;
+    }
+    kept.push_back({all[i].time,
+                    {.detail = "(" + std::to_string(end - i) + " lines like those above, until " +
+                               all[end - 1].time + ")"}});
+    i = end;
+  }
+  return kept;
 }
 
 }  // namespace
@@ -58,17 +119,21 @@ void timeline::add_note(std::string text) {
 
 std::string timeline::text(std::size_t lines_max) const {
   constexpr std::size_t column_max = 32;
-  const auto omitted = events_.size() - std::min(events_.size(), lines_max);
+  std::vector<timed_line> shown;
+  shown.reserve(events_.size());
+  for (const auto& one : events_) shown.push_back({clock_text(one.time.count()), one.describe()});
+  shown = fold_repeats(std::move(shown));
+  const auto omitted = shown.size() - std::min(shown.size(), lines_max);
   const auto gap_at = lines_max / 2;
-  std::vector<std::pair<std::string, line>> shown;
+  if (omitted > 0) {
+    const auto gap = shown.begin() + static_cast<std::ptrdiff_t>(gap_at);
+    shown.erase(gap, gap + static_cast<std::ptrdiff_t>(omitted));
+  }
   std::size_t subject_width = 0;
   std::size_t name_width = 0;
-  for (std::size_t i = 0; i < events_.size(); ++i) {
-    if (i == gap_at) i += omitted;
-    const auto& one =
-        shown.emplace_back(clock_text(events_[i].time.count()), events_[i].describe());
-    subject_width = std::max(subject_width, std::min(one.second.subject.size(), column_max));
-    name_width = std::max(name_width, std::min(one.second.name.size(), column_max));
+  for (const auto& [time, one] : shown) {
+    subject_width = std::max(subject_width, std::min(one.subject.size(), column_max));
+    name_width = std::max(name_width, std::min(one.name.size(), column_max));
   }
   const auto column = [](const std::string& cell, std::size_t width) {
     return cell + std::string(width - std::min(width, cell.size()) + 2, ' ');
@@ -77,7 +142,7 @@ std::string timeline::text(std::size_t lines_max) const {
   for (std::size_t i = 0; i < shown.size(); ++i) {
     if (i == gap_at && omitted > 0) all += "(" + std::to_string(omitted) + " more lines)\n";
     const auto& [time, one] = shown[i];
-    auto row = std::string(shown.back().first.size() - time.size(), ' ') + time + "  ";
+    auto row = std::string(shown.back().time.size() - time.size(), ' ') + time + "  ";
     if (!one.subject.empty()) {
       row += column(one.subject, subject_width) + column(one.name, name_width);
     }

@@ -15,7 +15,8 @@ std::string duration_text(std::uint64_t ms);
 
 class timeline {
  public:
-  /// Without a subject, `detail` takes the whole line.
+  /// Without a subject, `detail` takes the whole line. That of a client's call starts with
+  /// "called". These two kinds are never folded.
   struct line {
     std::string subject{};
     std::string name{};
@@ -30,7 +31,7 @@ class timeline {
   /// Ignores later events.
   void close() { is_closed_ = true; }
 
-  /// Leaves out the middle if it has more than `lines_max` lines.
+  /// Folds lines that repeat, and then leaves out the middle if more than `lines_max` remain.
   [[nodiscard]] std::string text(std::size_t lines_max) const;
 
  private:

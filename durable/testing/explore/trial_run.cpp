@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "durable/encoding/json.hpp"
+#include "durable/workflow/replay.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
@@ -12,10 +13,19 @@ namespace {
 constexpr raft::node_id plan_stream{200};
 constexpr raft::node_id stub_stream{201};
 
+struct cancellation_logging {
+  cancellation_logging() = default;
+  cancellation_logging(const cancellation_logging&) = delete;
+  cancellation_logging& operator=(const cancellation_logging&) = delete;
+  ~cancellation_logging() { logs_cancellations = was_on; }
+
+  const bool was_on = std::exchange(logs_cancellations, true);
+};
+
 finding finding_of(const testing::failure& thrown) {
   std::string text = thrown.what();
   if (text.starts_with("seed ")) text.erase(0, text.find(": ") + 2);
-  const bool diverges = text.ends_with("is not deterministic");
+  const bool diverges = text.find(" differ between node ") != std::string::npos;
   return {diverges ? "makes the replicas diverge" : "fails the simulation", std::move(text)};
 }
 
@@ -114,6 +124,7 @@ void explore(const std::string& name, const app& tested, const std::function<voi
              const explore_options& options) {
   namespace explorer = durable::explorer;
   explorer::exploration shared{nullptr, test, options};
+  const explorer::cancellation_logging logging;
   const char* const path = std::getenv("TROUPE_PLAN");
   explorer::search(name, options, path == nullptr ? "" : path, [&](explorer::trial_order order) {
     if (!shared.tested) shared.tested = std::make_shared<const explorer::program>(tested);

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "durable/testing/explore/plan.hpp"
+#include "durable/testing/explore/timeline.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 #include "troupe/actor.hpp"
 
@@ -94,9 +95,9 @@ struct order {
   }
 };
 
-app shop(int shards = 1) {
+app shop(int shards = 1, const effect_options& of_charge = {}) {
   return app("shop").actors<order, stock>().shards(shards).effect<charge>(
-      [](const charge&, const attempt&) {});
+      [](const charge&, const attempt&) {}, of_charge);
 }
 
 void test_shop(trial& t, bool bank_ignores_repeats) {
@@ -221,6 +222,7 @@ TEST_CASE_METHOD(explorer_fixture,
       {"+1 crash 4 100", "there is no node 4"},
       {"+1 stall 1 100", "there is no shard 1"},
       {"+1 upgrade 100", "may_upgrade"},
+      {"+1 kill-worker 100", "no workers"},
       {"+1 effect-slow refund 100", "no effect refund"},
       {"+1 call order o-1 ship {}", "ship"},
       {"+1 call order o-1 place {\"colour\":1}", "colour"},
@@ -237,7 +239,7 @@ TEST_CASE("every kind of action survives its text form") {
       "+0 call order a%20%25%0A place {\"a\":\"b c\"}\n+1 wait 2 3\n+1 upgrade 3\n+1 stall 2 3\n"
       "+1 crash 2 3\n+1 isolate leader-2 3\n+1 pause 2 3\n+1 outage 3\n+1 effect-late e 3\n"
       "+1 effect-slow e 3\n+1 effect-error e 3\n+1 effect-lost e 3\n+1 effect-repeat e 3\n"
-      "+1 effect-reject e\n";
+      "+1 kill-worker 3\n+1 pause-worker 3\n+1 effect-reject e\n";
   const auto parsed = durable::explorer::parse_plan(text).value();
   CHECK(parsed.actions.front().key == "a %\n");
   CHECK(parsed.actions.back().kind == durable::explorer::action_kind::effect_reject);
@@ -270,6 +272,48 @@ TEST_CASE_METHOD(explorer_fixture,
   const auto after = runs.back() - std::chrono::sys_days(std::chrono::year{2030} / 1 / 1);
   CHECK(after >= wanted.last_run_after);
   CHECK(after <= wanted.last_run_after * 4 + 10s);
+}
+
+TEST_CASE_METHOD(explorer_fixture, "no fault runs an effect twice that is at_most_once") {
+  const auto [faults, wanted_runs, phase] =
+      GENERATE(Catch::Generators::table<std::string, int, std::string>({
+          {"+0 effect-repeat charge 900", 1, "paid"},
+          {"+0 effect-lost charge 3", 1, "undone"},
+          {"+0 effect-error charge 3", 0, "undone"},
+      }));
+  use_plan("+0 call order a place {\"count\":1}\n" + faults + "\n+500 call order a confirm {}\n");
+  int runs = 0;
+  std::string last_phase;
+  const auto test = [&](trial& t) {
+    t.stub<charge>([&](const charge&, const attempt&) { ++runs; });
+    t.run();
+    last_phase = t.actors<order>().at("a").phase;
+  };
+  CHECK(report(shop(1, {.at_most_once = true}), test, {.allow_dead_letters = true}).empty());
+  CHECK(runs == wanted_runs);
+  CHECK(last_phase == phase);
+}
+
+TEST_CASE_METHOD(explorer_fixture, "each set-up call has all its consequences before the next") {
+  const auto test = [](trial& t) {
+    t.set_up<order>("a", place{3});
+    t.set_up<order>("a", confirm{});
+    t.set_up<order>("b", place{5});
+    t.may_call<order>({"b"}, cancel{});
+    t.run();
+    t.check("paid", t.actors<order>().at("a").phase == "paid");
+    t.check("not generated", t.results<order, place>().empty());
+    t.check("not cancelled", t.results<order, cancel>().empty());
+  };
+  const auto found = report(shop(), test, {.actions = 4});
+  CHECK_THAT(found, Contains("breaks \"not cancelled\"") && Contains("the set-up has ended\n"));
+  CHECK_THAT(found.substr(found.find("has ended")), Contains("\"held\" -> \"undone\""));
+  const auto twice = [](trial& t) {
+    t.set_up<order>("a", place{1});
+    t.set_up<order>("a", place{1});
+    t.run();
+  };
+  CHECK_THAT(report(shop(), twice), Contains("set_up: place on order/a failed: it is held"));
 }
 
 TEST_CASE_METHOD(explorer_fixture, "an effect that has run is not rejected in a later attempt") {
@@ -334,7 +378,24 @@ TEST_CASE_METHOD(explorer_fixture, "dead letters and endless messages fail by de
              Contains("leaves a dead letter of pacer.beat") && Contains("out of step"));
   CHECK(report(pace, beats_of("sender"), {.seeds = 2, .allow_dead_letters = true}).empty());
   CHECK_THAT(report(pace, beats_of("loop"), {.actions = 4, .handlers_max = 100}),
-             Contains("never drains") && Contains("more lines)"));
+             Contains("never drains") && Contains("lines like those above"));
+}
+
+TEST_CASE("a timeline folds a repeating job, but no call and nothing unusual") {
+  durable::explorer::timeline events;
+  const auto add = [&](const std::string& name, const std::string& detail) {
+    events.add([=] { return durable::explorer::timeline::line{"job/a", name, detail}; });
+  };
+  for (int i = 0; i < 6; ++i) add("poke", "called");
+  for (int day = 1; day <= 30; ++day) {
+    add("tick", "day: " + std::to_string(day));
+    add("mail", day == 20 ? "fails" : "sent");
+  }
+  const auto text = events.text(80);
+  CHECK(std::ranges::count(text, '\n') == 6 + 4 + 3 + 2);
+  CHECK_THAT(text, Contains("sent\n0.000  (35 lines like those above, until 0.000)\n") &&
+                       Contains("mail  fails\n") && Contains("day: 30\n"));
+  CHECK_THAT(events.text(4), Contains("called\n(11 more lines)\n") && Contains("day: 30\n"));
 }
 
 struct forgetful {
@@ -367,7 +428,7 @@ struct wallet {
   using api = list<place>;
   void migrate(context& /*c*/, int /*from*/) { cents = planted == bug::none ? euros * 100 : euros; }
   void on(context& c, place m) {
-    euros += m.count;
+    euros += planted == bug::unpaid ? 2 * m.count : m.count;
     if (c.version() >= 2) cents += m.count * 100;
   }
 };
@@ -387,6 +448,62 @@ TEST_CASE_METHOD(explorer_fixture, "the explorer finds a wrong migration in a ro
   planted = bug::negative;
   CHECK_THAT(report(first, test),
              Contains("breaks \"cents match\"") && Contains("version 2 is active"));
+  planted = bug::unpaid;
+  CHECK_THAT(report(first, test, {.actions = 8}),
+             Contains("makes the replicas diverge") && Contains("while version 1 is active") &&
+                 Contains("program of version 1: called {\"count\":1}; euros: 0 -> 1") &&
+                 Contains("program of version 2: called {\"count\":1}; euros: 0 -> 2"));
+}
+
+/// May be used once. The bug: an order asks for it in one message, and takes it in another.
+struct coupon {
+  std::string phase = "new";
+  int uses = 0;
+  TROUPE_FIELDS(coupon, phase, uses)
+  using api = list<confirm, cancel>;
+  using internal = list<peek, take>;
+  void on(context& /*c*/, confirm /*m*/) { phase = phase == "new" ? "valid" : phase; }
+  void on(context& /*c*/, cancel /*m*/) { phase = phase == "valid" ? "revoked" : phase; }
+  bool on(context& /*c*/, peek /*m*/) { return phase == "valid" && uses == 0; }
+  void on(context& /*c*/, take /*m*/) { ++uses; }
+};
+
+struct basket {
+  std::string phase = "new";
+  std::string code;
+  TROUPE_FIELDS(basket, phase, code)
+  using api = list<place, confirm, cancel>;
+  using internal = list<response_of<bool>>;
+  void on(context& /*c*/, place m) {
+    if (phase != "new") return;
+    phase = "open";
+    code = std::to_string(m.count);
+  }
+  void on(context& /*c*/, cancel /*m*/) { phase = phase == "open" ? "closed" : phase; }
+  void on(context& c, confirm /*m*/) {
+    if (phase != "open") return;
+    phase = "closed";
+    c.request<coupon>(code, peek{});
+  }
+  void on(context& c, const response_of<bool>& is_valid) {
+    if (is_valid && *is_valid) c.send<coupon>(code, take{});
+  }
+};
+
+TEST_CASE_METHOD(explorer_fixture, "the explorer finds a race of two actors after five calls") {
+  const auto test = [](trial& t) {
+    const std::vector<std::string> keys{"1", "2", "3"};
+    t.may_call<coupon>(keys, confirm{});
+    t.may_call<coupon>(keys, cancel{});
+    t.may_call<basket>(keys, [&] { return place{t.number(1, 3)}; });
+    t.may_call<basket>(keys, confirm{});
+    t.may_call<basket>(keys, cancel{});
+    t.always<coupon>("used once", [](const coupon& one) { return one.uses <= 1; });
+    t.run();
+  };
+  const auto found = report(app("shop").actors<coupon, basket>(), test, {.nodes = 1});
+  REQUIRE_THAT(found, Contains("breaks \"used once\"; shrunk from"));
+  CHECK(shrunk_actions(found) <= 6);
 }
 
 TEST_CASE_METHOD(explorer_fixture, "a mistake in the test gets an error that names it") {

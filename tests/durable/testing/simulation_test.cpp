@@ -184,7 +184,9 @@ TEST_CASE("a program that has dropped a version does not run that version's entr
 TEST_CASE("a simulation fails if a program changes a version that it claims to support") {
   simulation sim(tolls<true>(1, 1));
   REQUIRE(sim.call(sim.ref<toll<true>>("gate"), roll{}));
-  CHECK_THROWS_WITH(sim.rolling_upgrade(tolls<false>(2, 1)), Catch::Contains("not deterministic"));
+  CHECK_THROWS_WITH(sim.rolling_upgrade(tolls<false>(2, 1)),
+                    Catch::Contains("roll on toll/gate acts differently") &&
+                        Catch::Contains("versions 1 and 2 while version 1 is active"));
 }
 
 TEST_CASE("a simulation rejects a stub whose result has a field of another type") {

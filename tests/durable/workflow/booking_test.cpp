@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/persistence/scratch_directory.hpp"
 #include "troupe/explore.hpp"
 #include "troupe/testing.hpp"
 #include "troupe/workflow.hpp"
@@ -140,6 +141,29 @@ TEST_CASE("the explorer finds no trip that is half booked") {
   };
   // A run that is deleted after seven days could be started again.
   troupe::testing::explore("trips", trips(1), test, {.seeds = 20, .horizon = 72h});
+}
+
+TEST_CASE("a timeline shows a thrown cancellation once, and a run's result") {
+  // A long guest's name moves the start of the journal into a row.
+  const std::string guest(GENERATE(1, 3000), 'a');
+  const auto test = [&](troupe::testing::trial& t) {
+    t.stub<reserve>([](const reserve& r, const troupe::attempt&) { return r.what; });
+    t.set_up<booking>("a", trip{guest, 200'000});
+    t.set_up<booking>("a", troupe::workflow::cancel{});
+    t.run();
+    t.check("shown", false);
+  };
+  const troupe::persistence::scratch_directory directory;
+  std::string report;
+  try {
+    troupe::testing::explore("trips", trips(1), test,
+                             {.actions = 1, .nodes = 1, .directory = directory.path()});
+  } catch (const troupe::testing::failure& found) {
+    report = found.what();
+  }
+  CHECK_THAT(report, Catch::Contains("called; the function gets its cancellation; starts effect") &&
+                         Catch::Contains(R"("completed"; result: "undone")"));
+  CHECK(report.find("its cancellation") == report.rfind("its cancellation"));
 }
 
 TEST_CASE("a workflow may have no result, and may fail by a rejection") {

@@ -38,7 +38,8 @@ std::string check_text(const std::string& file_text, const app& tested = scripte
   std::ofstream(directory.path() + "/runs", std::ios::binary) << file_text;
   std::string lines;
   for (const auto& run : testing::check_runs(tested, directory.path() + "/runs")) {
-    lines += run.type + '/' + run.key + ' ' + std::to_string(run.version) + ": " + run.reason + '\n';
+    lines += run.type + '/' + run.key + ' ' + std::to_string(run.version) + ": ";
+    lines += run.reason + '\n';
   }
   return lines;
 }
