@@ -28,10 +28,16 @@ std::string encode_schema(const schema& described) {
 raft::expected<schema, error> decode_schema(std::string_view bytes) {
   auto decoded = decode_value<schema>(bytes);
   if (!decoded) return schema_error("the schema is corrupt: " + decoded.error().message);
+  // The check costs three times as much as decoding, and each replica decodes one schema several
+  // times in a row.
+  constexpr std::size_t remembered_bytes_max = std::size_t{64} << 10U;
+  thread_local std::string last_valid;
+  if (bytes == last_valid) return decoded;
   const auto problem = check_schema(*decoded);
   if (problem.code != error_code::ok) {
     return schema_error("the schema is corrupt: " + problem.message);
   }
+  if (bytes.size() <= remembered_bytes_max) last_valid = bytes;
   return decoded;
 }
 
