@@ -1,4 +1,4 @@
-// journal_json: the JSON of an exported run (docs/specification/run-export.md). Independent of HTTP.
+// journal_json: an exported run as JSON (docs/specification/run-export.md). Independent of HTTP.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// journal_pages: reads a run's journal for an export, in pages of bounded size. Independent of JSON.
+// journal_pages: reads a run's journal for an export, in bounded pages. Independent of JSON.
 //
 // The first page fixes where the journal ends. Records are only appended, so all pages together are
 // the journal of that moment, however the run has gone on since.

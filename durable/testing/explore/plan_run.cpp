@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "durable/effects/retry_stop.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/testing/explore/entry_text.hpp"
 #include "durable/testing/simulated_cluster.hpp"
@@ -280,8 +281,14 @@ std::uint64_t plan_run::next_attempt_ms(const work_item& effect) const {
       due_ms = std::max(due_ms, leading->effects().progress_of(effect.id, now_ms()).retry_ms);
     }
   }
-  // It is the delayed one, or waits for that one's thread.
-  return effects_.is_delayed(effect.name) && due_ms + held_up_ms < now_ms() ? never_ms : due_ms;
+  // A stop of retries stays pending as long as its effect.
+  const auto is_stopped_by_it = [&](const auto& other) {
+    return effect.name == retry_stop_name && effect.payload == std::to_string(other.second.id);
+  };
+  // Otherwise it is the delayed one, or waits for that one's thread.
+  const bool may_be_held_up =
+      std::ranges::any_of(monitor_.effects(), is_stopped_by_it) || effects_.is_delayed(effect.name);
+  return may_be_held_up && due_ms + held_up_ms < now_ms() ? never_ms : due_ms;
 }
 
 // ---- hooks -------------------------------------------------------------------------------------
