@@ -103,6 +103,7 @@ void worker_trial::schedule_next() {
 }
 
 void worker_trial::perform(const action& next) {
+  result_.covered.begin_action();
   const auto length = explorer::duration_text(next.amount);
   if (next.kind == action_kind::call) {
     call(next);

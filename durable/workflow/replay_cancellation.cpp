@@ -68,6 +68,7 @@ void replay::see_cancellation() {
 
 void replay::throw_cancellation() {
   is_throwing_ = true;
+  if (logs_cancellations) log(cancellation_line);
   if (!store_.is_stopping()) throw cancelled();
   if (++cancellation_errors_ > cancellation_errors_max) end_pass(cancelled_pass());
   throw run_cancelled();
