@@ -33,6 +33,18 @@ class no_recovery_from_wal_errors final : public rocksdb::EventListener {
   }
 };
 
+/// RocksDB would accept no more writes after a compaction that could not open a file. It has
+/// changed nothing, so without that error RocksDB repeats it a second later.
+class repeated_compactions final : public rocksdb::EventListener {
+ public:
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction &&
+        error->ToString().find("Too many open files") != std::string::npos) {
+      *error = rocksdb::Status::OK();
+    }
+  }
+};
+
 bool has_lz4() {
   const auto supported = rocksdb::GetSupportedCompressions();
   return std::find(supported.begin(), supported.end(), rocksdb::kLZ4Compression) != supported.end();
@@ -120,6 +132,7 @@ raft::expected<std::shared_ptr<rocksdb::DB>, status> open_database(const rocksdb
   auto guarded = options;
   guarded.info_log = make_info_log(path);
   guarded.listeners.push_back(std::make_shared<no_recovery_from_wal_errors>());
+  guarded.listeners.push_back(std::make_shared<repeated_compactions>());
   rocksdb::DB* opened = nullptr;
   const auto outcome = rocksdb::DB::Open(guarded, path, &opened);
   if (!outcome.ok()) {

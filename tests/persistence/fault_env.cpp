@@ -1,7 +1,10 @@
 // fault_env: see the header.
 #include "tests/persistence/fault_env.hpp"
 
+#include <pthread.h>
+
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -143,9 +146,15 @@ void fault_env::set_space_left(std::optional<std::uint64_t> bytes) {
   space_left_ = bytes;
 }
 
-void fault_env::refuse_files(bool refused) {
+void fault_env::refuse_files(bool refused, const std::string& thread) {
   const std::lock_guard guard(mutex_);
   files_refused_ = refused;
+  refused_thread_ = thread;
+}
+
+int fault_env::refused_files() const {
+  const std::lock_guard guard(mutex_);
+  return refused_files_;
 }
 
 void fault_env::hold_tables(bool held) {
@@ -313,7 +322,12 @@ Status fault_env::NewWritableFile(const std::string& path,
   }
   {
     std::unique_lock guard(mutex_);
-    if (files_refused_) return Status::IOError("While open a file", "Too many open files");
+    std::array<char, 16> thread{};
+    pthread_getname_np(pthread_self(), thread.data(), thread.size());
+    if (files_refused_ && std::string_view(thread.data()).starts_with(refused_thread_)) {
+      ++refused_files_;
+      return Status::IOError("While open a file", "Too many open files");
+    }
     const bool is_table = path.ends_with(".sst") || path.ends_with("written-back.new");
     tables_free_.wait(guard, [&] { return !tables_held_ || !is_table; });
     changes_.push_back({unsynced_change::kind::created, path, {}, {}});

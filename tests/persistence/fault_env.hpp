@@ -40,8 +40,10 @@ class fault_env final : public rocksdb::EnvWrapper {
   void during_next_log_sync(std::function<void()> work);
   /// Appends of more bytes than this, in sum, fail as on a full disk; the last one is cut short.
   void set_space_left(std::optional<std::uint64_t> bytes);
-  /// Files that are to be written cannot be opened, as without descriptors.
-  void refuse_files(bool refused);
+  /// Files that are to be written cannot be opened, as without descriptors. With a `thread`,
+  /// only by the threads whose name starts with that.
+  void refuse_files(bool refused, const std::string& thread = {});
+  [[nodiscard]] int refused_files() const;
   /// While held, writers of table files wait: memtables pile up until the store stalls.
   void hold_tables(bool held);
   void freeze();
@@ -108,6 +110,8 @@ class fault_env final : public rocksdb::EnvWrapper {
   std::condition_variable tables_free_;
   bool tables_held_ = false;
   bool files_refused_ = false;
+  std::string refused_thread_;
+  int refused_files_ = 0;
   bool frozen_ = false;
   std::optional<std::uint64_t> operations_left_;
   std::function<void()> during_log_sync_;

@@ -236,6 +236,28 @@ TEST_CASE("state faults: what cannot be written for want of descriptors is writt
   CHECK(everything(*s.state->view()) == expected_after(30));
 }
 
+TEST_CASE("state faults: a compaction that gets no descriptor is repeated, and writes go on") {
+  faulty_state s(1);
+  REQUIRE(s.store->flush().ok());
+  s.env.refuse_files(true, "rocksdb:low");
+  // One table each: enough to reach level 0, and too few to stall writes.
+  for (std::uint64_t last = 1; last <= 12; ++last) {
+    REQUIRE(apply_up_to(*s.state, last).ok());
+    REQUIRE(s.store->flush().ok());
+  }
+  const auto end = std::chrono::steady_clock::now() + patience;
+  while (s.env.refused_files() < 2 && std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  REQUIRE(s.env.refused_files() >= 2);
+  s.env.refuse_files(false);
+  REQUIRE(apply_up_to(*s.state, 50).ok());
+  REQUIRE(s.store->flush().ok());
+  s.lose_power();
+  s.reopen();
+  CHECK(everything(*s.state->view()) == expected_after(50));
+}
+
 TEST_CASE("state faults: a state that cannot be read is not taken for one that applied nothing") {
   faulty_state s;
   CHECK(s.store->content_of(group).error().code() == status_code::absent);
