@@ -202,7 +202,8 @@ TEST_CASE("a permit starts no step of a terminated run whose steps end in severa
   REQUIRE(s.effects().size() == 1);
   s.apply(durable::control_command{durable::actor_action::terminate_run, start.actor});
   s.apply(durable::deliver_command{});
-  CHECK(s.effects().empty());
+  for (const auto& effect : s.effects()) CHECK(effect.name == "troupe_stop_retries");
+  CHECK(s.effects().size() == 1);
 }
 
 TEST_CASE("a child whose start has lost its response to a purge still reports its result") {
