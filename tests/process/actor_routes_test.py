@@ -277,7 +277,7 @@ class ActorRoutesTest(unittest.TestCase):
         self.assertTrue(routes)
         # A route that needs parameters must name the first one. The others must succeed.
         needs = {"retry": "id", "drop": "id", "cancel-effect": "id", "pause-actor": "type",
-                 "cancel-timer": "type", "cancel-runs": "type"}
+                 "cancel-timer": "type", "cancel-runs": "type", "journal": "type"}
         for method, path in routes:
             answer = request(self.node, method, path.replace("{app}", "shop"))
             missing = needs.get(path.rpartition("/")[2])
