@@ -3,9 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { actor, Client, type ClientOptions } from "troupe/client";
+import { actor, type Client, type ClientOptions } from "troupe/client";
 import { endpointsOf } from "#lib/connection.js";
 import { FakeNode } from "./fake-node.js";
+import { clientOf } from "./virtual-network.js";
 
 interface Table {
   endpoints: { given: string; tls?: true; path?: string; nodes: string[] | null;
@@ -79,7 +80,7 @@ test("credentials are read as the table shared with troupectl says", async (t) =
       token: row.options?.token,
       tokenFile: row.options?.token_file?.replace("FILE", file),
     };
-    await assert.rejects(async () => call(new Client("a", options)));
+    await assert.rejects(async () => call(clientOf(t, options)));
     const expected = row.token === undefined ? row.passwords ?? [] : [row.token];
     assert.deepEqual(seen, expected, JSON.stringify(row));
   }
@@ -93,7 +94,7 @@ test("a token file is read again, and its last token outlasts a gap", async (t) 
   t.mock.method(performance, "now", () => now() + skippedMs);
   let revoked = "";
   const seen = rejecting(node, (token) => token === revoked);
-  const client = new Client("a", { endpoints: node.endpoint, tokenFile });
+  const client = clientOf(t, { endpoints: node.endpoint, tokenFile });
   for (const token of ["t1", "", "t2"]) {
     writeFileSync(tokenFile, token);
     skippedMs += 1000;
@@ -109,6 +110,6 @@ test("with a token and an account in the variables, the token comes first", asyn
   const node = await FakeNode.start(t);
   const seen = rejecting(node, (token) => token === "t1");
   setVariables({ TROUPE_TOKEN: "t1", TROUPE_USER: "ann", TROUPE_PASSWORD: "p1" });
-  await call(new Client("a", { endpoints: node.endpoint }));
+  await call(clientOf(t, { endpoints: node.endpoint }));
   assert.deepEqual(seen, ["t1", "p1", "session"]);
 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { actor, Client, workflow } from "troupe/client";
 import * as z from "zod";
 import { FakeNode } from "./fake-node.js";
+import { clientOf, VirtualNetwork } from "./virtual-network.js";
 
 const Counter = actor("Counter", {
   state: z.object({ label: z.string() }),
@@ -15,7 +15,7 @@ const failure = (code: string) => ({ code, message: code });
 
 test("a call moves to the next node with the same idempotency key", async (t) => {
   const [first, second] = [await FakeNode.start(t), await FakeNode.start(t)];
-  const client = new Client("a", { endpoints: [first.endpoint, `${second.endpoint}/base/`] });
+  const client = clientOf(t, { endpoints: [first.endpoint, `${second.endpoint}/base/`] });
   const call = client.ref(Counter, "a/b é").call("add", { by: 2n ** 53n + 1n });
   const lost = await first.next();
   lost.drop();
@@ -30,7 +30,7 @@ test("a call moves to the next node with the same idempotency key", async (t) =>
 
 test("a call that may have run never ends as not applied", async (t) => {
   const node = await FakeNode.start(t);
-  const counter = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a");
+  const counter = clientOf(t, { endpoints: node.endpoint }).ref(Counter, "a");
   const codes = ["outcome_unknown"];
   node.intercept = (request) => (request.respond(failure(codes.pop() ?? "no_leader"), 503), true);
   await assert.rejects(counter.call("add", {}, { timeoutMs: 300 }), { code: "outcome_unknown" });
@@ -42,10 +42,11 @@ test("attempts double for a slow query, and shrink after a node without a leader
   const Slow = actor("Slow", { queries: { read: {} } });
   const nextTimeoutAfter = async (code: string) => {
     const node = await FakeNode.start(t);
-    const call = new Client("a", { endpoints: node.endpoint }).ref(Slow, "a").call("read");
+    const network = new VirtualNetwork(t);
+    const call = new Client("a", { endpoints: node.endpoint }, network).ref(Slow, "a").call("read");
     const first = await node.next();
     const timeoutMs = Number(first.url.searchParams.get("timeout_ms"));
-    if (code === "read_timed_out") await sleep(timeoutMs);
+    if (code === "read_timed_out") network.nowMs += timeoutMs;
     first.respond(failure(code), 503);
     const second = await node.next();
     second.respond(null);
@@ -58,7 +59,7 @@ test("attempts double for a slow query, and shrink after a node without a leader
 
 test("a proxy's error does not say what became of an earlier attempt", async (t) => {
   const node = await FakeNode.start(t);
-  const counter = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a");
+  const counter = clientOf(t, { endpoints: node.endpoint }).ref(Counter, "a");
   for (const status of [400, 404, 408]) {
     const statuses = [status, 502];
     node.intercept = (request) => (request.respond("from a proxy", statuses.pop()), true);
@@ -74,17 +75,17 @@ test("a rejected token is renewed once", async (t) => {
     request.respond(failure("forbidden"), 403);
     return true;
   };
-  const client = new Client("a", { endpoints: node.endpoint, token: () => `t${seen.length}` });
+  const client = clientOf(t, { endpoints: node.endpoint, token: () => `t${seen.length}` });
   await assert.rejects(client.ref(Counter, "a").call("add"), { code: "forbidden" });
   assert.deepEqual(seen, ["Bearer t0", "Bearer t1"]);
-  const anonymous = new Client("a", { endpoints: node.endpoint, token: "" });
+  const anonymous = clientOf(t, { endpoints: node.endpoint, token: "" });
   await assert.rejects(anonymous.ref(Counter, "a").call("add"), /give a token or an account/);
 });
 
 test("a watch resumes at its cursor after a failure, and ends when aborted", async (t) => {
   const node = await FakeNode.start(t);
   const stop = new AbortController();
-  const events = new Client("a", { endpoints: node.endpoint }).ref(Counter, "..")
+  const events = clientOf(t, { endpoints: node.endpoint }).ref(Counter, "..")
     .watch({ cursor: "c0", signal: stop.signal });
   const first = events.next();
   (await node.next()).respond({ cursor: "c2", events: [{ cursor: "c1", value: 1 }] });
@@ -106,7 +107,7 @@ test("a list follows its pages", async (t) => {
     return true;
   };
   const keys = [];
-  const client = new Client("a", { endpoints: node.endpoint });
+  const client = clientOf(t, { endpoints: node.endpoint });
   for await (const key of client.keys(Counter, { where: { label: "a +b" } })) keys.push(key);
   assert.deepEqual(keys, ["a +b", "n&x"]);
 });
@@ -127,7 +128,7 @@ test("bad endpoints and arguments fail before any request", async (t) => {
 test("a run's result is awaited with a held query, or else with its events", async (t) => {
   const node = await FakeNode.start(t);
   const Job = workflow("Job", { result: z.int() });
-  const result = new Client("a", { endpoints: node.endpoint }).workflow(Job, "j").result();
+  const result = clientOf(t, { endpoints: node.endpoint }).workflow(Job, "j").result();
   const running = {
     phase: "running", version: 1, error: "", cancel_requested: false, started_ms: 0,
     ended_ms: null, steps: 0, queued_signals: 0, waiting_for: [], result: null,
