@@ -234,6 +234,6 @@ def test_check_runs_replays_runs_of_the_released_engine(tmp_path):
     shard.call("flow", "k", "start")
     run = {"app": "a", "type": "flow", "key": "k", "phase": "running", "version": 1,
            "state": shard.states["flow", "k"], "state_version": 1}
-    for encoding in ("utf-8-sig", "utf-16"):
+    for encoding in ("utf-8-sig", "utf-16", "utf-16-le"):
         assert not reasons(tmp_path / "runs", version("quote"), run, encoding=encoding)
     assert check_runs(version("price"), tmp_path / "runs") == [StuckRun("flow", "k", 1, mock.ANY)]

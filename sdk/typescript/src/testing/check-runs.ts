@@ -7,6 +7,7 @@ import { isPlainObject, parseJson } from "../values/json.js";
 import type { App } from "../worker/app.js";
 import type { RunRecord } from "../worker/protocol.js";
 import { origin } from "../worker/rejections.js";
+import type { Program } from "../worker/worker.js";
 import type { WorkflowCode } from "../workflow/code.js";
 import { loadInspector } from "../workflow/live/closures.js";
 import { driver } from "../workflow/live/driver.js";
@@ -25,6 +26,7 @@ export interface StuckRun {
 
 interface ExportedRun extends Omit<StuckRun, "reason"> {
   app: string;
+  phase: string;
   unreadable?: string;
   seed?: string;
   earlier_version?: number;
@@ -32,11 +34,17 @@ interface ExportedRun extends Omit<StuckRun, "reason"> {
   state?: { journal?: string };
 }
 
+interface Outcome {
+  /** Set if the run gets stuck. */
+  reason: string | undefined;
+  hasDiverged: boolean;
+}
+
 const nothing = (): void => undefined;
 const silent = { info: nothing, warn: nothing, error: nothing };
 
 /** Also delivers the arrivals that the run has not seen yet. */
-async function replayLive(code: WorkflowCode, run: ExportedRun): Promise<string | undefined> {
+async function replayLive(code: WorkflowCode, run: ExportedRun): Promise<Outcome> {
   const { type, key, version, seed = "", records = [] } = run;
   const journal = new Journal();
   for (const record of records) journal.read(record);
@@ -51,32 +59,37 @@ async function replayLive(code: WorkflowCode, run: ExportedRun): Promise<string 
   await immediate();  // Node.js reports a bug in a branch only now.
   const { ending, hasDiverged } = execution;
   execution.drop();
-  if (hasDiverged && run.earlier_version !== undefined) {
-    return replayLive(code, { ...run, version: run.earlier_version, earlier_version: undefined });
-  }
-  return ending?.kind === "stuck" ? ending.text : undefined;
+  return { reason: ending?.kind === "stuck" ? ending.text : undefined, hasDiverged };
 }
 
 async function replayReleased(
-  code: WorkflowCode, { key, version }: ExportedRun, journal: string,
-): Promise<string | undefined> {
+  code: WorkflowCode, { key, version, state }: ExportedRun,
+): Promise<Outcome> {
   const { Replay } = await import("../workflow/released/replay.js");
-  const replay = new Replay(code, JSON.parse(journal) as History, { key, version, nowMs: 0 });
+  const history = JSON.parse(state?.journal ?? "") as History;
+  const replay = new Replay(code, history, { key, version, nowMs: 0 });
   // That engine only logs a rejection that nothing awaits.
   const { kind, text } = await origin.run({ rejected: nothing }, () => replay.play());
   await immediate();
-  return kind === "stuck" ? text : undefined;
+  return { reason: kind === "stuck" ? text : undefined, hasDiverged: replay.hasDiverged };
 }
 
-function reasonFor(
-  app: string, code: WorkflowCode | undefined, run: ExportedRun,
-): Promise<string | undefined> | string {
-  if (run.app !== app) return `it belongs to the app ${run.app}, not to ${app}`;
+async function reasonFor(app: Program, run: ExportedRun): Promise<string | undefined> {
+  const code = app.types.get(run.type)?.workflow;
+  if (run.app !== app.name) return `it belongs to the app ${run.app}, not to ${app.name}`;
   if (!code) return `the app has no workflow ${run.type}`;
   if (run.unreadable) return `it cannot be checked: ${run.unreadable}`;
-  if (run.seed && run.records?.[0]?.kind === "start") return replayLive(code, run);
-  if (run.state?.journal) return replayReleased(code, run, run.state.journal);
-  return "it cannot be checked: the export has no journal that this SDK can read";
+  const isLive = run.seed && run.records?.[0]?.kind === "start";
+  if (!isLive && !run.state?.journal) {
+    return "it cannot be checked: the export has no journal that this SDK can read";
+  }
+  const replay = isLive ? replayLive : replayReleased;
+  // After `resume`, a run takes the current version if that fits its journal.
+  const version = run.phase === "stuck" ? app.version : run.version;
+  const earlier = run.earlier_version ?? run.version;
+  const { reason, hasDiverged } = await replay(code, { ...run, version });
+  if (!hasDiverged || version === earlier) return reason;
+  return (await replay(code, { ...run, version: earlier })).reason;
 }
 
 function parseRun(line: string, place: string): ExportedRun {
@@ -96,7 +109,7 @@ function parseRun(line: string, place: string): ExportedRun {
  * code, or cannot be checked.
  */
 export async function checkRuns(app: App, path: string | URL): Promise<StuckRun[]> {
-  const { types } = app.program();
+  const program = app.program();
   const stuck: StuckRun[] = [];
   await loadInspector();
   const file = await open(path);
@@ -111,7 +124,7 @@ export async function checkRuns(app: App, path: string | URL): Promise<StuckRun[
       const run = parseRun(line, `${String(path)}:${number}`);
       const { type, key, version } = run;
       try {
-        const reason = await reasonFor(app.name, types.get(type)?.workflow, run);
+        const reason = await reasonFor(program, run);
         if (reason !== undefined) stuck.push({ type, key, version, reason });
       } catch (error) {
         stuck.push({ type, key, version, reason: `it cannot be checked: ${messageOf(error)}` });

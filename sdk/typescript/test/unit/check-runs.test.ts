@@ -49,6 +49,22 @@ test("live and released runs that the code no longer fits are listed", async (t)
   assert.match(unreadable!.reason, /the result of step 1 .* cannot be read/);
 });
 
+test("a stuck run is checked with the version that it takes when it is resumed", async (t) => {
+  const app = new App("a", { version: 2 }).workflow(Flow, async (w) => {
+    await w.run(w.key === "older" && w.version > 1 ? "later" : "pay", () => assert.fail());
+    if (w.key !== "older" && w.version < 2) throw new Error("boom");
+  });
+  const records = [
+    { kind: "start", input: {} },
+    { kind: "step", step: 1, do: "effect", name: "pay" },
+    { kind: "result", step: 1, state: "completed", text: "1" },
+  ].map((record, index) => ({ ...record, number: index + 1, time_ms: 1 }));
+  const runs = [["fixed", "stuck"], ["older", "stuck"], ["unfixed", "running"]]
+    .map(([key, phase]) => ({ ...head, key, phase, seed: "s", records }));
+  const listed = await checkRuns(app, await fileOf(t, runs));
+  assert.deepEqual(listed.map(({ key }) => key), ["unfixed"]);
+});
+
 test("a run that cannot be checked is listed, and another file is an error", async (t) => {
   const runs = [{ app: "b" }, { type: "Gone" }, {}, { state: { journal: "{" } }];
   const path = await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run })), true);

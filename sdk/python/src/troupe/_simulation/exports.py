@@ -1,8 +1,8 @@
 """Replays the runs that `troupectl workflow export` has written against the current code."""
 
-import codecs
 import copy
 import io
+import json
 import os
 from dataclasses import dataclass
 from typing import Any
@@ -33,9 +33,8 @@ def check_runs(app: App, path: str | os.PathLike[str]) -> list[StuckRun]:
     app.schema()
     found = []
     with open(path, "rb") as file, without_logging(), outside_any_loop():
-        # As PowerShell redirects it.
-        is_wide = file.peek(2)[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-        lines = io.TextIOWrapper(file, "utf-16" if is_wide else "utf-8-sig")
+        # PowerShell redirects it as UTF-16.
+        lines = io.TextIOWrapper(file, json.detect_encoding(file.peek(4)))
         for number, line in enumerate(lines, 1):
             if not line.strip():
                 continue
