@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import itertools
 import os
+import sys
 import threading
 import time
 import urllib.request
@@ -16,6 +17,7 @@ import aiohttp
 import pytest
 
 import troupe
+from troupe._simulation import watchdog
 from troupe.testing import Cluster, Failure, Simulation
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -204,6 +206,15 @@ def test_a_step_can_be_replaced_failed_and_repeated(troupe_simulation):
     assert run.result() == "undone"
 
 
+def test_a_fault_of_a_step_that_never_runs_is_named():
+    with pytest.warns(UserWarning, match="no step named relaese, resevre, so"):
+        with Simulation(app, nodes=1) as sim:
+            sim.fail_step("resevre")
+            sim.repeat_step("relaese")
+            sim.repeat_step("release")
+            started(sim).result()
+
+
 def test_a_stub_can_crash_its_own_worker(troupe_simulation):
     def step():
         if troupe.attempt().number == 1:
@@ -322,6 +333,20 @@ def test_virtual_time_waits_for_real_io_and_threads(troupe_simulation, service, 
     assert one_step(troupe_simulation, lambda: asyncio.run(asyncio.to_thread(fetch)))[1].result()
 
 
+def test_a_stopped_process_does_not_time_out_real_io(troupe_simulation, monkeypatch):
+    polls, polled = itertools.count(), threading.Event()
+
+    def monotonic():  # An hour passes after the first poll, and the I/O ends with the tenth.
+        if (number := next(polls)) == 9:
+            polled.set()
+        return 3600.0 * (number > 0)
+
+    monkeypatch.setattr("troupe._simulation.world.time", mock.Mock(monotonic=monotonic))
+    run = one_step(troupe_simulation, lambda: asyncio.to_thread(polled.wait),
+                   timeout=SECOND / 10, at_most_once=True)[1]
+    assert run.result() == "True"
+
+
 def test_a_timeout_ends_a_step_that_hangs(troupe_simulation, monkeypatch):
     monkeypatch.setattr("troupe._simulation.world._STANDSTILL_SECONDS", 0)
     gate = threading.Event()
@@ -339,6 +364,23 @@ def test_a_plain_step_that_blocks_for_good_fails_the_test(troupe_simulation, mon
     run = one_step(troupe_simulation, lambda: threading.Event().wait(), timeout=SECOND / 10)[1]
     with pytest.raises(Failure, match=r"a plain function .*test_simulation.py.*make it async"):
         run.result()
+
+
+def test_a_function_that_an_ended_thread_has_woken_is_not_deadlocked(monkeypatch):
+    woken, frames = threading.Condition(), []
+
+    def release():  # Its caller is about to block.
+        frames.append(sys._getframe(1))
+        assert watchdog._is_deadlocked(frames[0])
+        woken.notify()
+        assert not watchdog._is_deadlocked(frames[0])
+
+    monkeypatch.setattr(threading, "active_count", lambda: 2)
+    monkeypatch.setattr(woken, "_release_save", release)
+    monkeypatch.setattr(woken, "_acquire_restore", lambda _: None)
+    with woken:
+        woken.wait()
+    assert frames
 
 
 def test_steps_and_other_threads_can_use_the_clients(troupe_simulation):
@@ -452,6 +494,12 @@ def test_a_scenario_has_the_same_results_on_real_processes():
         real = scenario(cluster.client, worker.restart, lambda: cluster.leader("trips").kill())
     assert simulated == real == (
         [10, "booked", "refused: overdrawn", "refused: the run was cancelled"], ["t1", "t2"], 3)
+
+
+def test_the_simulator_has_time_to_remove_its_files():
+    with Simulation(app, nodes=1) as sim:
+        pass
+    assert sim._simulator._process.returncode == 0
 
 
 def test_a_missing_simulator_is_named(monkeypatch):

@@ -4,8 +4,11 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -13,6 +16,7 @@ import { runInThisContext } from "node:vm";
 import { actor, App, Reject, workflow, type Client, type WorkflowContext } from "troupe";
 import { Simulation, TestCluster, type SimulationOptions } from "troupe/testing";
 import * as z from "zod";
+import { findSimulator } from "#lib/testing/server.js";
 import * as trips from "../examples/trips.js";
 import { app as bank } from "./bank-app.js";
 import { Account, Transfer } from "./bank.js";
@@ -123,6 +127,11 @@ test("a step can be replaced, failed and repeated", async (t) => {
   sim.failStep("declined");
   assert.deepEqual(await outcome(), ["r", 3, 2, "StepFailed"]);
   assert.equal(keys[0], keys[1]);
+  const { mock } = t.mock.method(process, "emitWarning", () => undefined);
+  sim.failStep("decilned");
+  sim.repeatStep("twcie");
+  await sim.close();
+  assert.match(String(mock.calls[0]?.arguments[0]), /no step named decilned, twcie, so/);
 });
 
 test("a worker that wakes from a pause aborts its attempt", async (t) => {
@@ -194,6 +203,15 @@ test("virtual time waits for real I/O, but not for a long real timer", async (t)
   assert.deepEqual(await outcome(), ["ok", "ok"]);
 });
 
+test("the time at a breakpoint does not count as a wait for real I/O", async (t) => {
+  const { outcome } = await simulate(t, (w) => w.run("a", async () => {
+    await sleep(1);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+    return sleep(10, "ok");
+  }), { ioTimeoutMs: 300 });
+  assert.equal(await outcome(), "ok");
+});
+
 test("a failed assertion in a handler or stub fails the test", async (t) => {
   const first = await simulate(t, (w) => w.run("a", () => 1));
   first.sim.stub("a", () => assert.fail("wrong amount"));
@@ -256,6 +274,15 @@ test("a missing simulator is reported, and a forgotten close keeps no process al
     await Simulation.start(app, { nodes: 1 });`;
   await promisify(execFile)(process.execPath, ["--input-type=module", "-e", script],
     { cwd: new URL(".", import.meta.url) });
+});
+
+test("the simulator has time to remove its files", async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), "troupe-"));
+  t.after(() => rm(folder, { recursive: true }));
+  const simulator = join(folder, "simulator");
+  await writeFile(simulator, `#!/bin/sh\n"${findSimulator()}" && rm "$0"`, { mode: 0o700 });
+  await (await Simulation.start(trips.app, { nodes: 1, simulator })).close();
+  assert.deepEqual(await readdir(folder), []);
 });
 
 test("a scenario has the same results in a simulation and on real processes", async (t) => {

@@ -2,6 +2,7 @@
 
 import atexit
 import math
+import warnings
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Any, TypeVar
@@ -55,6 +56,7 @@ class Simulation:
         self._world = world
         self._stage = Stage(world, {} if check_replays else None)
         self._workers: list[SimulatedWorker] = []
+        self._faulty_steps: set[str] = set()
         self._broken_nodes: dict[tuple[int, str], None] = {}
         self._waits = Waits(world, milliseconds(busy_max), self._describe_faults)
         self.async_client = client = SimulatedAsyncClient(world, self._waits)
@@ -72,6 +74,12 @@ class Simulation:
             self._close_world()
         finally:
             self._simulator.close()
+        if hasattr(self, "_faulty_steps"):
+            missed = sorted(self._faulty_steps - self._stage.faults.attempted)
+            self._faulty_steps.clear()
+            if missed:
+                warnings.warn(f"the simulation has reached no step named {', '.join(missed)}, so "
+                              "its fault had no effect", stacklevel=2)
 
     def _close_world(self) -> None:
         if hasattr(self, "_workers"):
@@ -152,6 +160,7 @@ class Simulation:
             raise ValueError(f"times cannot be {times}")
         if times:
             self._stage.faults.add(text(name), Fault(kind, times, error, follows_step=False))
+            self._faulty_steps.add(name)
 
     # Workers.
 

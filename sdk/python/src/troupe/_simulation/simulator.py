@@ -8,6 +8,8 @@ from pydantic_core import from_json, to_json
 
 from .programs import Named, find_simulator
 
+_EXIT_SECONDS = 30  # A fork of this process may keep the simulator's input open.
+
 
 class Simulator:
     def __init__(self, program: Named) -> None:
@@ -34,8 +36,11 @@ class Simulator:
         return reply
 
     def close(self) -> None:
-        self._process.kill()
-        self._process.wait()
+        """At the end of its input, the simulator removes its files and exits."""
         self._replies.close()
         with contextlib.suppress(BrokenPipeError):
             self._commands.close()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self._process.wait(_EXIT_SECONDS)
+        self._process.kill()
+        self._process.wait()

@@ -8,7 +8,6 @@ import contextlib
 import signal
 import sys
 import threading
-import time
 import traceback
 from collections.abc import Iterator
 from types import FrameType
@@ -23,6 +22,7 @@ _DEBUGGERS = ("bdb", "pdb", "pydevd", "_pydevd_bundle", "debugpy")
 
 class _Watchdog:
     def __init__(self) -> None:
+        self.seconds = 0.0  # Counts its own intervals, and so stands still in a stopped process.
         self.deadlines: list[float] = []  # Of the functions that run, the innermost last.
         self._thread: threading.Thread | None = None
         self._problem = ""
@@ -45,14 +45,15 @@ class _Watchdog:
         main, pause = threading.main_thread().ident or 0, threading.Event()
         earlier, debugged = None, 0.0
         while not pause.wait(_INTERVAL_SECONDS):
+            self.seconds += _INTERVAL_SECONDS
             deadlines = self.deadlines[:]
             frame = sys._current_frames().get(main) if deadlines else None
             if frame and any(each.f_globals.get("__name__", "").partition(".")[0] in _DEBUGGERS
                              for each, _ in traceback.walk_stack(frame)):
                 debugged = deadlines[0]
-            elif frame and deadlines[0] == debugged:
+            elif frame and deadlines[0] is debugged:  # The next function's may be equal.
                 pass
-            elif frame and time.monotonic() > deadlines[-1]:
+            elif frame and self.seconds > deadlines[-1]:
                 self._problem = "has blocked for its whole timeout"
             elif frame and frame is earlier and _is_deadlocked(frame):
                 self._problem = "waits for another thread, but there is none"
@@ -62,8 +63,11 @@ class _Watchdog:
 
 
 def _is_deadlocked(frame: FrameType) -> bool:
-    return (frame.f_code is threading.Condition.wait.__code__ and frame.f_locals["timeout"] is None
-            and threading.active_count() == 2)
+    if frame.f_code is not threading.Condition.wait.__code__ or threading.active_count() > 2:
+        return False
+    # A thread that has ended since may have notified it.
+    variables = frame.f_locals
+    return variables["timeout"] is None and variables.get("waiter") in variables["self"]._waiters
 
 
 _watchdog = _Watchdog()
@@ -75,7 +79,9 @@ def watching(timeout_ms: int) -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    _watchdog.deadlines.append(time.monotonic() + max(timeout_ms / 1000, _SECONDS_MIN))
+    # The current interval may be about to end.
+    began = _watchdog.seconds + _INTERVAL_SECONDS
+    _watchdog.deadlines.append(began + max(timeout_ms / 1000, _SECONDS_MIN))
     try:
         yield
     finally:

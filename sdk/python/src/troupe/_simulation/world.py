@@ -33,6 +33,7 @@ _ROUNDS_MAX = 1000  # Then time passes, although code polls with `asyncio.sleep(
 # real time does, so that timeouts work.
 _STANDSTILL_SECONDS = 2.0
 _POLL_SECONDS = 0.005
+_POLL_SECONDS_MAX = 0.05  # The rest of a longer one was no wait, but a breakpoint or a lack of CPU.
 _YIELDS_MAX = 100
 
 
@@ -83,7 +84,8 @@ class World:
         self._waiting_threads: list[Callable[[], object]] = []
         watchdog.start()
         self._earlier_threads = set(threading.enumerate())
-        self._outside_since: tuple[float, int] | None = None
+        self._outside_until_ms: float | None = None  # The limit while real I/O is awaited.
+        self._polled_at = 0.0
         self._is_closed = False
         self._pumps: set[asyncio.AbstractEventLoop] = set()
         self._awaited: dict[asyncio.Task[Any], asyncio.Future[None]] = {}
@@ -240,11 +242,14 @@ class World:
         outside = [host.loop for host in hosts if host.loop.tasks and host.is_working()
                    and host.loop.waits_for_outside(self._has_new_threads)]
         if not outside or not all(is_done() for is_done in self._waiting_threads[:]):
-            self._outside_since = None
+            self._outside_until_ms = None
             return math.inf
-        began, began_ms = self._outside_since = self._outside_since or (time.monotonic(),
-                                                                        self.now_ms)
-        limit_ms = began_ms + int(1000 * (time.monotonic() - began - _STANDSTILL_SECONDS))
+        before, self._polled_at = self._polled_at, time.monotonic()
+        if self._outside_until_ms is None:
+            self._outside_until_ms = self.now_ms - 1000 * _STANDSTILL_SECONDS
+        else:
+            self._outside_until_ms += 1000 * min(self._polled_at - before, _POLL_SECONDS_MAX)
+        limit_ms = int(self._outside_until_ms)
         if limit_ms <= self.now_ms:
             for loop in outside:
                 loop.run_round(_POLL_SECONDS)

@@ -31,6 +31,8 @@ export class Activity {
 /** For the work that leaves no trace in the lists below. */
 const GRACE_MS = 25;
 const POLL_MS = 5;
+/** The rest of a longer poll was no wait, but a breakpoint, a computation or a lack of CPU. */
+const POLL_MS_MAX = 10;
 const NO_IO = new Set(["PROMISE", "TickObject", "Microtask", "Immediate", "troupe", "WRITEWRAP",
   "RANDOMBYTESREQUEST", "PIPEWRAP", "TTYWRAP", "SIGNALWRAP"]);
 /** A request on an open connection creates no resource of its own. */
@@ -122,11 +124,12 @@ export class Activities {
 
   /** Waits in real time until none is working. Throws if one takes too long. */
   async finish(): Promise<void> {
-    let since = performance.now();
+    let waitedMs = 0;
     for (let count = this.#pending.size; this.isWorking; count = this.#pending.size) {
+      const began = performance.now();
       await this.#poll();
-      if (this.#pending.size < count) since = performance.now();
-      const waitedMs = performance.now() - since;
+      waitedMs += Math.min(performance.now() - began, POLL_MS_MAX);
+      if (this.#pending.size < count) waitedMs = 0;
       if (waitedMs < GRACE_MS) continue;
       const resources = (process as unknown as WithResources).getActiveResourcesInfo();
       const hasIo = resources.some((name) => OPEN_IO.test(name));

@@ -23,15 +23,23 @@ export class Faults {
   readonly failures = new Map<string, { error: Error; times: number }>();
   /** The steps whose actions run twice. */
   readonly repeated = new Set<string>();
+  readonly #attempted = new Set<string>();
   readonly #announced = new Map<string, Fault[]>();
   /** By the key of each step that has had an attempt. */
   readonly #lasting = new Map<string, Fault | undefined>();
+
+  /** The steps that were to fail or repeat, but have had no attempt. */
+  get missed(): string[] {
+    return [...new Set([...this.failures.keys(), ...this.repeated])]
+      .filter((name) => !this.#attempted.has(name));
+  }
 
   announce(name: string, fault: Fault): void {
     this.#announced.set(name, [...this.#announced.get(name) ?? [], fault]);
   }
 
   takeFailure(name: string): Error | undefined {
+    this.#attempted.add(name);
     const failure = this.failures.get(name);
     return failure && failure.times-- > 0 ? failure.error : undefined;
   }

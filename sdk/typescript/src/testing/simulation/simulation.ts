@@ -309,6 +309,11 @@ export class Simulation {
   async close(): Promise<void> {
     await this.world.close();
     if (!this.#exploration) await this.#simulator.close();
+    const { missed } = this.faults;
+    if (missed.length > 0 && this.#undos.length > 0) {
+      process.emitWarning(`the simulation has reached no step named ${missed.join(", ")}, so its ` +
+        "fault had no effect");
+    }
     for (const undo of this.#undos.splice(0)) undo();
     if (this.world.failure?.isThrown === false && !this.#exploration) this.world.check();
   }

@@ -50,6 +50,8 @@ export interface Line {
   outcome?: string;
 }
 
+const EXIT_MS = 30_000;
+
 /** The simulator has rejected a command, or has ended. */
 export class SimulatorError extends Error {}
 
@@ -68,7 +70,8 @@ export class Simulator {
   #failure: Error | undefined;
 
   constructor(path = findSimulator()) {
-    const child = (this.#child = spawn(path, { stdio: "pipe" }));
+    // In its own session, so that it removes its files also after a signal to the test's group.
+    const child = (this.#child = spawn(path, { stdio: "pipe", detached: true }));
     this.#output = child.stdout as Socket;
     child.stdout.setEncoding("utf8").on("data", (text: string) => this.#read(text));
     // Such as the timeline of a plan that passes.
@@ -98,12 +101,13 @@ export class Simulator {
     return reply;
   }
 
+  /** At the end of its input, the simulator removes its files and exits. */
   close(): Promise<void> {
     const child = this.#child;
     for (const handle of [child, child.stdout, child.stderr] as Socket[]) handle.ref();
     child.stdin?.destroy();
-    child.kill("SIGKILL");
-    return this.#ended;
+    const timer = setTimeout(() => child.kill("SIGKILL"), EXIT_MS).unref();
+    return this.#ended.finally(() => clearTimeout(timer));
   }
 
   #read(text: string): void {

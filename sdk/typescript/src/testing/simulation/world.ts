@@ -302,8 +302,9 @@ export class World {
     if (isOpen && status?.phase === "stuck") return "the run is stuck";
     const isDue = !isOpen || status?.waiting_for.some(({ kind }) => kind !== "signal");
     if (busyMs <= busyMsMax * (isDue ? 1 : AIMLESS_SHARE)) return undefined;
+    const remedy = isOpen ? "call sim.advance first" : "wait for a shorter time";
     return `the app has been busy for ${Math.round(busyMs / 1000)} s, as with a timer or retry ` +
-      "that repeats for ever; call sim.advance first, or raise the option busyMsMax";
+      `that repeats for ever; ${remedy}, or raise the option busyMsMax`;
   }
 
   async #pass(): Promise<void> {
