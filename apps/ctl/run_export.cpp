@@ -122,7 +122,8 @@ outcome export_runs(session& s, const run_arguments& given) {
       outcome each;
       const auto listed = visit_run_pages(s, "GET", target, [&](const nlohmann::json& page) {
         for (const auto& key : page.at("keys")) {
-          if (!exported.insert(run.key = key.get<std::string>()).second) continue;
+          run.key = key.get<std::string>();
+          if (!exported.insert(run.key).second) continue;
           const auto is_printed = export_run(s, run);
           if (!is_printed) each = raft::unexpected<failure>(is_printed.error());
           if (!is_printed || (*is_printed && --left == 0) || !std::cout.good()) return false;

@@ -33,8 +33,9 @@ bool has_work(const durable::shard_status& status, const durable::shard_turns& t
 }  // namespace
 
 app_view::app_view(http_cluster& cluster) {
-  for (const auto id : cluster.running())
+  for (const auto id : cluster.running()) {
     cluster.enter(id, [&] { add_shards_led_by(cluster, id); });
+  }
 }
 
 void app_view::add_shards_led_by(http_cluster& cluster, node_id id) {

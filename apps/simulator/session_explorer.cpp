@@ -87,8 +87,8 @@ void session::note(const json& line) {
   if (!exploring_) return;
   auto& result = *exploring_->result;
   const std::string kind = line.value("kind", "");
-  const durable::explorer::timeline::line shown{line.value("actor", ""), line.value("name", ""),
-                                                line.value("detail", "")};
+  durable::explorer::timeline::line shown{line.value("actor", ""), line.value("name", ""),
+                                          line.value("detail", "")};
   result.events.add([shown] { return shown; });
   if (kind != "handler" && kind != "step") return;
   const auto name = shown.subject.substr(0, shown.subject.find('/')) + '.' + shown.name;
