@@ -114,7 +114,7 @@ TEST_CASE("only a member that has the newest entry is there") {
 
 TEST_CASE("a promoted learner counts as a voter only once its promotion has committed") {
   auto shown = group_of(false, {{2, "voter"}});
-  shown["members"][0]["match"] = 9;
+  shown["members"][0]["match"] = 9U;
   CHECK(presence_of(shown, 2, 9) == presence::voting);
   shown["committed"] = false;
   CHECK(presence_of(shown, 2, 9) == presence::receiving);
