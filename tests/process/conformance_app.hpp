@@ -79,7 +79,10 @@ inline std::string do_read(const read& request, const troupe::attempt& attempt) 
 inline std::string do_work(const work& request, const troupe::attempt& attempt) {
   log_attempt(request.path, attempt.key + ' ' + request.name);
   const auto orders = request.path + '.' + request.name;
-  while (text_in(orders) == "hold") std::this_thread::sleep_for(10ms);
+  const auto end = std::chrono::steady_clock::now() + 10min;
+  while (text_in(orders) == "hold" && std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(10ms);
+  }
   fail_if_ordered(text_in(orders));
   return request.name;
 }
