@@ -1,4 +1,4 @@
-"""Interrupts a plain handler or step that blocks the test's thread for good.
+"""Interrupts a plain handler or step that blocks the test's thread permanently.
 
 Nothing else runs meanwhile, so it cannot wait for another handler or for the test, and no virtual
 timeout can end it. Only the main thread can be interrupted.

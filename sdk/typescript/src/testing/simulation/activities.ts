@@ -113,7 +113,7 @@ export class Activities {
     });
   }
 
-  /** Forgets those of a killed process, unless their I/O is still under way. */
+  /** Forgets those of a killed process, unless their I/O is still in progress. */
   forget(process: Process): void {
     for (const one of this.#pending) {
       if (one.process === process && (one.isParked || one.virtualWaits > 0)) {
