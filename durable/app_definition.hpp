@@ -117,6 +117,7 @@ struct actor_definition {
   std::vector<std::string> indexes{};
   std::chrono::milliseconds expiry{};
   bool is_workflow = false;
+  std::string shard_separator{};
   bool has_private_migrate = false;  ///< it runs only from level 4
 
   /// Null if there is none.

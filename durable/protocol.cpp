@@ -409,11 +409,16 @@ void set_stamp(std::string& command, const leader_stamp& stamp) {
   codec::store_big_endian(stamp.origin, command.data() + stamp_origin_offset);
 }
 
-std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_t shard_count) {
+std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_t shard_count,
+                       std::string_view separator) {
   if (shard_count == 1) return 0;
   std::string name;
-  name.reserve(type.size() + 1 + key.size());
-  name.append(type).append(1, '/').append(key);
+  if (separator.empty()) {
+    name.reserve(type.size() + 1 + key.size());
+    name.append(type).append(1, '/').append(key);
+  } else {
+    name = key.substr(0, key.find(separator));
+  }
   const auto slot = XXH64(name.data(), name.size(), 0) >> 48U;
   return static_cast<std::uint32_t>((slot * shard_count) >> 16U);
 }

@@ -98,8 +98,10 @@ constexpr bool is_valid_shard_count(std::uint32_t count) {
 }
 
 /// The shard that owns an actor. Its slot is the top 16 bits of XXH64 of `type/key`, and the shards
-/// own equal ranges of slots, in order. On disk: do not change.
-std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_t shard_count);
+/// own equal ranges of slots, in order. With a `separator`, only the key is hashed, up to the first
+/// one in it. ownership.hpp takes that from a schema. On disk: do not change.
+std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_t shard_count,
+                       std::string_view separator = {});
 
 /// The shard that issued the ID of a request, timer, effect or dead letter.
 constexpr std::uint32_t shard_of_id(std::uint64_t id, std::uint32_t shard_count) {

@@ -28,6 +28,8 @@
 //              up to four fields by which troupe::actors_of and HTTP lists find actors
 //   TROUPE_EXPIRE_AFTER(duration)
 //              deletes an actor that has been idle for so long
+//   TROUPE_SHARD_SEPARATOR("/")
+//              keeps the actors `o1` and `o1/3` in one shard, whichever of such types they have
 //
 // A handler returns void, a T or an outcome<T>, where T is any type that a field may have. A const
 // handler with a const context is a query; any other is a command. A rejection or an exception

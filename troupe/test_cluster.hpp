@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "durable/api/actor_options.hpp"
 #include "raft/seed.hpp"
 #include "troupe/actors_of.hpp"
 #include "troupe/group.hpp"
@@ -106,7 +107,8 @@ class test_cluster {
   template <class Actor>
   [[nodiscard]] int shard_of(const troupe::ref<Actor>& actor) const {
     const auto count = static_cast<std::uint32_t>(shards());
-    return static_cast<int>(durable::shard_of(Actor::troupe_name(), actor.key(), count));
+    const auto separator = durable::declared_separator::of<Actor>();
+    return static_cast<int>(durable::shard_of(Actor::troupe_name(), actor.key(), count, separator));
   }
   /// The running node that leads the shard in the highest term. Waits up to a minute for an
   /// election.

@@ -48,7 +48,9 @@ COMPARISONS = {
         "calls-256": Row(CALLS, "256 shards", "1 shard", 0.4),
         "messages": Row(Load("messages", "messages", 4_096), "16 shards", "1 shard", 0.7),
         "chain": Row(Load("one chain", "chain", 1), "1 shard", "16 shards", 0.4, figure="p50_ms"),
-        "chains": Row(Load(f"{BUSY} chains", "chain"), "16 shards", "1 shard", 0.4)},
+        "chains": Row(Load(f"{BUSY} chains", "chain"), "16 shards", "1 shard", 0.4),
+        "related-chains": Row(Load(f"{BUSY} related chains", "related-chain"),
+                              "16 shards", "1 shard", 0.5)},
     "builds": {
         "calls": Row(CALLS, "now", "before", at_most=0.55, figure="cpu_us"),
         "keyed": Row(HTTP_CALLS._replace(name="keyed calls", operation="keyed"), "now", "before"),

@@ -1,4 +1,5 @@
 // Implements call_native() of scenarios.hpp.
+#include <algorithm>
 #include <atomic>
 #include <latch>
 #include <stdexcept>
@@ -7,6 +8,7 @@
 #include "bench/durable/bench_app.hpp"
 #include "bench/durable/chain_app.hpp"
 #include "bench/durable/closed_loop.hpp"
+#include "bench/durable/related_app.hpp"
 #include "bench/operation.hpp"
 #include "durable/protocol.hpp"
 #include "processors/key_value_messages.hpp"
@@ -43,7 +45,14 @@ class native_callers {
     if (!key) return running_.count_down();
     if (settings_.operation == "put") return put(caller, std::to_string(*key), "12345678");
     if (settings_.operation == "put-large") return put(caller, key_name(*key), next_value());
-    if (settings_.operation == "chain") return start_chain(caller, *key);
+    if (settings_.operation == "chain") {
+      return start_chain<requester>(caller, *key, "", settings_.keys);
+    }
+    if (settings_.operation == "related-chain") {
+      return start_chain<tenant_requester>(
+          caller, *key, std::to_string(*key % tenant_count) + '/',
+          std::max<std::uint64_t>(settings_.keys / tenant_count, 1));
+    }
     if (settings_.starts_runs()) return start_run(caller, *key);
     const auto done = [this, caller](const outcome<std::uint64_t>& total) {
       total ? loop_.complete(caller, *total) : loop_.fail(total.error().message);
@@ -60,14 +69,16 @@ class native_callers {
     return std::string_view(values_).substr(values_used_++ * bytes % values_.size(), bytes);
   }
 
-  void start_chain(std::size_t caller, std::uint64_t key) {
-    const ref<requester> actor(through_, app_name, std::to_string(key));
+  template <class Requester>
+  void start_chain(std::size_t caller, std::uint64_t key, const std::string& prefix,
+                   std::uint64_t counters) {
+    const ref<Requester> actor(through_, app_name, prefix + std::to_string(key));
     const auto done = [this, caller, key](const outcome<std::uint64_t>& responses) {
       responses ? loop_.complete(caller, key + *responses) : loop_.fail(responses.error().message);
       send_next(caller);
     };
     const auto has_all = [this](std::uint64_t responses) { return responses >= settings_.steps; };
-    actor.call(chain_plan{settings_.steps, settings_.keys}, {}, [=](const outcome<void>& r) {
+    actor.call(chain_plan{settings_.steps, counters}, {}, [=](const outcome<void>& r) {
       if (!r) return done(raft::unexpected(r.error()));
       actor.wait_until(show{}, has_all, std::chrono::minutes{1}, done);
     });

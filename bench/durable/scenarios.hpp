@@ -24,8 +24,9 @@ struct call_settings {
   /// that sleeps. restate-run: like run, on Restate, HTTP only.
   /// put-large: a put of a 16-byte key and 256 random bytes, native only. large_string, large_map:
   /// an increment of that actor, HTTP only. chain: a new actor that sends `steps` requests, one
-  /// after another, native only. messages, timers, effects: each client is a token that takes such
-  /// steps inside the cluster, native only. watch, valkey, postgres: see the functions below.
+  /// after another, native only. related-chain: the same among actors that share a shard.
+  /// messages, timers, effects: each client is a token that takes such steps inside the cluster,
+  /// native only. watch, valkey, postgres: see the functions below.
   std::string operation = "call";
   std::size_t clients = 256;
   std::uint64_t keys = 100'000;
@@ -38,7 +39,7 @@ struct call_settings {
 
   [[nodiscard]] bool starts_runs() const {
     return operation == "run" || operation == "sleep" || operation == "restate-run" ||
-           operation == "chain";
+           operation == "chain" || operation == "related-chain";
   }
 };
 

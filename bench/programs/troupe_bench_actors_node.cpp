@@ -8,6 +8,9 @@
 #include "bench/durable/bench_app.hpp"
 #include "examples/bank/bank.hpp"
 #include "troupe/server.hpp"
+#ifdef TROUPE_SHARD_SEPARATOR  // not in the builds that `bench/actors builds` compares with
+#include "bench/durable/related_app.hpp"
+#endif
 
 namespace {
 
@@ -23,6 +26,9 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): ends th
   troupe::server server{troupe::without_nacos};
   server.add(troupe::app(app_name)
                  .actors<counter, alarm_clock, large_string, large_map, requester, runner, tally>()
+#ifdef TROUPE_SHARD_SEPARATOR
+                 .actors<tenant_counter, tenant_requester>()
+#endif
                  .effect<ping>(
                      [](const ping& /*request*/, const troupe::attempt& /*a*/) { return pong{}; })
                  .shards(count_in("BENCH_SHARDS", 1)));

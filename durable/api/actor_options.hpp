@@ -1,5 +1,5 @@
-// actor_options: the macros with which an actor type declares indexes and expiry. Independent of
-// how a shard applies them.
+// actor_options: the macros with which an actor type declares indexes, expiry and its shard
+// separator. Independent of how a shard applies them.
 #pragma once
 
 #include <chrono>
@@ -30,7 +30,36 @@
     return duration;                                                       \
   }
 
+/// Put it in an actor or a workflow, to choose the shard by the part of the key before the first
+/// `separator`, or by the whole key if it has none. Actors with equal parts share a shard, among
+/// all types that have a separator. No later version of the app may add, change or remove it.
+#define TROUPE_SHARD_SEPARATOR(separator)                                       \
+  friend struct ::troupe::durable::declared_separator;                          \
+  static constexpr ::std::string_view troupe_shard_separator() {                \
+    static_assert(!::std::string_view(separator).empty(),                       \
+                  "troupe: give TROUPE_SHARD_SEPARATOR a text, such as \"/\""); \
+    return separator;                                                           \
+  }
+
 namespace troupe::durable {
+
+/// A friend of the type, because a private declaration that was ignored could never be added.
+struct declared_separator {
+  template <class Actor>
+  static constexpr std::string_view of() {
+    return find<Actor>(0);
+  }
+
+ private:
+  template <class Actor>
+  static constexpr auto find(int /*preferred*/) -> decltype(Actor::troupe_shard_separator()) {
+    return Actor::troupe_shard_separator();
+  }
+  template <class Actor>
+  static constexpr std::string_view find(long /*otherwise*/) {
+    return {};
+  }
+};
 
 template <class T>
 inline constexpr bool is_indexable =
@@ -66,6 +95,7 @@ void define_options(actor_definition& actor) {
                                  prototype.troupe_indexed_fields());
   }
   if constexpr (requires { Actor::troupe_expiry(); }) actor.expiry = Actor::troupe_expiry();
+  actor.shard_separator = declared_separator::of<Actor>();
 }
 
 }  // namespace troupe::durable

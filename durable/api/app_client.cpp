@@ -49,10 +49,10 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   }
 
   void check_shard(const error& why) {
-    shards_->check_count(
-        app_, to_, why, retries_.begin_attempt(), [self = shared_from_this()](const error& still) {
-          still.code == error_code::ok ? self->change_shard() : self->failed(still);
-        });
+    shards_->correct(app_, to_, why, retries_.begin_attempt(),
+                     [self = shared_from_this()](const error& still) {
+                       still.code == error_code::ok ? self->change_shard() : self->failed(still);
+                     });
   }
 
   void change_shard() {
@@ -60,11 +60,13 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
       return failed({error_code::no_leader, "the actor's shard was not found in time", {}});
     }
     auto owner = shards_->find(app_, std::get<call_command>(command_).actor);
-    to_.shard_count = owner.shard_count;
-    // A wrong count can lead to the right shard.
+    const bool is_recounted =
+        std::exchange(to_.shard_count, owner.shard_count) != owner.shard_count;
+    to_.separator = owner.separator;
+    // A wrong assumption can lead to the right shard.
     if (owner.shard.name() == to_.shard.name()) return attempt();
     // The other group may have been the actor's shard until a restore changed the count.
-    if (has_lane() && has_lost_attempt_ && id().position != 0) {
+    if (is_recounted && has_lane() && has_lost_attempt_ && id().position != 0) {
       return give_up("an attempt was lost, and the app's shard count has changed since");
     }
     to_ = std::move(owner);

@@ -54,10 +54,10 @@ struct pending_list : std::enable_shared_from_this<pending_list> {
   void attempted(const shard_target& used, gathered_pages pages) {
     if (pages.replies == used.shard_count) return actors::call_back(done, std::move(pages.total));
     if (!used.may_be_wrong(pages.failure.code)) return failed(pages.failure);
-    shards->check_count(app, used, pages.failure, attempts.begin_attempt(),
-                        [self = shared_from_this()](const error& still) {
-                          still.code == error_code::ok ? self->attempt() : self->failed(still);
-                        });
+    shards->correct(app, used, pages.failure, attempts.begin_attempt(),
+                    [self = shared_from_this()](const error& still) {
+                      still.code == error_code::ok ? self->attempt() : self->failed(still);
+                    });
   }
 
   void failed(const error& why) {

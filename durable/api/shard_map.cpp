@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/group_name.hpp"
+#include "durable/ownership.hpp"
 #include "groups/requests/shard_names.hpp"
 
 namespace troupe::durable {
@@ -11,17 +12,27 @@ namespace troupe::durable {
 shard_target shard_map::find(const group& app, const actor_address& actor) {
   std::unique_lock lock(guard_);
   const auto shard_count = static_cast<std::uint32_t>(lanes_.size());
-  const auto shard = shard_count == 1 ? 0 : shard_of(actor.type, actor.key, shard_count);
+  const auto known = separators_.find(actor.type);
+  auto separator = known == separators_.end() ? std::string() : known->second;
+  const auto shard = shard_of(actor.type, actor.key, shard_count, separator);
   if (!lanes_[shard]) lanes_[shard] = std::make_shared<lane_pool>(random_);
   auto lanes = lanes_[shard];
   lock.unlock();
   return {app.sibling(codec::shard_group_name(app.name(), shard, shard_count)), std::move(lanes),
-          shard_count};
+          shard_count, actor.type, std::move(separator)};
 }
 
-void shard_map::check_count(const group& app, const shard_target& used, error why,
-                            std::chrono::milliseconds timeout, std::function<void(error)> done) {
-  if (count() != used.shard_count) return done({});
+bool shard_map::learn_separator(const shard_target& used, const error& why) {
+  auto actual = separator_named_by(why);
+  if (!actual || *actual == used.separator) return false;
+  const std::lock_guard lock(guard_);
+  separators_[used.type] = *std::move(actual);
+  return true;
+}
+
+void shard_map::correct(const group& app, const shard_target& used, error why,
+                        std::chrono::milliseconds timeout, std::function<void(error)> done) {
+  if (learn_separator(used, why) || count() != used.shard_count) return done({});
   auto learn = [self = shared_from_this(), assumed = used.shard_count, why = std::move(why),
                 done = std::move(done)](const result& r) {
     if (!r) {
@@ -41,16 +52,17 @@ void shard_map::check_count(const group& app, const shard_target& used, error wh
 }
 
 void shard_map::query(const group& app, const actor_address& actor, const raft::bytes& request,
-                      const query_options& options, completion done) {
+                      const query_options& options, completion done, int corrections_max) {
   const auto to = find(app, actor);
   to.shard.query(request, options,
-                 [self = shared_from_this(), app, actor, to, request, options,
+                 [self = shared_from_this(), app, actor, to, request, options, corrections_max,
                   done = std::move(done)](result r) {
-                   if (r || !to.may_be_wrong(r.error().code)) return done(std::move(r));
-                   self->check_count(app, to, r.error(), options.timeout, [=](error why) {
+                   if (r || corrections_max == 0 || !to.may_be_wrong(r.error().code)) {
+                     return done(std::move(r));
+                   }
+                   self->correct(app, to, r.error(), options.timeout, [=](error why) {
                      if (why.code != error_code::ok) return done(raft::unexpected(std::move(why)));
-                     const auto again = self->find(app, actor);
-                     again.shard.query(request, options, done);
+                     self->query(app, actor, request, options, done, corrections_max - 1);
                    });
                  });
 }

@@ -49,6 +49,13 @@ class schema_comparison {
       const auto role = [](const auto& a) { return a.is_workflow ? "a workflow" : "no workflow"; };
       differs("actor type " + actor, role(base), role(extended));
     }
+    if (base.shard_separator != extended.shard_separator) {
+      const auto text = [](const auto& a) {
+        return a.shard_separator.empty() ? "unset" : "'" + a.shard_separator + "'";
+      };
+      differs("the shard separator of " + actor + ", which decides where its actors are stored,",
+              text(base), text(extended));
+    }
     compare_type("the state of " + actor, base.state, extended.state);
     if (base.event.kind != type_kind::nothing) {
       compare_type("the event of " + actor, base.event, extended.event);

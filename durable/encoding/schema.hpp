@@ -60,7 +60,9 @@ struct schema_actor {
   std::vector<std::string> indexes{};  ///< fields of `state` by which actors can be listed
   std::uint64_t expiry_ms = 0;         ///< an actor is deleted after this idle time; 0: never
   bool is_workflow = false;
-  TROUPE_FIELDS(schema_actor, state, event, handlers, indexes, expiry_ms, is_workflow)
+  std::string shard_separator{};  ///< see shard_of(); empty if the type has none
+  TROUPE_FIELDS(schema_actor, state, event, handlers, indexes, expiry_ms, is_workflow,
+                shard_separator)
 };
 
 /// A message that an actor receives when the app starts.
@@ -98,6 +100,7 @@ std::string encode_schema(const schema& described);
 raft::expected<schema, error> decode_schema(std::string_view bytes);
 
 inline constexpr std::size_t actor_indexes_max = 4;
+inline constexpr std::size_t shard_separator_bytes_max = 16;
 
 /// Checks the names, types, defaults and options of a schema from any source. The functions that
 /// take a schema rely on this. Error: invalid_argument, naming the first problem; too_large.
@@ -130,8 +133,8 @@ inline constexpr std::size_t value_array_elements_max = std::size_t{1} << 22U;
 
 /// Whether a program with the schema `own` may run on state written under `stored`. Under the same
 /// version they must be equal. Otherwise the higher version may only add to the lower one,
-/// retire fields and change options other than is_workflow. Error: invalid_argument, naming the
-/// first difference and the fix.
+/// retire fields and change options other than is_workflow and shard_separator. Error:
+/// invalid_argument, naming the first difference and the fix.
 [[nodiscard]] error check_compatible(const schema& stored, const schema& own);
 /// The first thing in `base` that `extended` does not keep. The names stand for the two in it.
 std::optional<std::string> first_difference(const schema& base, std::string base_name,

@@ -197,6 +197,11 @@ void check_actors(const schema& in) {
     }
     check_actor_indexes(in, name, actor);
     check_period("the expiry of " + name, actor.expiry_ms, 0);
+    const auto& separator = actor.shard_separator;
+    if (!separator.empty() && !is_plain_text(separator, shard_separator_bytes_max)) {
+      fail_schema("the shard separator of " + name,
+                  "is invalid; use 1 to 16 bytes of UTF-8 without control characters");
+    }
   }
 }
 

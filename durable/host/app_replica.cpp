@@ -10,6 +10,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/app_counting.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/ownership.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/trace_link.hpp"
@@ -31,6 +32,12 @@ std::string describe_handler(const handler_report& handled) {
   const auto parent = parent_in(handled.trace);
   return handled.actor.type + '/' + printable(handled.actor.key) + ' ' + handled.name +
          (parent ? " trace " + parent->trace_id : "");
+}
+
+/// Why the program's schema cannot be stored at this level; empty if it can.
+std::string level_problem(const schema& own, codec::group_level level) {
+  const auto type = level < codec::group_level::level_3 ? level_3_type_of(own) : std::nullopt;
+  return type ? level_3_message(*type) : check_separators_at(own, level).message;
 }
 
 }  // namespace
@@ -229,8 +236,8 @@ std::string app_replica::not_ready() const {
   // A registration without a worker must not make the node unready.
   if (app()->has_workers) return {};
   const bool is_declared = replica.status && replica.status->schema_version != 0;
-  const bool is_blocked = !is_declared && replica.agreement.level < codec::group_level::level_3 &&
-                          level_3_type_of(app()->schema);  // likewise
+  const bool is_blocked =
+      !is_declared && !level_problem(app()->schema, replica.agreement.level).empty();  // likewise
   return is_declared || is_blocked ? "" : "waits for its leader to store the schema";
 }
 
@@ -265,9 +272,8 @@ shard_report app_replica::report() {
   if (r.problem.empty() && r.status.schema_version == 0 && app()->has_workers) {
     r.problem = "waits for a worker to store the schema";
   }
-  if (r.problem.empty() && r.status.schema_version < app()->version &&
-      replica.agreement.level < codec::group_level::level_3) {
-    if (const auto type = level_3_type_of(app()->schema)) r.problem = level_3_message(*type);
+  if (r.problem.empty() && r.status.schema_version < app()->version) {
+    r.problem = level_problem(app()->schema, replica.agreement.level);
   }
   if (r.problem.empty() && r.clock.time_ms == 0) {
     r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";

@@ -13,6 +13,7 @@
 #include "durable/host/app_replica.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/turns.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/requests/level_check.hpp"
@@ -44,6 +45,26 @@ constexpr std::string_view app_part = "#app";
 /// An app's name follows. The request is encode_effect_ids(), and the response an effect_report.
 constexpr std::string_view effects_part = "#effects ";
 
+const actor_address* actor_in(const shard_command& command) {
+  if (const auto* const call = std::get_if<call_command>(&command)) return &call->actor;
+  const auto* const control = std::get_if<control_command>(&command);
+  return control == nullptr || control->actor.type.empty() ? nullptr : &control->actor;
+}
+
+const actor_address* actor_in(const shard_query& query) {
+  if (const auto* const asked = std::get_if<actor_query>(&query)) return &asked->actor;
+  if (const auto* const poll = std::get_if<poll_query>(&query)) return &poll->actor;
+  const auto* const inspect = std::get_if<inspect_query>(&query);
+  return inspect == nullptr ? nullptr : &inspect->actor;
+}
+
+std::optional<actor_address> run_in(const shard_query& query) {
+  const auto* const turns = std::get_if<turns_query>(&query);
+  if (turns == nullptr) return std::nullopt;
+  const auto search = decode_turns<turn_search>(turns->search);
+  return search && search->journal ? std::optional(search->journal->run) : std::nullopt;
+}
+
 /// Makes an app_replica for each shard on this node, and owns what they share. Create it with
 /// std::make_shared.
 class app_on_node final : public hosted_app, public std::enable_shared_from_this<app_on_node> {
@@ -58,6 +79,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
 
   [[nodiscard]] const app_definition& definition() const override { return *app_; }
   [[nodiscard]] std::shared_ptr<worker_host> workers() const override { return shared_.workers; }
+  [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const override;
   [[nodiscard]] std::shared_ptr<const schema> active_schema(std::uint32_t shard) const override;
   [[nodiscard]] bool knows_schema(std::uint32_t shard) const override;
   void fetch_schema(std::uint32_t shard, std::chrono::milliseconds timeout,
@@ -83,6 +105,12 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
 
   void remove(app_replica& stopped);
   void keep_schema(std::uint32_t shard, std::shared_ptr<const schema> fetched);
+  /// Nullopt if the app has several shards and no schema on this node has the type.
+  [[nodiscard]] std::optional<std::string> known_separator(std::string_view type) const;
+  /// Calls `send(shard, options, done)`. `shard` is the caller's choice for `actor`, if any.
+  template <class Options, class Send>
+  void send_to_owner(std::uint32_t shard, const actor_address* actor, const Options& options,
+                     completion done, Send send);
   [[nodiscard]] std::vector<std::shared_ptr<app_replica>> local_shards() const;
   /// Null unless this node's replica serves the shard's requests.
   [[nodiscard]] std::shared_ptr<app_replica> serving(std::uint32_t shard,
@@ -238,6 +266,54 @@ void app_on_node::fetch_schema(std::uint32_t shard, std::chrono::milliseconds ti
 
 // ---- requests ----------------------------------------------------------------------------------
 
+std::optional<std::string> app_on_node::known_separator(std::string_view type) const {
+  if (shard_count() == 1) return std::string();
+  std::optional<std::string> separator;
+  const auto has_type = [&](const schema* known) {
+    if (known == nullptr || !known->actors.contains(type)) return false;
+    separator = separator_of(*known, type);
+    return true;
+  };
+  if (has_type(&app_->schema)) return separator;
+  // Replicas first, because a fetched schema may be from before a restore.
+  for (const auto& slot : slots_) {
+    const auto local = slot.local.load();
+    if (local && has_type(local->stored_schema().get())) return separator;
+  }
+  if (has_type(newest_fetched_.load().get())) return separator;
+  for (const auto& slot : slots_) {
+    if (has_type(slot.fetched.load().get())) break;
+  }
+  return separator;
+}
+
+std::uint32_t app_on_node::shard_of(const actor_address& actor) const {
+  return durable::shard_of(actor.type, actor.key, shard_count(),
+                           known_separator(actor.type).value_or(""));
+}
+
+template <class Options, class Send>
+void app_on_node::send_to_owner(std::uint32_t shard, const actor_address* actor,
+                                const Options& options, completion done, Send send) {
+  if (actor == nullptr) return send(shard, options, std::move(done));
+  if (const auto separator = known_separator(actor->type)) {
+    // The schema may have arrived since the caller chose the shard.
+    if (!separator->empty()) {
+      shard = durable::shard_of(actor->type, actor->key, shard_count(), *separator);
+    }
+    return send(shard, options, std::move(done));
+  }
+  fetch_schema(shard, options.timeout,
+               [self = shared_from_this(), actor = *actor, rest = options, done = std::move(done),
+                send = std::move(send),
+                start_ms = read_local_time().monotonic_ms](const error& why) mutable {
+                 if (why.code != error_code::ok) return done(raft::unexpected(why));
+                 const std::chrono::milliseconds used(read_local_time().monotonic_ms - start_ms);
+                 rest.timeout = std::max(rest.timeout - used, std::chrono::milliseconds{1});
+                 send(self->shard_of(actor), rest, std::move(done));
+               });
+}
+
 void app_on_node::propose(std::uint32_t shard, const shard_command& command,
                           const propose_options& options, completion done) {
   // An older replica would reject it with another text, which looks like a faulty processor.
@@ -248,18 +324,28 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
                                        "then run troupectl finish-upgrade",
                                        {}}));
   }
-  node_.propose(groups_.at(shard), raft::bytes(encode(command)), options, std::move(done));
+  send_to_owner(shard, actor_in(command), options, std::move(done),
+                [this, bytes = raft::bytes(encode(command))](
+                    std::uint32_t owner, const propose_options& given, completion then) {
+                  node_.propose(groups_.at(owner), bytes, given, std::move(then));
+                });
 }
 
 void app_on_node::query(std::uint32_t shard, const shard_query& query, const query_options& options,
                         completion done) {
-  node_.query(groups_.at(shard), raft::bytes(encode(query)), options, std::move(done));
+  const auto run = run_in(query);
+  send_to_owner(shard, run ? &*run : actor_in(query), options, std::move(done),
+                [this, bytes = raft::bytes(encode(query))](
+                    std::uint32_t owner, const query_options& given, completion then) {
+                  node_.query(groups_.at(owner), bytes, given, std::move(then));
+                });
 }
 
 std::function<void()> app_on_node::poll(const poll_query& query, const query_options& options,
                                         completion done) {
+  const bool is_known = known_separator(query.actor.type).has_value();
   const auto shard = shard_of(query.actor);
-  if (const auto local = serving(shard, groups::group_entry::service::all)) {
+  if (const auto local = is_known ? serving(shard, groups::group_entry::service::all) : nullptr) {
     return local->poll(query, options, std::move(done));
   }
   const auto send = [&](completion then) { this->query(shard, query, options, std::move(then)); };

@@ -15,6 +15,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/effects/effect_report.hpp"
+#include "durable/ownership.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard_report.hpp"
 #include "troupe/group.hpp"
@@ -76,8 +77,10 @@ class hosted_app {
   /// Null unless it is a worker app.
   [[nodiscard]] virtual std::shared_ptr<worker_host> workers() const { return nullptr; }
   [[nodiscard]] std::uint32_t shard_count() const { return definition().shard_count; }
-  [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const {
-    return durable::shard_of(actor.type, actor.key, shard_count());
+  /// A guess if no schema on this node has the actor's type. propose() and query() then fetch the
+  /// schema, and correct the shard.
+  [[nodiscard]] virtual std::uint32_t shard_of(const actor_address& actor) const {
+    return durable::shard_of(definition().schema, actor, shard_count());
   }
 
   /// See shard::active_schema(). For a shard on other nodes, the last that fetch_schema() got, and

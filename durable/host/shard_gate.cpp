@@ -275,6 +275,7 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
   }
   const bool may_upgrade = !app_->has_workers && replica.status->schema_version < app_->version;
   const auto active = may_upgrade ? watched->facts().version.active : app_->version;
+  work_->set_level(replica.agreement.level);
   const auto wake_ms = work_->run(status_for_driver(replica), active, now_ms);
   // A new active version sends no notice. Only the first schema is urgent.
   due_ms_ = may_upgrade ? 0 : wake_ms;

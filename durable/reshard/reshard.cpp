@@ -156,7 +156,7 @@ class resharding {
 
  private:
   shard_write& shard_for(const actor_address& actor) {
-    return to_[shard_of(actor.type, actor.key, count_)];
+    return to_[shard_of(active_, actor, count_)];
   }
 
   /// Returns the shard that now has the row.

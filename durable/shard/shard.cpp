@@ -115,7 +115,10 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
       return raft::unexpected(error{error_code::refused, level_3_message(*type), {}});
     }
   }
-  auto conflict = stored == nullptr ? error{} : check_compatible(*stored, *declared);
+  auto conflict = check_separators_at(*declared, entry.level);
+  if (conflict.code == error_code::ok && stored != nullptr) {
+    conflict = check_compatible(*stored, *declared);
+  }
   if (conflict.code == error_code::ok && declare.by && !declare.by->earlier_schema.empty()) {
     const auto earlier = decode_schema(declare.by->earlier_schema);
     conflict = earlier ? check_going_back(*declared, *earlier) : earlier.error();
@@ -221,6 +224,8 @@ reply shard::apply(const command& entry, state_batch& rows) {
     const auto* stored = applied_->hash == 0 ? nullptr : applied_->active.get();
     auto declared = check_declared(*declare, entry, *app_, stored, applied_->earlier != nullptr);
     if (!declared) return failed_reply(std::move(declared).error());
+    problem = stored == nullptr ? error{} : check_new_separators(batch, *stored, *declared);
+    if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     const auto conflict = conflict_with(*declared, declare->place);
     if (conflict.code != error_code::ok) {
       publish(std::make_shared<checked_schema>(
@@ -232,6 +237,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   w.earlier = applied_->earlier.get();
   const auto active = applied_->active;  // an abandoned handler may outlive applied_
   w.active = active.get();
+  w.program = &app_->schema;
   entry_run current(*app_, group_, *active, w, entry, sent->stamp, is_skipped);
   current.set_aside(std::move(marked.set_aside));
   auto response = std::visit(current, sent->command);

@@ -168,7 +168,8 @@ class schema_reader {
   }
 
   void add_actor(const std::string& name, const json_object& in) {
-    in.allow({"fields", "handlers", "event", "indexes", "expiry_ms", "is_workflow", "timeout_ms"});
+    in.allow({"fields", "handlers", "event", "indexes", "expiry_ms", "is_workflow", "timeout_ms",
+              "shard_separator"});
     auto& actor = schema_.actors[name];
     actor.state = add_struct(name, in.object("fields"));
     for (const auto& [field, described] : schema_.structs.at(name)) {
@@ -181,6 +182,10 @@ class schema_reader {
     }
     actor.expiry_ms = in.number("expiry_ms", 0, 36'500 * day_ms, 0);
     actor.is_workflow = in.flag("is_workflow");
+    if (in.find("shard_separator") != nullptr) {
+      actor.shard_separator = in.text("shard_separator");
+      if (actor.shard_separator.empty()) in.fail("shard_separator", "is empty");
+    }
     const auto timeout_ms = in.number("timeout_ms", 100, day_ms, handler_timeout_ms_default);
     if (timeout_ms != handler_timeout_ms_default) into_.timeouts.push_back({name, timeout_ms});
     const auto handlers = in.object("handlers");

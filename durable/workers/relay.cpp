@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "durable/ownership.hpp"
 #include "durable/shard/storage/limits.hpp"
 
 namespace troupe::durable {
@@ -177,7 +178,7 @@ void relay::accept_results(const std::string& worker, session& own,
     } else if (is_query) {
       news_for(own, node).results.push_back({done.lease, std::move(done.results.front())});
     } else {
-      const auto shard = shard_of(done.basis.actor.type, done.basis.actor.key, shard_count_);
+      const auto shard = shard_of(own.app->schema, done.basis.actor, shard_count_);
       auto& next = entries[shard];
       if (next.results + done.results.size() > entry_results_max ||
           next.sent.bytes > results_bytes_max || next.state_bytes > entry_state_bytes_max) {

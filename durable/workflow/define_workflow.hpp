@@ -103,6 +103,7 @@ actor_definition define_workflow() {
     static_assert(never<W>, "troupe: declare `cancellation` as static constexpr");
   } else {
     actor = define_run(W::troupe_name());
+    actor.shard_separator = declared_separator::of<W>();
     define_public_handler<W, run_input_t<W>, &handle_start>(actor);
     define_public_handler<W, cancel_run, &handle_cancel>(actor);
     define_public_handler<W, resume_run, &handle_resume>(actor);

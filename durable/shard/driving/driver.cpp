@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "durable/ownership.hpp"
 #include "durable/shard/storage/limits.hpp"
 #include "durable/shard/types/type_options.hpp"
 
@@ -86,8 +87,10 @@ std::size_t driver::count(purpose why) const {
 void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   // Only a program of the active version knows that version's schema.
   const auto version = std::max(active_version_, status_->version);
+  // A replica of level 3 would store it and ignore its shard separators.
   if (!app_->has_workers && app_->version == version && status_->schema_version < version &&
-      count(purpose::declare) == 0) {
+      count(purpose::declare) == 0 &&
+      check_separators_at(app_->schema, level_).code == error_code::ok) {
     send(out, purpose::declare,
          encode(declare_command{encode_schema(app_->schema), status_->place}));
   }

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "durable/protocol_fields.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
 
@@ -15,7 +16,7 @@ class queues_of_level_2 {
 
   [[nodiscard]] error check_messages(const actor_address& receiver) const {
     const auto& status = w_.record.status;
-    const auto to = shard_of(receiver.type, receiver.key, status.place.count);
+    const auto to = w_.shard_of(receiver);
     const auto limit = is_call_ ? w_.limits.message_bytes_soft : w_.limits.message_bytes_hard;
     const auto queued =
         to == status.place.index ? status.messages : load_channel(w_.batch, to).queued;
@@ -60,7 +61,7 @@ std::string actor_text(const actor_address& actor) {
 
 error check_receiver(shard_write& w, const actor_address& receiver) {
   const auto& status = w.record.status;
-  const auto to = shard_of(receiver.type, receiver.key, status.place.count);
+  const auto to = w.shard_of(receiver);
   if (to != status.place.index) {
     const auto limit = w.limits.channel_bytes_soft;
     if (status.outgoing.bytes <= limit || load_channel(w.batch, to).queued.bytes <= limit) {
@@ -73,6 +74,18 @@ error check_receiver(shard_write& w, const actor_address& receiver) {
     return {};
   }
   return over_limit(actor_text(receiver), limit, "work in its inbox");
+}
+
+/// A new version's handlers run before its schema is stored.
+error check_types_stored(const shard_write& w, const handler_run& run) {
+  for (const auto& message : run.messages()) {
+    if (!w.awaits_type(message.actor.type)) continue;
+    return {error_code::no_leader,
+            "the shard of " + actor_text(message.actor) +
+                " is unknown until a version with that type is active, at feature level 4",
+            {}};
+  }
+  return {};
 }
 
 error check_shard(const shard_write& w) {
@@ -91,6 +104,7 @@ error check_not_paused(shard_write& w, const actor_address& actor) {
 }
 
 error admit_call(shard_write& w, const handler_run& run) {
+  if (auto why = check_types_stored(w, run); why.code != error_code::ok) return why;
   if (!w.has_level_3()) return queues_of_level_2(w, true).check(run);
   if (run.sets_timers()) {
     if (auto why = check_receiver(w, run.actor()); why.code != error_code::ok) return why;
@@ -124,6 +138,8 @@ error admit_retry(shard_write& w, const work_item& letter) {
 
 pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_item& item,
                             std::uint64_t response_bytes, bool is_in_inbox) {
+  // Storing a schema ends the pause.
+  if (check_types_stored(w, run).code != error_code::ok) return pause_reason::own_sends;
   std::uint64_t sent = 0;
   for (const auto& message : run.messages()) sent += size_of(message);
   const auto taken = is_in_inbox && item.kind != work_kind::timer ? size_of(item) : 0;
@@ -150,6 +166,7 @@ pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_i
 
 error admit_at_level_2(const shard_write& w, const handler_run& run, const work_item& item,
                        std::uint64_t response_bytes) {
+  if (auto why = check_types_stored(w, run); why.code != error_code::ok) return as_final(why);
   const queues_of_level_2 queues(w, false);
   auto full = queues.check(run);
   // A response counts only if it would grow the queue, so that requests can always drain it.

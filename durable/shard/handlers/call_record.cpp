@@ -123,7 +123,7 @@ std::optional<reply> call_record::find_by_key() {
   command_hash_ = hash_of_call();
   auto stored = may_have_key_rows() ? find_row<idempotency_record>(w_.batch, key_) : std::nullopt;
   if (!stored && w_.has_level_3()) {
-    period_key_id_ = period_key_id(call_.actor, key_);
+    period_key_id_ = period_key_id(w_, call_.actor, key_);
     stored = find_in_periods(w_, period_key_id_);
   }
   if (stored) {
@@ -210,7 +210,7 @@ void complete_call_record(shard_write& w, const work_item& call, const std::stri
   if (!key.starts_with(static_cast<char>(row_kind::lane))) {
     const auto pending = get_row<idempotency_record>(w.batch, key);
     w.batch.erase(key);
-    return store_in_period(w, period_key_id(call.actor, key), {pending.command_hash, response},
+    return store_in_period(w, period_key_id(w, call.actor, key), {pending.command_hash, response},
                            key_ttl_ms);
   }
   const auto lane = find_row<lane_record>(w.batch, key);

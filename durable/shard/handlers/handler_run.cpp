@@ -433,13 +433,8 @@ error check_address(const schema& active, const actor_address& actor) {
 
 error check_own_address(const run_scope& scope, const schema& active, const actor_address& actor) {
   auto problem = check_address(active, actor);
-  const auto& place = scope.shard.status.place;
-  const auto owner = shard_of(actor.type, actor.key, place.count);
-  if (problem.code != error_code::ok || owner == place.index) return problem;
-  return {error_code::invalid_argument,
-          "the actor belongs to shard " + std::to_string(owner) + " of " +
-              std::to_string(place.count) + ", not to shard " + std::to_string(place.index),
-          {}};
+  if (problem.code != error_code::ok) return problem;
+  return check_owner(active, actor, scope.shard.status.place);
 }
 
 raft::expected<public_handler, error> check_request(const app_definition& app, const schema& active,

@@ -37,7 +37,7 @@ std::string prefix_of_period(const key_period& period) {
 }  // namespace
 
 /// The hash is cryptographic, so that no caller can construct a key that matches another's.
-std::string period_key_id(const actor_address& actor, std::string_view name) {
+std::string period_key_id(const shard_write& w, const actor_address& actor, std::string_view name) {
   // EVP_sha256() alone would be looked up again for every hash.
   static const EVP_MD* const fetched = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
@@ -45,9 +45,10 @@ std::string period_key_id(const actor_address& actor, std::string_view name) {
                  fetched != nullptr ? fetched : EVP_sha256(), nullptr) != 1) {
     throw std::bad_alloc();  // the entry must be applied again, not rejected on this node alone
   }
+  const auto separator = w.active == nullptr ? "" : separator_of(*w.active, actor.type);
   std::string id;
   persistence::append_big_endian(
-      id, static_cast<std::uint16_t>(shard_of(actor.type, actor.key, slot_count)));
+      id, static_cast<std::uint16_t>(shard_of(actor.type, actor.key, slot_count, separator)));
   return id.append(hash.begin(), hash.begin() + key_hash_bytes);
 }
 

@@ -23,7 +23,7 @@ void fields(auto& f, codec::is<idempotency_record> auto& m) {
 }
 
 /// What identifies a key within a period. `name` must contain the actor, the caller and the key.
-std::string period_key_id(const actor_address& actor, std::string_view name);
+std::string period_key_id(const shard_write& w, const actor_address& actor, std::string_view name);
 
 /// Nullopt if the key is unknown or has expired.
 std::optional<idempotency_record> find_in_periods(const shard_write& w, std::string_view id);

@@ -65,8 +65,7 @@ std::string pause_key(const backlog& b) {
 
 /// `bytes` is negative for a refund.
 void add_charge(shard_write& w, const actor_address& payer, work_kind kind, std::int64_t bytes) {
-  const auto& place = w.record.status.place;
-  if (shard_of(payer.type, payer.key, place.count) != place.index) {
+  if (w.shard_of(payer) != w.record.status.place.index) {
     w.remote_charges[payer] += bytes;
     return;
   }
@@ -94,7 +93,7 @@ void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
 void send_remote_charges(shard_write& w) {
   for (const auto& [payer, bytes] : w.remote_charges) {
     if (bytes == 0) continue;
-    add_outgoing(w, shard_of(payer.type, payer.key, w.record.status.place.count),
+    add_outgoing(w, w.shard_of(payer),
                  work_item{.kind = bytes > 0 ? work_kind::charge : work_kind::refund,
                            .id = static_cast<std::uint64_t>(std::abs(bytes)),
                            .time_ms = w.now_ms(),

@@ -117,14 +117,25 @@ outgoing_batch read_batch(const state_view& view, const shard_status& status,
   return out;
 }
 
-bool is_well_formed(const receive_command& batch, const shard_place& place) {
+/// Whether the shard cannot tell yet where the batch's receivers and senders belong.
+bool is_ahead_of_schema(const shard_write& w, const receive_command& batch) {
+  // The replicas' programs may differ while a version is not active, and must not be consulted.
+  if (w.record.status.version < batch.version) return w.mode.has_level_4;
+  return std::ranges::any_of(batch.messages, [&](const channel_message& message) {
+    const auto& item = message.item;
+    return item && (w.awaits_type(item->actor.type) || w.awaits_type(item->sender.type));
+  });
+}
+
+bool is_well_formed(const shard_write& w, const receive_command& batch) {
+  const auto& place = w.record.status.place;
   std::uint64_t last = 0;
   const auto is_valid = [&](const channel_message& message) {
     if (message.sequence <= std::exchange(last, message.sequence)) return false;
     const auto& item = message.item;
     return !item || (item->kind != work_kind::timer && item->kind != work_kind::effect &&
                      check_key("", item->actor.key).code == error_code::ok &&
-                     shard_of(item->actor.type, item->actor.key, place.count) == place.index);
+                     w.shard_of(item->actor) == place.index);
   };
   return batch.from.count == place.count && batch.from.index != place.index &&
          batch.to == place.index && std::ranges::all_of(batch.messages, is_valid);
@@ -199,16 +210,18 @@ error check_batch(const shard_write& w, const receive_command& batch, std::uint6
   const auto later = [](std::string why) {
     return error{error_code::overloaded, std::move(why), {}};
   };
-  if (!is_well_formed(batch, status.place)) {
+  const auto not_active = [&] {
+    return later("version " + std::to_string(batch.version) + " is not active in this shard yet");
+  };
+  if (is_ahead_of_schema(w, batch)) return not_active();
+  if (!is_well_formed(w, batch)) {
     return {error_code::invalid_argument, "messages: are not a batch for this shard", {}};
   }
   // By the stamp, and only near the hold, so that a clock that was wrong cannot prolong it.
   if (stamp_ms < status.held_until_ms && status.held_until_ms - stamp_ms <= 2 * hold_ms) {
     return later("the shard is held for a backup");
   }
-  if (status.version < batch.version) {
-    return later("version " + std::to_string(batch.version) + " is not active in this shard yet");
-  }
+  if (status.version < batch.version) return not_active();
   // Responses are exempt from the limit, so a sender that takes none must be slowed down. The shard
   // with the shorter queue always accepts, so two shards never wait for each other.
   const auto queued_bytes = load_channel(w.batch, batch.from.index).queued.bytes;

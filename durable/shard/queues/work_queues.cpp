@@ -8,9 +8,8 @@ namespace troupe::durable {
 outbox::outbox(shard_write& w) : w_(w), stored_(messages_of_level_2(w.record.status)) {}
 
 void outbox::push(work_item message) {
-  const auto& place = w_.record.status.place;
-  const auto to = shard_of(message.actor.type, message.actor.key, place.count);
-  if (to != place.index) return add_outgoing(w_, to, std::move(message));
+  const auto to = w_.shard_of(message.actor);
+  if (to != w_.record.status.place.index) return add_outgoing(w_, to, std::move(message));
   add_to(w_.record.status.messages, size_of(message));
   unstored_.push_back(std::move(message));
 }

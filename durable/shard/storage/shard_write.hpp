@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "durable/ownership.hpp"
 #include "durable/shard/storage/commit_summary.hpp"
 #include "durable/shard/storage/limits.hpp"
 #include "durable/shard/storage/rows.hpp"
@@ -15,7 +16,6 @@
 namespace troupe::durable {
 
 class decoded_actors;
-struct schema;
 class unrecorded_row_types;
 
 /// Returns `next_id` and advances it, so that no two shards issue the same ID; see shard_of_id().
@@ -45,10 +45,20 @@ struct shard_write {
   shard_mode mode{};
   std::string_view entry_id{};      ///< see run_scope
   const schema* earlier = nullptr;  ///< likewise
-  const schema* active = nullptr;   ///< only needed with live runs
+  const schema* active = nullptr;   ///< null in the key-value store
+  const schema* program = nullptr;  ///< this node's, which may be ahead of `active`
 
   [[nodiscard]] bool has_level_3() const { return mode.has_level_3; }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
+  [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const {
+    return active == nullptr ? 0 : durable::shard_of(*active, actor, record.status.place.count);
+  }
+  /// Whether shard_of() may be wrong for this type until a newer schema is stored. Nothing that
+  /// names the type may be stored before.
+  [[nodiscard]] bool awaits_type(std::string_view type) const {
+    if (type.empty() || active->actors.contains(type)) return false;
+    return mode.has_workers ? mode.has_level_4 : !separator_of(*program, type).empty();
+  }
   std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }
 };
 

@@ -210,6 +210,18 @@ std::optional<std::string> level_3_type_of(schema described) {
   return level_3_feature_of(described);
 }
 
+error check_new_separators(const state_view& view, const schema& stored, const schema& declared) {
+  for (const auto& [name, type] : declared.actors) {
+    if (type.shard_separator.empty() || stored.actors.contains(name)) continue;
+    if (!has_actors_of(view, name)) continue;
+    return {error_code::refused,
+            "actor type " + name +
+                " has actors that were stored without its shard separator; rename the type",
+            {}};
+  }
+  return {};
+}
+
 type_options load_options(const state_view& view, const shard_record& shard,
                           std::string_view type) {
   if (!shard.has_options) return {};
@@ -227,7 +239,7 @@ std::vector<work_item> adopt_options(shard_write& w, const schema& active) {
   std::vector<work_item> messages;
   for (const auto& start : active.starts) {
     const actor_address actor{start.type, start.key};
-    if (shard_of(actor.type, actor.key, status.place.count) != status.place.index) continue;
+    if (w.shard_of(actor) != status.place.index) continue;
     auto key = row_key(row_kind::start, actor);
     append_sized(key, start.name);
     append_number(key, codec::checksum64(start.message.view()));

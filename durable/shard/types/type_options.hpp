@@ -50,6 +50,10 @@ bool has_options(const schema& described);
 /// Names a field type that a replica at level 2 may misread, so that the schema cannot be declared
 /// there. Options can: older replicas ignore them, and newer ones wait for level 3.
 std::optional<std::string> level_3_type_of(schema described);
+/// A program may have stored actors of a type without its version ever becoming active. Error:
+/// refused, if `declared` adds such a type with a shard separator.
+[[nodiscard]] error check_new_separators(const state_view& view, const schema& stored,
+                                         const schema& declared);
 /// Without any, unless shard_record::has_options.
 type_options load_options(const state_view& view, const shard_record& shard, std::string_view type);
 

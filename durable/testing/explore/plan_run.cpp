@@ -6,6 +6,7 @@
 
 #include "durable/effects/retry_stop.hpp"
 #include "durable/encoding/json.hpp"
+#include "durable/ownership.hpp"
 #include "durable/testing/explore/entry_text.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 
@@ -257,7 +258,7 @@ std::uint64_t plan_run::next_activity_ms(int timer_runs, std::uint64_t last_time
   for (const auto* timer : monitor_.timers(timer_runs)) {
     const bool is_held_up =
         timer->time_ms + held_up_ms < now_ms() &&
-        stall_of(shard_of(timer->actor.type, timer->actor.key, shards)).count() > 0;
+        stall_of(shard_of(declared_.last().schema, timer->actor, shards)).count() > 0;
     if (!is_held_up && timer->time_ms <= last_timer_ms) next_ms = std::min(next_ms, timer->time_ms);
   }
   return next_ms;

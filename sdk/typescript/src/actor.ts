@@ -30,6 +30,11 @@ export interface ActorDeclaration {
   readonly indexes?: readonly string[];
   /** An actor is deleted after this idle time. */
   readonly expiryMs?: number;
+  /**
+   * The part of the key before the first separator chooses the shard, so with "/" the actors `o1`
+   * and `o1/3` share one, among all types that have a separator. No later version may change it.
+   */
+  readonly shardSeparator?: string;
 }
 
 export type Kind = "api" | "internal" | "queries";
@@ -72,7 +77,8 @@ export type Args<D, N, Rest extends unknown[] = []> = Empty extends ParamsIn<D, 
   ? [params?: ParamsIn<D, N>, ...Rest]
   : [params: ParamsIn<D, N>, ...Rest];
 
-const PARTS = ["state", "event", "api", "internal", "queries", "responses", "indexes", "expiryMs"];
+const PARTS = ["state", "event", "api", "internal", "queries", "responses", "indexes", "expiryMs",
+  "shardSeparator"];
 
 export function checkName(name: string, what: string): void {
   if (typeof name === "string" && NAME.test(name)) return;
@@ -84,6 +90,14 @@ export function checkOptions(options: object, known: readonly string[], where: s
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new TypeError(`${where}: "${unknown}" is unknown; use ${known.join(", ")}`);
+}
+
+function checkSeparator(separator: unknown, where: string): void {
+  if (separator === undefined) return;
+  if (typeof separator === "string" && /^[^\p{Cc}\p{Cs}]+$/u.test(separator) &&
+    new TextEncoder().encode(separator).length <= 16) return;
+  throw new TypeError(`${where}: shardSeparator must be 1 to 16 bytes of text without control ` +
+    'characters, such as "/"');
 }
 
 function structCodec(schema: z.ZodObject | undefined, path: string): Codec {
@@ -102,6 +116,7 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
   constructor(readonly name: string, readonly declaration: D) {
     checkName(name, "an actor type");
     checkOptions(declaration, PARTS, name);
+    checkSeparator(declaration.shardSeparator, name);
     this.state = structCodec(declaration.state, name);
     this.event = new Codec(declaration.event ?? z.void(), `${name}.event`);
     for (const kind of ["api", "internal", "queries"] as const) {

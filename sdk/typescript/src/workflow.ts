@@ -10,6 +10,8 @@ export interface WorkflowDeclaration {
   /** By default there is none. */
   readonly result?: z.ZodType;
   readonly signals?: Readonly<Record<string, z.ZodObject>>;
+  /** As for an actor type. A child whose key extends its parent's then runs in the same shard. */
+  readonly shardSeparator?: string;
 }
 
 const time = z.int().nullable();
@@ -101,7 +103,7 @@ export type RunDeclaration<W> = {
 export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
   extends Actor<RunDeclaration<W>> {
   constructor(name: string, readonly parts: W) {
-    checkOptions(parts, ["input", "result", "signals"], name);
+    checkOptions(parts, ["input", "result", "signals", "shardSeparator"], name);
     const api: Record<string, object> = { start: { params: parts.input }, cancel: {}, resume: {} };
     for (const [signal, params] of Object.entries(parts.signals ?? {})) {
       if (/^(start|cancel|resume|status|steps|troupe_.*)$/.test(signal)) {
@@ -113,7 +115,8 @@ export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
     const result = (declared ?? z.string()).nullable();
     const queries = { status: { result: status.extend({ result }) }, steps };
     const responses = { troupe_response: z.unknown() };
-    const declaration = { state, event, indexes: ["phase"], api, queries, internal, responses };
+    const options = { indexes: ["phase"], shardSeparator: parts.shardSeparator };
+    const declaration = { state, event, api, queries, internal, responses, ...options };
     super(name, declaration as unknown as RunDeclaration<W>);
   }
 

@@ -38,7 +38,9 @@ struct sharded_app {
   [[nodiscard]] actor_address address(const std::string& key) const {
     return {defined->schema.actors.begin()->first, key};
   }
-  test_shard& of(const std::string& key) { return all[shard_of(address(key).type, key, count())]; }
+  test_shard& of(const std::string& key) {
+    return all[shard_of(defined->schema, address(key), count())];
+  }
   call_reply call(const std::string& key, std::vector<step> steps) {
     return of(key).call(key, std::move(steps));
   }
@@ -211,6 +213,32 @@ TEST_CASE("waiting messages and requests and timers have the same outcome in ano
   CHECK(notes_by_sender(next) == notes_by_sender(old));
   CHECK(notes_by_sender(next).at("1a") == "a0a1a2");
   CHECK(next.rows('b') + next.rows('w') + next.rows('d') + next.rows('l') == 0);
+  next.check_counts();
+}
+
+TEST_CASE("related actors stay together in another shard count, with their messages and keys") {
+  const auto [from, to] = GENERATE(count_changes());
+  auto related = std::make_shared<app_definition>(*probe_app());
+  related->schema.actors.at("probe").shard_separator = "/";
+  sharded_app old(related, from);
+  std::vector<call_command> calls;
+  for (int n = 0; n < actor_count; ++n) {
+    auto& call = calls.emplace_back(test_shard::call_of(
+        key_of(n) + "/a", {{verb::note, "x"},
+                           {verb::send, key_of(n + 1) + "/b", 0, {{verb::note, "m"}}},
+                           {verb::set_timer, "t", 1000, {{verb::note, "t"}}}}));
+    call.idempotency_key = "k";
+    old.of(key_of(n)).call(call);
+  }
+
+  auto next = old.into(to);
+  for (const auto& call : calls) next.of(call.actor.key).call(call);
+  next.settle(2000);
+  for (int n = 0; n < actor_count; ++n) {
+    CHECK(next.of(key_of(n)).notes(key_of(n) + "/a") == "x t");
+    CHECK(next.of(key_of(n)).notes(key_of(n) + "/b") == "m");
+  }
+  CHECK(next.rows('a') == std::size_t{2} * actor_count);
   next.check_counts();
 }
 

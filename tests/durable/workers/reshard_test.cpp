@@ -45,4 +45,30 @@ TEST_CASE("a worker app keeps its pending calls and its messages in another shar
   CHECK(next.status().backlogs.rows == 0);
 }
 
+TEST_CASE("a worker's shard separator is checked, and a message waits for its receiver's type") {
+  auto described = described_app(1, 2);
+  worker_shard behind(registered(described), 1);
+  described["actors"]["Line"] = described["actors"]["Log"];
+  for (const auto& bad : {json(""), json("\n"), json(true)}) {
+    described["actors"]["Line"]["shard_separator"] = bad;
+    CHECK_THROWS_WITH(registered(described), Catch::Contains("separator"));
+  }
+  described["actors"]["Line"]["shard_separator"] = "/";
+  const auto extended = registered(described);  // the same version, as in development
+  worker_shard ahead(extended, 0);
+  std::string sender = "a";
+  std::string receiver = "b/1";
+  while (shard_of("Log", sender, 2) != 0) sender += 'a';
+  while (shard_of("Line", receiver, 2, "/") != 1) receiver.insert(0, "b");
+  ahead.call(ahead.call_of(sender, "go"));
+  const auto send = R"({"do":"send","type":"Line","key":")" + receiver + R"(","name":"copy"})";
+  ahead.finish(ahead.turn_of(sender), R"([{"value":"","actions":[)" + send + "]}]");
+  const auto batch = ahead.read<batches_reply>(batches_query{{{1, 0}}}).batches.at(0).command;
+
+  CHECK(behind.apply_bytes(batch).code == error_code::overloaded);
+  const activation_request by{.is_extension = true};
+  REQUIRE(behind.apply(declare_command{extended->encoded_schema, {1, 2}, by}).success);
+  CHECK(behind.apply_bytes(batch).success);
+}
+
 }  // namespace troupe::durable::worker_test

@@ -2,6 +2,7 @@
 
 import dataclasses
 import inspect
+import re
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import cached_property
@@ -16,6 +17,7 @@ from ._values import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Type
 F = TypeVar("F", bound=Callable[..., Any])
 _KIND = "__troupe_kind__"
 _TYPE = "__troupe_type__"
+_SEPARATOR = re.compile(r"[^\x00-\x1f\x7f\ud800-\udfff]+")
 
 
 def _mark(function: F, kind: str) -> F:
@@ -121,12 +123,20 @@ def _check_hints(cls: type) -> None:
                 raise DefinitionError(f"{name}: add a type hint to store it, or ClassVar not to")
 
 
+def _checked_separator(name: str, separator: object) -> str:
+    if (isinstance(separator, str) and _SEPARATOR.fullmatch(separator)
+            and len(separator.encode()) <= 16):
+        return separator
+    raise DefinitionError(f"{name}: shard_separator must be 1 to 16 bytes of text without control "
+                          f'characters, such as "/", not {separator!r}')
+
+
 class ActorType:
     """Hints are resolved at the first use, so that they may name classes further down."""
 
     def __init__(self, app: str, known: Types, cls: type, name: str, *, event: Any = None,
                  indexes: Sequence[str] = (), expiry: timedelta | None = None,
-                 timeout: timedelta | None = None) -> None:
+                 timeout: timedelta | None = None, shard_separator: str | None = None) -> None:
         self.app = app
         self.cls = cls
         self.name = check_name(name)
@@ -138,6 +148,8 @@ class ActorType:
             self._options["expiry_ms"] = milliseconds(expiry)
         if timeout is not None:
             self._options["timeout_ms"] = milliseconds(timeout)
+        if shard_separator is not None:
+            self._options["shard_separator"] = _checked_separator(name, shard_separator)
         self._construct = constructor_of(cls, validates=False)
         self._validate = constructor_of(cls, validates=True)
         self._is_model = issubclass(cls, pydantic.BaseModel)

@@ -90,7 +90,8 @@ class App:
     @overload
     def actor(self, /, *, name: str | None = None, event: object = None,
               indexes: Sequence[str] = (), expiry: timedelta | None = None,
-              timeout: timedelta | None = None) -> Callable[[type[A]], type[A]]: ...
+              timeout: timedelta | None = None,
+              shard_separator: str | None = None) -> Callable[[type[A]], type[A]]: ...
 
     def actor(self, cls: type | None = None, /, *, name: str | None = None, **options: Any) -> Any:
         """Declares an actor type, whose annotated attributes are its stored fields."""
@@ -108,17 +109,20 @@ class App:
 
     @overload
     def workflow(self, /, *, name: str | None = None, signals: Sequence[type] = (),
-                 step_timeout: timedelta = ..., cancellation: Cancellation = ...) -> Callable[
+                 step_timeout: timedelta = ..., cancellation: Cancellation = ...,
+                 shard_separator: str | None = None) -> Callable[
         [Callable[Concatenate[Workflow, P], Coroutine[Any, Any, R]]], WorkflowType[P, R]]: ...
 
     def workflow(self, function: Callable[..., Any] | None = None, /, *, name: str | None = None,
                  signals: Sequence[type] = (), step_timeout: timedelta = timedelta(seconds=60),
-                 cancellation: Cancellation = "interrupt") -> Any:
+                 cancellation: Cancellation = "interrupt",
+                 shard_separator: str | None = None) -> Any:
         """Declares a workflow: an `async` function whose parameters after `w` are its input.
         With `cancellation="stop"`, a cancelled run starts no further step, and undoes its work."""
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
             declared: WorkflowType[Any, Any] = WorkflowType(
-                self, function, name or function.__name__, signals, step_timeout, cancellation)
+                self, function, name or function.__name__, signals, step_timeout, cancellation,
+                shard_separator)
             self._add(declared._runs, function)
             self._add(declared._steps, function)
             self._workflows[declared.name] = declared

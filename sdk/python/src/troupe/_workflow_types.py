@@ -74,7 +74,7 @@ class WorkflowType(Generic[P, R]):
 
     def __init__(self, app: "App", function: Callable[..., Any], name: str,
                  signals: Sequence[type], step_timeout: timedelta,
-                 cancellation: Cancellation) -> None:
+                 cancellation: Cancellation, shard_separator: str | None = None) -> None:
         if not inspect.iscoroutinefunction(function):
             raise misdeclared(function, "a workflow must be an async function")
         if cancellation not in ("interrupt", "stop"):
@@ -95,7 +95,7 @@ class WorkflowType(Generic[P, R]):
                 raise misdeclared(function, f"the name of the signal {route} is taken")
             self._signals[kind] = route
         self._step_timeout_ms = milliseconds(step_timeout)
-        self._runs = _RunType(self)
+        self._runs = _RunType(self, shard_separator)
         self._steps = _StepType(self, step_timeout)
 
     @cached_property
@@ -144,10 +144,10 @@ def _forward(method: str, *leading: object) -> Callable[..., Any]:
 
 
 class _RunType(ActorType):
-    def __init__(self, workflow: WorkflowType[Any, Any]) -> None:
+    def __init__(self, workflow: WorkflowType[Any, Any], shard_separator: str | None) -> None:
         app = workflow._app
         super().__init__(app.name, app._known, RunFields, workflow.name, event=WorkflowEvent,
-                         indexes=["phase"])
+                         indexes=["phase"], shard_separator=shard_separator)
         self._options["is_workflow"] = True
         self._workflow = workflow
         self.responses = {"troupe_response": _forward("troupe_response")}

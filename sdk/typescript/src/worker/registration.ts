@@ -88,6 +88,7 @@ export function registrationOf(types: Iterable<Implementation>, members: object)
     event: structs.type(type.event, type.name),
     indexes: type.declaration.indexes,
     expiry_ms: type.declaration.expiryMs,
+    shard_separator: type.declaration.shardSeparator,
     is_workflow: type instanceof Workflow,
     timeout_ms: timeoutMs,
   }]));
