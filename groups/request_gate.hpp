@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "codec/group_level.hpp"
+#include "persistence/hot_keys.hpp"
 #include "raft/configuration.hpp"
 #include "troupe/group.hpp"
 
@@ -47,6 +48,7 @@ class request_gate {
   [[nodiscard]] virtual std::string skipped_prefix() const { return {}; }
   /// See persistence::declare_cluster_keys(). Empty if the group has no such keys.
   [[nodiscard]] virtual std::string cluster_key_prefix() const { return {}; }
+  [[nodiscard]] virtual persistence::hot_keys hot_keys() const { return {}; }
 
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;

@@ -51,10 +51,15 @@ class stored_group final : public group_state {
   [[nodiscard]] std::unique_ptr<state_view> own_view() const override {
     return view_of(state_space::own);
   }
+  void keep_hot(const hot_keys& keys) override {
+    const std::lock_guard guard(owner_->mutex);
+    if (owner_->epoch != epoch_) return;
+    owner_->held->keep_hot(keys, state_key(owner_->current(), state_space::data));
+  }
 
  private:
   [[nodiscard]] std::unique_ptr<state_view> view_of(state_space space) const {
-    auto [moment, generation] = moment_of(database_, *owner_);
+    auto [moment, generation] = moment_of(database_, *owner_, space == state_space::data);
     // Otherwise a query that outlives its replica would report the keys as absent.
     if (epoch_ <= owner_->erased_through) {
       moment->fail({status_code::fenced, "group " + to_string(owner_->group) + " was erased"});

@@ -11,6 +11,7 @@
 #include "durable/host/app_counting.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/ownership.hpp"
+#include "durable/shard/storage/hot_kinds.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/trace_link.hpp"
@@ -215,6 +216,10 @@ void app_replica::attempted(const effect_attempt& effect, const attempt_result& 
   if (log) log->note_exception("effect " + effect.name, outcome.failure.message);
   const std::lock_guard lock(mutex_);
   count_attempt(counters_, effect, outcome);
+}
+
+persistence::hot_keys app_replica::hot_keys() const {
+  return hot_keys_of_shard(app()->shard_count);
 }
 
 bool app_replica::is_unused() const {

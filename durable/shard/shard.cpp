@@ -9,8 +9,8 @@
 #include "codec/group_name.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
-#include "durable/shard/storage/cached_batch.hpp"
 #include "durable/shard/storage/decoded_actors.hpp"
+#include "durable/shard/storage/record_cache.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/storage/schema_conflict.hpp"
 #include "durable/shard/types/type_options.hpp"
@@ -158,10 +158,9 @@ marked_entry read_marks(const command& entry) {
 
 struct shard::entry_memory {
   entry_memory(const shard_limits& limits, std::uint32_t shard_count)
-      : cache(limits.cache_bytes_max / shard_count, shard_count > 1),
-        decoded(limits.decoded_bytes_max / shard_count) {}
+      : record(shard_count > 1), decoded(limits.decoded_bytes_max / shard_count) {}
 
-  shard_cache cache;
+  record_cache record;
   decoded_actors decoded;
   unrecorded_row_types unrecorded;
 };
@@ -179,7 +178,7 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
 
 shard::~shard() = default;
 
-reply shard::apply(const command& entry, state_batch& rows) {
+reply shard::apply(const command& entry, state_batch& batch) {
   auto marked = read_marks(entry);
   const bool is_skipped = marked.is_skipped;
   auto sent = decode_command(marked.command);
@@ -195,8 +194,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     return reply::refused("an operator skipped this command");
   }
   const auto memory = memory_;  // see entry_memory
-  cached_batch batch(rows, memory->cache, entry.index);
-  shard_write w{batch, limits_, batch.shard()};
+  shard_write w{batch, limits_, memory->record.before(entry.index, batch)};
   w.unrecorded = &memory->unrecorded;
   w.decoded = &memory->decoded;
   w.handler_clock = handler_clock_;
@@ -210,7 +208,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     has_written_ = true;
     uncommitted_.status = w.record.status;
     uncommitted_.is_reloaded = true;
-    batch.keep(w.record);
+    memory->record.keep(w.record);
     return reply::ok(encode_reply(reported(w.record.status)));
   }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
@@ -261,7 +259,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     std::ranges::move(w.summary.turns.calls, std::back_inserter(turns.calls));
     std::ranges::move(w.summary.turns.runs, std::back_inserter(turns.runs));
   }
-  batch.keep(w.record);  // last, because an exception undoes the entry
+  memory->record.keep(std::move(w.record));  // last, because an exception undoes the entry
   return response;
 }
 

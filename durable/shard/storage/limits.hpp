@@ -51,10 +51,9 @@ struct shard_limits {
   /// A longer response of a lane is stored apart, and counts against large_response_bytes_max.
   std::uint64_t inline_response_bytes_max = 512;
 
-  // Memory for recently used actors, divided among an app's shards. Unlike the other limits, these
-  // may differ between replicas.
-  std::uint64_t cache_bytes_max = 24 * mib;    ///< for their rows
-  std::uint64_t decoded_bytes_max = 64 * mib;  ///< for the objects of large ones
+  /// Memory for the objects of recently used large actors, divided among an app's shards. Unlike
+  /// the other limits, it may differ between replicas.
+  std::uint64_t decoded_bytes_max = 64 * mib;
 };
 
 }  // namespace troupe::durable
