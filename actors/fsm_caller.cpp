@@ -7,6 +7,7 @@
 #include "actors/alarm.hpp"
 #include "actors/applying/apply_gate.hpp"
 #include "actors/applying/control_entry.hpp"
+#include "actors/applying/late_apply.hpp"
 #include "actors/links/backoff.hpp"
 #include "actors/logging.hpp"
 #include "persistence/group_agreement.hpp"
@@ -45,7 +46,9 @@ struct caller_state {
   std::multimap<raft::log_index, waiting_query> queries;
   /// Those that a shard's processor has, which may hang in one; see resume().
   std::vector<std::weak_ptr<promise>> asked;
-  alarm next_sweep;
+  alarm next_sweep;  ///< also for entries that are applied late
+  late_apply late;
+  bool is_leader = false;
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
   backoff hold_pause{hold_pauses};
@@ -337,6 +340,7 @@ void apply_next(self_pointer self) {
   auto& state = self->state;
   if (state.is_resting || !state.applying.empty() || state.queued.empty()) return;
   state.handed_over = self->clock().now();
+  state.late.handed_over();
   if (const auto& read = state.data->reload_status(); !read.ok()) {
     return self->quit(caf::make_error(caf::sec::runtime_error, read.message()));
   }
@@ -401,6 +405,19 @@ void expire(self_pointer self) {
   });
   serve_ready_queries(state);
   sweep_later(self);
+  apply_next(self);
+}
+
+void take_committed(self_pointer self, raft::entries& entries) {
+  auto& state = self->state;
+  const auto now = self->clock().now();
+  const bool is_awaited = state.is_leader || !state.proposals.empty() || !state.queries.empty();
+  const bool is_late = !is_awaited && state.options.may_apply_late &&
+                       state.late.may_wait(entries, now) && state.options.may_apply_late();
+  state.gate->read_ahead(entries);
+  std::move(entries.begin(), entries.end(), std::back_inserter(state.queued));
+  if (!is_late) return apply_next(self);
+  state.next_sweep.set(self, state.options.ticker, now + late_apply::delay_max);
 }
 
 fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_options options) {
@@ -421,14 +438,12 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
         expect(self->state, expected);
         sweep_later(self);
       },
-      [=](committed& entries) {
-        auto& state = self->state;
-        state.gate->read_ahead(entries.entries);
-        std::move(entries.entries.begin(), entries.entries.end(), std::back_inserter(state.queued));
-        apply_next(self);
-      },
+      [=](committed& entries) { take_committed(self, entries.entries); },
       [=](serve_queries& ready) {
         auto& state = self->state;
+        // Also for a local read, which reaches the processor behind these entries.
+        state.late.interrupt();
+        apply_next(self);
         if (ready.index <= state.applied && !state.data->monitor().is_blocked()) {
           return ask_processor(state, std::move(ready.queries));
         }
@@ -440,6 +455,8 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
         state.elected = l.state.is_leader ? std::optional(l) : std::nullopt;
         if (!l.state.is_leader) send(state.options.processor, l);
         announce_election(state);
+        state.is_leader = l.state.is_leader;
+        apply_next(self);
       },
       [=](woken) { expire(self); },
       [=](flush) { resume(self); },

@@ -8,6 +8,7 @@
 #include <deque>
 #include <mutex>
 #include <thread>
+#include <vector>
 
 #include "actors/allowed_cores.hpp"
 #include "actors/applying/processor_threads.hpp"
@@ -74,7 +75,9 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
   void enqueue(caf::resumable* actor) override {
-    if (is_processor(*actor)) return processors_.add(actor);
+    if (is_processor(*actor)) {
+      return is_serving() ? woken_processors.push_back(actor) : processors_.add(actor);
+    }
     bool one_more = false;
     {
       std::lock_guard lock(guard_);
@@ -134,6 +137,8 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
       if (++turns == turns_max || std::chrono::steady_clock::now() >= end) break;
     }
     serving_now = nullptr;
+    if (!woken_processors.empty()) processors_.add(woken_processors);
+    woken_processors.clear();
     if (actor != nullptr) serve_later();
   }
 
@@ -189,6 +194,8 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
   static thread_local const io_scheduler* serving_now;
+  /// Handed over together when this thread stops serving, which saves a thread switch for each.
+  static thread_local std::vector<processor_threads::job> woken_processors;
   static thread_local bool gathering;                  ///< this thread is within a serves_woken
   static thread_local io_scheduler* woken_in_handler;  ///< counts us as serving already
 
@@ -205,6 +212,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
 thread_local const io_scheduler* io_scheduler::serving_now = nullptr;
 
+thread_local std::vector<processor_threads::job> io_scheduler::woken_processors;
 thread_local bool io_scheduler::gathering = false;
 thread_local io_scheduler* io_scheduler::woken_in_handler = nullptr;
 

@@ -49,6 +49,8 @@ class request_gate {
   /// See persistence::declare_cluster_keys(). Empty if the group has no such keys.
   [[nodiscard]] virtual std::string cluster_key_prefix() const { return {}; }
   [[nodiscard]] virtual persistence::hot_keys hot_keys() const { return {}; }
+  /// See actors::fsm_caller_options::may_apply_late.
+  [[nodiscard]] virtual bool may_apply_late() const { return false; }
 
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;

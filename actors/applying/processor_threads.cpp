@@ -1,5 +1,6 @@
 #include "actors/applying/processor_threads.hpp"
 
+#include <algorithm>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -9,15 +10,15 @@
 
 namespace troupe::actors {
 
-void processor_threads::add(job j) {
+void processor_threads::add(std::span<const job> jobs) {
   std::unique_lock lock(guard_);
-  waiting_.push_back(j);
+  waiting_.insert(waiting_.end(), jobs.begin(), jobs.end());
   if (!has_spare_) start_spare();
-  const bool wakes_worker = idle_ > 0;
+  const auto woken_workers = std::min(idle_, jobs.size());
   const bool wakes_spare =
       std::exchange(is_spare_asleep_, false) || (workers_ < usual_ && waiting_.size() > idle_);
   lock.unlock();
-  if (wakes_worker) for_workers_.notify_one();
+  for (std::size_t i = 0; i < woken_workers; ++i) for_workers_.notify_one();
   if (wakes_spare) for_spare_.notify_one();
 }
 

@@ -14,6 +14,7 @@
 #include <deque>
 #include <functional>
 #include <mutex>
+#include <span>
 
 namespace caf {
 class resumable;
@@ -33,7 +34,8 @@ class processor_threads {
   processor_threads(const processor_threads&) = delete;
   processor_threads& operator=(const processor_threads&) = delete;
 
-  void add(job j);
+  void add(job j) { add(std::span(&j, 1)); }
+  void add(std::span<const job> jobs);
   /// Waits for the running jobs, and returns those that did not run.
   std::deque<job> stop();
 

@@ -222,6 +222,10 @@ persistence::hot_keys app_replica::hot_keys() const {
   return hot_keys_of_shard(app()->shard_count);
 }
 
+bool app_replica::may_apply_late() const {
+  return polls().size() == 0;
+}
+
 bool app_replica::is_unused() const {
   const auto s = view().status;
   return s && s->actors == 0 && s->timers == 0 && s->messages.count == 0 && s->effects.count == 0 &&

@@ -126,7 +126,10 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   }
   actors::fsm_caller_options caller{self, *processor_, node_.ticker, loaded.data, node_.fatal};
   caller.group = spec_.name;
-  if (spec_.gate) caller.skipped_prefix = spec_.gate->skipped_prefix();
+  if (spec_.gate) {
+    caller.skipped_prefix = spec_.gate->skipped_prefix();
+    caller.may_apply_late = [gate = spec_.gate] { return gate->may_apply_late(); };
+  }
   if (entry_) caller.hold = entry_->hold();
   fsm_caller_ = actors::spawn_fsm_caller(system, std::move(caller));
   control_.emplace(processor_control::replica{node_, spec_, level_, *core_, *monitor_, *fsm_caller_,

@@ -84,6 +84,7 @@ struct caller_rig {
     o.batch_entries_max = batch_entries_max;
     o.batch_bytes_max = batch_bytes_max;
     o.hold = hold;
+    o.may_apply_late = [this] { return may_apply_late; };
     caller = t.keep(actors::spawn_fsm_caller(*t.system, std::move(o)));
   }
 
@@ -121,6 +122,7 @@ struct caller_rig {
   std::shared_ptr<persistence::memory_state> data = std::make_shared<persistence::memory_state>();
   std::shared_ptr<actors::apply_hold> hold = std::make_shared<actors::apply_hold>();
   std::vector<std::string> fatal;
+  bool may_apply_late = false;
   std::shared_ptr<told_member> member = std::make_shared<told_member>();
   std::shared_ptr<scripted_processor> processor = std::make_shared<scripted_processor>();
   std::shared_ptr<answers> heard = std::make_shared<answers>();
