@@ -16,6 +16,7 @@
 #include "cluster/planning/node_reports.hpp"
 #include "codec/address.hpp"
 #include "codec/release.hpp"
+#include "groups/requests/level_check.hpp"
 #include "http/access/client_check.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/cluster/member_reports.hpp"
@@ -196,6 +197,9 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
       },
       [running](const std::string& name, auto done) {
         groups::check_not_being_restored(*running, name, std::move(done));
+      },
+      [facts = running->inside().facts] {
+        return groups::reachable_level(*facts) >= codec::group_level::level_4;
       }};
   parts.extensions.push_back(http::actors_extension(apps));
   parts.extensions.push_back(

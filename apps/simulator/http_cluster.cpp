@@ -9,6 +9,7 @@
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "http/wire/paced_response.hpp"
+#include "http/wire/streamed_response.hpp"
 #include "http/workers/workers_extension.hpp"
 #include "node/missing_app.hpp"
 #include "node/node_internals.hpp"
@@ -65,6 +66,7 @@ class http_cluster::connected_exchange final
     : public http::exchange,
       public http::answers_aside,
       public http::paced_response,
+      public http::streamed_response,
       public std::enable_shared_from_this<connected_exchange> {
  public:
   connected_exchange(http_cluster& cluster, std::uint64_t id, sent_request sent)
@@ -86,7 +88,18 @@ class http_cluster::connected_exchange final
   [[nodiscard]] const http::request& request() const override { return request_; }
   void respond(http::response answer) override {
     gone_ = nullptr;
-    if (!routes_.expired()) cluster_.finish(id_, delivery::responded, std::move(answer));
+    if (routes_.expired()) return;
+    const bool is_broken = is_chunking_ && answer.status != 200;
+    if (is_streaming_) answer = {};
+    cluster_.deliver(id_, is_broken ? delivery::broken : delivery::responded, std::move(answer));
+  }
+  void write_part(http::response part, std::function<void()> next) override {
+    is_streaming_ = true;
+    write(std::move(part), std::move(next));
+  }
+  void write_chunk(http::response part, std::function<void()> next) override {
+    is_chunking_ = true;
+    write(std::move(part), std::move(next));
   }
   void post(std::function<void()> work) override { post_after({}, std::move(work)); }
   void post_aside(std::function<void()> work) override { post(std::move(work)); }
@@ -118,6 +131,12 @@ class http_cluster::connected_exchange final
   }
 
  private:
+  void write(http::response part, std::function<void()> next) {
+    if (routes_.expired() || !cluster_.pending_.contains(id_)) return;
+    cluster_.deliver(id_, delivery::part, std::move(part));
+    post(std::move(next));
+  }
+
   http_cluster& cluster_;
   const std::uint64_t id_;
   const sent_request sent_;
@@ -125,6 +144,8 @@ class http_cluster::connected_exchange final
   const std::weak_ptr<node_routes> routes_;
   const std::shared_ptr<http::turn_queue> turns_;
   std::function<void()> gone_;
+  bool is_streaming_ = false;
+  bool is_chunking_ = false;
 };
 
 http_cluster::http_cluster(std::uint64_t seed, std::uint32_t nodes, duration time, bool is_verbose)
@@ -165,15 +186,23 @@ void http_cluster::arrive(std::uint64_t id, sent_request request) {
   const auto waiting = pending_.find(id);
   if (waiting == pending_.end()) return;
   const auto routes = routes_[request.to].lock();
-  if (!routes) return finish(id, delivery::unreachable);
+  if (!routes) return deliver(id, delivery::unreachable);
   const auto call = std::make_shared<connected_exchange>(*this, id, std::move(request));
   waiting->second.served = call;
   call->run([&] { routes->router.route(call); });
 }
 
-void http_cluster::finish(std::uint64_t id, delivery how, http::response response) {
-  after(latency(), [this, id, how, response = std::move(response)] {
-    if (const auto ended = pending_.extract(id)) ended.mapped().done(how, response);
+void http_cluster::deliver(std::uint64_t id, delivery how, http::response response) {
+  auto due = now() + latency();
+  if (const auto open = pending_.find(id); open != pending_.end()) {
+    due = open->second.last_delivery = std::max(due, open->second.last_delivery);
+  }
+  after(due - now(), [this, id, how, response = std::move(response)] {
+    const auto open = pending_.find(id);
+    if (open == pending_.end()) return;
+    const auto done = open->second.done;
+    if (how != delivery::part) pending_.erase(open);
+    done(how, response);
   });
 }
 
@@ -198,7 +227,7 @@ void http_cluster::kill(node_id id) {
   if (find(id) == nullptr) return;
   for (const auto& [request, one] : pending_) {
     if (one.to != id) continue;
-    finish(request, delivery::broken);
+    deliver(request, delivery::broken);
     if (const auto call = one.served.lock()) call->on_disconnect(nullptr);
   }
   crash(id);

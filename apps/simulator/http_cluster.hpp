@@ -28,6 +28,7 @@ struct sent_request {
 
 enum class delivery : std::uint8_t {
   responded,
+  part,         ///< of a streamed response; more follows
   unreachable,  ///< the node has not got the request
   broken,       ///< the node has stopped since
 };
@@ -43,7 +44,8 @@ class http_cluster : public node_world {
   http_cluster& operator=(const http_cluster&) = delete;
 
   [[nodiscard]] const node_set& members() const { return members_; }
-  /// Calls `done` from a later event, unless the request is cancelled. Returns its ID.
+  /// Calls `done` from later events, unless the request is cancelled: for each part of a stream,
+  /// and then once more. Returns its ID.
   std::uint64_t send(sent_request request, response_callback done);
   /// The client no longer waits.
   void cancel(std::uint64_t request);
@@ -65,12 +67,13 @@ class http_cluster : public node_world {
     std::string client;
     response_callback done;
     std::weak_ptr<connected_exchange> served{};
+    duration last_delivery{};  ///< a connection keeps the order of its parts
   };
   struct node_routes;
 
   duration latency();
   void arrive(std::uint64_t id, sent_request request);
-  void finish(std::uint64_t id, delivery how, http::response response = {});
+  void deliver(std::uint64_t id, delivery how, http::response response = {});
 
   node_set members_;
   node_set isolated_;

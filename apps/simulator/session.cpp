@@ -138,13 +138,13 @@ void session::send(const json& request) {
   for (const auto& [name, value] : headers.items()) sent.headers.emplace_back(name, value);
   if (const auto pause = retry_ms_in(sent); pause >= 0) skipper_->expect_retry(milliseconds(pause));
   requests_[id] = cluster_->send(std::move(sent), [this, id](delivery how, const auto& response) {
-    requests_.erase(id);
-    if (how != delivery::responded) {
+    if (how != delivery::part) requests_.erase(id);
+    if (how == delivery::broken || how == delivery::unreachable) {
       return emit({{"kind", how == delivery::broken ? "broken" : "unreachable"}, {"id", id}});
     }
     auto fields = json::object();
     for (const auto& [name, value] : response.headers) fields[name] = value;
-    emit({{"kind", "response"},
+    emit({{"kind", how == delivery::part ? "part" : "response"},
           {"id", id},
           {"status", response.status},
           {"headers", std::move(fields)},

@@ -23,13 +23,16 @@ struct called_handler {
   std::shared_ptr<const durable::schema> active;
   const durable::schema_handler* described;
   std::optional<std::chrono::seconds> wait{};  ///< that the response confirms
+  std::optional<durable::shard_place> lane_shard{};  ///< of a call with a lane
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
                                                     durable::json_form form,
                                                     std::size_t json_bytes_max) const {
     std::optional<response> out;
-    if (!reply.pending_key.empty()) {
+    if (reply.is_stale) {
+      out = stale_position_response();
+    } else if (!reply.pending_key.empty()) {
       out = response{202, {}, {}, {{"Preference-Applied", "respond-async"}}};
     } else if (reply.failure.code != error_code::ok) {
       out = answer_of(reply.failure);
@@ -44,7 +47,11 @@ struct called_handler {
       // Status 413 would mean that the command was not applied.
       out = answer_of(500, "too_large", std::string(unsent_response) + text.error().message);
     }
-    out->headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
+    out->headers.reserve(2);
+    if (!reply.is_stale) out->headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
+    if (lane_shard) {
+      out->headers.emplace_back(position_header, position_text(*lane_shard, reply.position));
+    }
     if (wait) {
       out->headers.emplace_back("Preference-Applied", "wait=" + std::to_string(wait->count()));
     }
@@ -74,7 +81,10 @@ completion respond_to_call(const exchange_ptr& call, const called_handler& calle
                            durable::json_form form) {
   return on_strand(
       call, [call, called, form](const troupe::response& r) { called.respond(call, r, form); },
-      [](const error& why) { return answer_of(why); });
+      [](const error& why) {
+        return is_lane_limit(why) ? no_lane_response("the shard has too many lanes")
+                                  : answer_of(why);
+      });
 }
 
 /// A call to a worker may wait through a deployment, and its result then has the new version's
@@ -86,8 +96,9 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
     const auto active = app->active_schema(app->shard_of(actor));
     const auto newest = durable::find_public_handler(*active, actor.type, name);
     const bool is_newer = newest && active->version > called.active->version;
-    respond_to_call(call, is_newer ? called_handler{active, *newest, called.wait} : called,
-                    form)(std::move(r));
+    respond_to_call(
+        call, is_newer ? called_handler{active, *newest, called.wait, called.lane_shard} : called,
+        form)(std::move(r));
   };
   return [app, shard = app->shard_of(path.actor), timeout = schema_timeout(call->request()),
           respond = std::move(respond)](result r) {
@@ -115,7 +126,7 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
 }
 
 void send_actor_command(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
-                        const called_handler& called, std::string message) {
+                        called_handler called, std::string message) {
   const auto query = read_query(call->request(), propose_options{}.timeout);
   if (!query) return call->respond(query.error());
   const auto form = read_json_form(call->request(), *query);
@@ -126,6 +137,17 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
     if (problem.code != error_code::ok) return call->respond(answer_of(problem));
     command.idempotency_key = *key;
   }
+  const auto shard = app->shard_of(path.actor);
+  if (auto* const batched = dynamic_cast<batched_call*>(call.get())) {
+    if (batched->lane) {
+      if (!batched->may_use_lane) {
+        return call->respond(no_lane_response("lanes over HTTP need feature level 4"));
+      }
+      called.lane_shard = {shard, app->shard_count()};
+      command.id = batched->lane->id_for(call->user(), *called.lane_shard);
+    }
+    batched->is_proposed = true;
+  }
   const bool has_workers = app->definition().has_workers;
   command.is_async = has_workers && prefers(call->request(), "respond-async");
   propose_options options;
@@ -135,7 +157,7 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   command.trace = durable::first_trace_link(
       options.trace == nullptr ? traceparent_of(call->request())
                                : codec::encode_traceparent(options.trace->context()));
-  app->propose(app->shard_of(path.actor), std::move(command), options,
+  app->propose(shard, std::move(command), options,
                has_workers ? respond_by_newest_schema(call, app, path, called, *form)
                            : respond_to_call(call, called, *form));
 }

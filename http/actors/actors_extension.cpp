@@ -7,6 +7,7 @@
 #include "http/actors/app_administration.hpp"
 #include "http/actors/app_document.hpp"
 #include "http/actors/app_metrics.hpp"
+#include "http/actors/call_batch.hpp"
 #include "http/wire/request_notes.hpp"
 
 namespace troupe::http {
@@ -14,8 +15,9 @@ namespace troupe::http {
 namespace {
 
 response no_actor_route(const request& r) {
+  constexpr std::size_t shown_bytes_max = 512;
   return answer_of(404, "not_found",
-                   "no route matches " + std::string(r.path) +
+                   "no route matches " + std::string(r.path.substr(0, shown_bytes_max)) +
                        "; a call is POST /actors/v1/{app}/{type}/{key}/{name}, with any '/' in "
                        "the key written as %2F");
 }
@@ -47,9 +49,17 @@ void serve_actor_request(const guard& door, const exchange_ptr& call, const app_
   watch_actor(call, app, path, door);
 }
 
-void route_actor_request(const app_source& apps, const guard& door, const exchange_ptr& call) {
+access_need first_need_of(const app_source& apps, const request& r, const actor_path& path) {
+  const auto app = apps.find(path.app);
+  // Which permission a request needs depends on the schema, and a node may have to fetch that of
+  // a worker app. So it first admits any user, and confirms the permission later.
+  if (app && app->definition().has_workers) return {access_class::signed_in, mode_of(r.method)};
+  return actor_need_of(r, path, app.get());
+}
+
+void route_actor_request(const app_source& apps, const guard& door, const exchange_ptr& call,
+                         const std::optional<actor_path>& path) {
   const auto& r = call->request();
-  const auto path = parse_actor_path(r);
   if (!path) return call->respond(no_actor_route(r));
   if (path->has_unused_key) {
     return call->respond(invalid_argument("key: needs '-' in place of the key in the path"));
@@ -68,6 +78,15 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   });
 }
 
+/// The batch was admitted for any user.
+void route_batched_call(const app_source& apps, const guard& door, const exchange_ptr& call) {
+  const auto& r = call->request();
+  const auto path = parse_actor_path(r);
+  if (!path || path->segments != 4) return call->respond(no_actor_route(r));
+  if (door.is_enabled() && !door.confirm(call, first_need_of(apps, r, *path))) return;
+  route_actor_request(apps, door, call, path);
+}
+
 }  // namespace
 
 void respond_without_app(const app_source& apps, const exchange_ptr& call,
@@ -82,9 +101,15 @@ extension actors_extension(const app_source& apps) {
     for (const auto* method : {"GET", "POST"}) {
       routes.add(method, std::string(actors_prefix) + "{path...}",
                  [apps, &door](const exchange_ptr& call, const std::string&) {
-                   route_actor_request(apps, door, call);
+                   route_actor_request(apps, door, call, parse_actor_path(call->request()));
                  });
     }
+    const auto source = std::make_shared<const app_source>(apps);
+    routes.add("POST", std::string(actors_root), [source, &door](const auto& whole, const auto&) {
+      serve_batch(whole, source->offers_lanes(), [source, &door](const exchange_ptr& call) {
+        route_batched_call(*source, door, call);
+      });
+    });
     routes.add("GET", std::string(actors_root), [apps](const exchange_ptr& call, const auto&) {
       std::vector<std::string> names;
       for (const auto& app : apps.all()) names.push_back(app->definition().name);
@@ -96,13 +121,7 @@ extension actors_extension(const app_source& apps) {
     if (r.path == actors_root) return access_need{access_class::signed_in, mode_of(r.method)};
     const auto path = parse_actor_path(r);
     if (!path) return std::nullopt;
-    const auto app = apps.find(path->app);
-    // Which permission a request needs depends on the schema, and a node may have to fetch that of
-    // a worker app. So it first admits any user, and confirms the permission later.
-    if (app && app->definition().has_workers) {
-      return access_need{access_class::signed_in, mode_of(r.method)};
-    }
-    return actor_need_of(r, *path, app.get());
+    return first_need_of(apps, r, *path);
   };
   added.add_metrics = [apps](const node_status& node, std::vector<prometheus::MetricFamily>& all) {
     add_app_metrics(apps.all(), node, all);

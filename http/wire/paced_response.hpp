@@ -8,6 +8,10 @@
 
 #include "http/wire/turn_queue.hpp"
 
+namespace troupe::actors {
+class memory_budget;
+}
+
 namespace troupe::http {
 
 /// An exchange that has a connection. Use it on the connection's strand.
@@ -20,6 +24,8 @@ class paced_response {
 
   /// Claims memory for the body of the next response or part, until that is written.
   [[nodiscard]] virtual bool reserve(std::size_t bytes) = 0;
+  /// For a handler that keeps claims of its own. Null if there is no limit.
+  [[nodiscard]] virtual actors::memory_budget* budget() const { return nullptr; }
   /// Like exchange::post(), after a pause.
   virtual void post_after(std::chrono::milliseconds pause, std::function<void()> work) = 0;
   /// The server's queue for responses that wait instead of failing. Only the holder of a turn may

@@ -17,6 +17,8 @@ class counts_twice {
   virtual ~counts_twice() = default;
   /// On the connection's strand, before anything may respond.
   virtual void also_count_in(std::shared_ptr<route_tally> tally) = 0;
+  /// The route's tally, or null. The caller then counts in it, and the response itself does not.
+  virtual route_tally* take_tally() { return nullptr; }
 };
 
 /// Notes a successful change of the cluster or its accounts as a recent event. The query and the

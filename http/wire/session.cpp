@@ -7,6 +7,7 @@
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/error.hpp>
+#include <charconv>
 #include <utility>
 
 #include "actors/contained.hpp"
@@ -77,6 +78,15 @@ response internal_failure(std::string_view what) {
 response no_room() {
   return answer_of(
       {troupe::error_code::overloaded, "the client memory budget is exhausted; try again", {}});
+}
+
+/// RFC 7230 §4.1: puts the body's size before it, and a line ending after it.
+void frame_chunk(std::string& head, std::string& body) {
+  if (body.empty()) return;
+  std::array<char, 2 * sizeof(std::size_t)> digits{};
+  auto* const end = std::to_chars(digits.begin(), digits.end(), body.size(), 16).ptr;
+  head.append(digits.begin(), end).append("\r\n");
+  body.append("\r\n");
 }
 
 }  // namespace
@@ -247,7 +257,11 @@ class session final : public connection, public std::enable_shared_from_this<ses
   void dispatch();
   std::string head_of(response& a, bool has_length) const;
   void answer(response a);
+  void write_answer();
   void write_part(response part, std::function<void()> next);
+  void write_chunk(response part, std::function<void()> next);
+  void write_last_chunk(response part);
+  void write_then(std::function<void()> next);
 
   void answered(error_code failure, std::size_t) {
     out_head_ = std::string();
@@ -308,6 +322,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   bool closed_ = false;
   bool owes_ = false;
   bool is_streaming_ = false;
+  bool is_chunking_ = false;
   std::string remote_;
   std::string_view allowed_origin_;  ///< of the current request
   std::uint64_t calls_ = 0;     ///< answered so far
@@ -365,6 +380,16 @@ class session::call final : public exchange,
     });
   }
 
+  void write_chunk(response part, std::function<void()> next) override {
+    session_->write_chunk(std::move(part), [self = shared_from_this(), then = std::move(next)] {
+      self->guard(then);
+    });
+  }
+
+  [[nodiscard]] actors::memory_budget* budget() const override {
+    return session_->shared_->options.client_memory.get();
+  }
+
   bool reserve(std::size_t bytes) override {
     // Even a body that exceeds a small budget must be sent at some time.
     const auto& budget = session_->shared_->options.client_memory;
@@ -395,6 +420,7 @@ class session::call final : public exchange,
 
   void count_in(route_tally& tally) override { tally_ = &tally; }
   void also_count_in(std::shared_ptr<route_tally> tally) override { app_tally_ = std::move(tally); }
+  route_tally* take_tally() override { return std::exchange(tally_, nullptr); }
 
   [[nodiscard]] groups::write_trace* trace() override {
     return tally_ == nullptr ? nullptr : trace_.of(request(), *tally_, begun_);
@@ -507,6 +533,7 @@ void session::answer(response a) {
   gone_ = nullptr;
   if (closed_) return;
   if (is_streaming_) return answered({}, 0);
+  if (std::exchange(is_chunking_, false)) return write_last_chunk(std::move(a));
   // It may take its reader long to take a large one. What was done has to be told, though.
   const bool is_large = a.body.size() > actors::memory_budget::small_bytes_max;
   if (is_large && !out_memory_.grow_to(a.body.size())) {
@@ -517,6 +544,10 @@ void session::answer(response a) {
   out_head_ = head_of(a, true);
   // RFC 7230 §3.3: neither has a body, whatever length is told.
   out_body_ = is_head_ || a.status == 304 ? std::string() : std::move(a.body);
+  write_answer();
+}
+
+void session::write_answer() {
   const std::array<asio::const_buffer, 2> out{asio::buffer(std::as_const(out_head_)),
                                               asio::buffer(std::as_const(out_body_))};
   error_code failure;
@@ -530,10 +561,42 @@ void session::answer(response a) {
 
 void session::write_part(response part, std::function<void()> next) {
   if (closed_) return;
-  out_memory_.hold(part.body.size());
   keep_alive_ = false;
   out_head_ = std::exchange(is_streaming_, true) ? std::string() : head_of(part, false);
   out_body_ = std::move(part.body);
+  write_then([this, next = std::move(next)] {
+    if (!shared_->is_draining()) next();
+  });
+}
+
+/// HTTP/1.0 has no chunks, so there the response ends with the connection.
+void session::write_chunk(response part, std::function<void()> next) {
+  if (closed_) return;
+  out_head_.clear();
+  if (!std::exchange(is_chunking_, true)) {
+    keep_alive_ = keep_alive_ && version_ != 10 && !shared_->is_draining();
+    if (version_ != 10) part.headers.emplace_back("Transfer-Encoding", "chunked");
+    out_head_ = head_of(part, false);
+  }
+  out_body_ = std::move(part.body);
+  if (version_ != 10) frame_chunk(out_head_, out_body_);
+  write_then(std::move(next));
+}
+
+void session::write_last_chunk(response part) {
+  if (part.status != 200) return finish();
+  keep_alive_ = keep_alive_ && !shared_->is_draining();
+  out_head_.clear();
+  out_body_ = std::move(part.body);
+  if (version_ != 10) {
+    frame_chunk(out_head_, out_body_);
+    out_body_.append("0\r\n\r\n");
+  }
+  write_answer();
+}
+
+void session::write_then(std::function<void()> next) {
+  out_memory_.hold(out_body_.size());
   expires_after(shared_->options.write_timeout);
   stream_.async_write(
       {asio::buffer(std::as_const(out_head_)), asio::buffer(std::as_const(out_body_))},
@@ -543,7 +606,7 @@ void session::write_part(response part, std::function<void()> next) {
         self->out_body_ = std::string();
         self->out_memory_.hold(0);
         self->deadline_.expires_never();
-        if (!self->shared_->is_draining()) next();
+        next();
       });
 }
 

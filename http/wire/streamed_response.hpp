@@ -1,5 +1,4 @@
-// streamed_response: a response that is written in parts and ends with its connection. Independent
-// of the content.
+// streamed_response: a response that is written in parts. Independent of the content.
 #pragma once
 
 #include <functional>
@@ -22,6 +21,11 @@ class streamed_response {
   /// nothing and ends the stream, as does dropping the exchange. The part counts in the client
   /// memory budget even beyond its limit, so call paced_response::reserve() first.
   virtual void write_part(response part, std::function<void()> next) = 0;
+  /// Like write_part(), for a response that ends by itself, so that its connection can be used
+  /// again. On the connection's strand, and the body is not empty. `next` is also called while the
+  /// server is stopping. exchange::respond() with status 200 writes the last part, and with any
+  /// other status it breaks the connection.
+  virtual void write_chunk(response part, std::function<void()> next) = 0;
 };
 
 }  // namespace troupe::http

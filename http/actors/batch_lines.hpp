@@ -1,0 +1,40 @@
+// batch_lines: reads the calls of a batch and writes their results, each as one line of JSON
+// (docs/specification/batches.md). Independent of how calls run.
+#pragma once
+
+#include <cstddef>
+#include <forward_list>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "http/query_string.hpp"
+
+namespace troupe::http {
+
+/// The members of one call, as views into its line or into `unescaped`.
+struct call_line {
+  using member = std::optional<std::string_view>;
+
+  // The contents of strings.
+  member path;
+  member prefer;
+  member idempotency_key;
+  member traceparent;
+  member lane;
+  // JSON text, which is not validated yet.
+  member message;
+  member timeout_ms;
+  member sequence;
+  member positions;
+
+  std::forward_list<std::string> unescaped;
+};
+
+/// Rejects unknown and repeated members. One that is null counts as missing.
+or_refusal<call_line> parse_call_line(std::string_view line);
+
+/// The response has a JSON body or none.
+void append_result_line(std::string& out, std::size_t index, const response& result);
+
+}  // namespace troupe::http

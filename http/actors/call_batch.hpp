@@ -1,0 +1,22 @@
+// call_batch: runs the calls of one request independently, and streams their results as they
+// complete (docs/specification/batches.md). Each call is an exchange of its own, so it takes the
+// same path as a single request. Independent of what a call does.
+//
+// Limits: batch_calls_max. Unsent results count in the client memory budget.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+
+#include "http/wire/exchange.hpp"
+
+namespace troupe::http {
+
+inline constexpr std::size_t batch_calls_max = 1'024;
+
+/// POST /actors/v1. `run` gets each call on the connection's strand, as a POST with the batch's
+/// user, headers and parameters. It must check the user's permission.
+void serve_batch(const exchange_ptr& whole, bool offers_lanes,
+                 std::function<void(const exchange_ptr&)> run);
+
+}  // namespace troupe::http

@@ -1,0 +1,49 @@
+// call_lane: the lane with which an HTTP client makes the attempts of a command take effect once
+// (docs/specification/batches.md#lanes). Independent of how the command is sent.
+//
+// The client does not know an actor's shard. So it sends its position in every shard of the app,
+// and the node chooses one. durable/call_lanes.hpp has the client's side of the rules.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "durable/protocol.hpp"
+#include "http/query_string.hpp"
+
+namespace troupe::http {
+
+/// Its value is [shard, shard count, position].
+inline constexpr std::string_view position_header = "Troupe-Position";
+
+/// By shard.
+using shard_positions = std::shared_ptr<const std::vector<std::uint64_t>>;
+
+/// Reads a JSON array.
+or_refusal<shard_positions> parse_positions(std::string_view json);
+
+struct call_lane {
+  std::string_view name;
+  std::uint64_t sequence = 0;
+  shard_positions positions;  ///< not null
+
+  /// The stored lane is a hash that includes the user, so no account can name another's lane.
+  /// Positions of another shard count are ignored, which makes the attempt stale.
+  [[nodiscard]] durable::call_id id_for(std::string_view user, durable::shard_place shard) const;
+};
+
+std::string position_text(durable::shard_place shard, std::uint64_t position);
+
+// The responses to an attempt that has not run, and that the client repeats in another way.
+inline constexpr unsigned stale_position_status = 428;
+inline constexpr unsigned no_lane_status = 501;
+response stale_position_response();
+response no_lane_response(std::string_view why);
+
+/// Whether the shard has rejected a new lane because it has too many.
+bool is_lane_limit(const error& why);
+
+}  // namespace troupe::http
