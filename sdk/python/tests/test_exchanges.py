@@ -21,9 +21,14 @@ def error(status, code, retriable=False, message=""):
 
 
 @contextlib.asynccontextmanager
-async def node(respond):
+async def node(respond, takes_batches=False):
     """Yields the endpoints of a node that is down and of one that calls `respond`."""
-    runner = web.ServerRunner(web.Server(respond), shutdown_timeout=0.1)
+    async def route(request):
+        if request.path == "/actors/v1" and not takes_batches:
+            return error(405, "method_not_allowed")
+        return await respond(request)
+
+    runner = web.ServerRunner(web.Server(route), shutdown_timeout=0.1)
     await runner.setup()
     with socket.socket() as down:
         down.bind(("127.0.0.1", 0))

@@ -46,12 +46,16 @@ export function fetchTrusting(path: string | undefined): Fetch {
     return new Promise((resolve, reject) => {
       const fail = (cause: Error): void => reject(new TypeError("fetch failed", { cause }));
       https.request(url, all, (response) => {
-        let text = "";
-        response.setEncoding("utf8").on("data", (part: string) => (text += part)).on("error", fail);
-        response.on("end", () => resolve(new Response(text || null, {
-          status: response.statusCode,
-          headers: response.headers as Record<string, string>,
-        })));
+        const parts = new ReadableStream<Uint8Array>({
+          start(controller) {
+            response.on("data", (part: Uint8Array) => controller.enqueue(part));
+            response.on("end", () => controller.close());
+            response.on("error", (error) => controller.error(error));
+          },
+        });
+        const status = response.statusCode ?? 0;
+        resolve(new Response([204, 205, 304].includes(status) ? null : parts,
+          { status, headers: response.headers as Record<string, string> }));
       }).on("error", fail).end(body);
     });
   };

@@ -1,7 +1,10 @@
 """The client for code without asyncio. It runs an AsyncClient on a thread of its own."""
 
 import asyncio
+import concurrent.futures
+import contextvars
 import threading
+from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterator
 from datetime import timedelta
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
@@ -19,21 +22,75 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 
+class _Job(Generic[R]):
+    """A coroutine that another thread waits for. A concurrent future costs more than most calls."""
+
+    def __init__(self, work: Coroutine[Any, Any, R]) -> None:
+        self._work = work
+        self._context = contextvars.copy_context()
+        self._running = threading.Lock()
+        self._running.acquire()
+        self._task: asyncio.Task[R]
+
+    def start(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._task = self._context.run(loop.create_task, self._work)
+        self._task.add_done_callback(lambda _: self._running.release())
+
+    def cancel(self) -> None:
+        self._task.cancel()
+
+    def wait(self) -> None:
+        self._running.acquire()
+
+    def result(self) -> R:
+        if self._task.cancelled():
+            raise concurrent.futures.CancelledError
+        return self._task.result()
+
+
 class _LoopThread:
     """Starts at its first use, also in a forked process."""
 
     def __init__(self) -> None:
         self._starting = threading.Lock()
         self._started: tuple[asyncio.AbstractEventLoop, threading.Thread] | None = None
+        self._jobs: deque[_Job[Any]] = deque()
+        self._is_woken = False
         self.is_closed = False
         _forks.watch(self)
 
     def after_fork(self) -> object:
         inherited, self._started, self._starting = self._started, None, threading.Lock()
-        return inherited
+        jobs, self._jobs, self._is_woken = self._jobs, deque(), False
+        return inherited, jobs
+
+    def run(self, work: Coroutine[Any, Any, R]) -> R:
+        """The jobs of many threads wake the loop once, and so start in the same iteration."""
+        loop, job = self.loop, _Job(work)
+        if loop.is_closed():
+            work.close()
+            raise RuntimeError("the client is closed")
+        self._jobs.append(job)
+        try:
+            if not self._is_woken:
+                self._is_woken = True
+                loop.call_soon_threadsafe(self._start_jobs, loop)
+            job.wait()
+        except BaseException:  # Such as Ctrl-C, which may also have interrupted the waking.
+            loop.call_soon_threadsafe(self._start_jobs, loop)
+            loop.call_soon_threadsafe(job.cancel)
+            raise
+        return job.result()
+
+    def _start_jobs(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._is_woken = False
+        while self._jobs:
+            self._jobs.popleft().start(loop)
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
+        if self._started:
+            return self._started[0]
         with self._starting:
             if self._started is None:
                 loop = asyncio.new_event_loop()
@@ -103,11 +160,7 @@ class Client:
         return self._iterate(self._client.states(actor, prefix=prefix, **indexed))
 
     def _wait(self, work: Coroutine[Any, Any, R]) -> R:
-        future = asyncio.run_coroutine_threadsafe(work, self._running.loop)
-        try:
-            return future.result()
-        finally:
-            future.cancel()  # After Ctrl-C.
+        return self._running.run(work)
 
     def _iterate(self, values: AsyncGenerator[R, None]) -> Iterator[R]:
         async def following() -> list[R]:

@@ -1,6 +1,7 @@
 """The client for asyncio: calls, lists and watches actors, and controls workflow runs."""
 
 import asyncio
+import functools
 import itertools
 import math
 from collections.abc import AsyncGenerator, Awaitable, Callable
@@ -13,7 +14,9 @@ from pydantic_core import to_json
 from typing_extensions import Self, Unpack
 
 from ._actors import ActorType, type_of
-from ._connection import EXACT_JSON, Access, Connection, Reply, is_transient
+from ._batches import Batches
+from ._calls import Address, Call, Caller, segment
+from ._connection import EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
 from ._values import JSON, encode_untyped, from_time_ms, same, seconds
@@ -77,6 +80,7 @@ class _Target(NamedTuple):
         return EXACT_JSON if self.declared else {}
 
 
+@functools.lru_cache(maxsize=1024)
 def _path(*parts: str) -> str:
     return "/actors/v1/" + "/".join(quote(part, safe="") for part in parts)
 
@@ -95,8 +99,12 @@ class AsyncClient:
     and are repeated until `timeout`; a command still takes effect at most once."""
 
     def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
-        self._connection = Connection(access)
-        self._timeout = seconds(timeout, "timeout")
+        self._use(Connection(access), seconds(timeout, "timeout"))
+
+    def _use(self, connection: Connection, timeout: float) -> None:
+        self._connection = connection
+        self._caller = Caller(Batches(connection))
+        self._timeout = timeout
         self._holds_status = True  # Until a node has ignored `Prefer: wait`.
 
     async def __aenter__(self) -> Self:
@@ -106,6 +114,7 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
+        await self._caller.batches.close()
         await self._connection.close()
 
     @overload
@@ -155,16 +164,25 @@ class AsyncClient:
             else:
                 query[f"where.{name}"] = to_json(value).decode()
         while True:
-            page = (await self._request("GET", target.path, query, None, self._timeout,
-                                        target.headers)).body
+            page = (await self._get(target.path, query, self._timeout, target.headers)).body
             yield page
             if page["next"] is None:
                 return
             query["from"] = page["next"]
 
-    async def _request(self, method: str, path: str, query: dict[str, Any], body: bytes | None,
-                       timeout: float, headers: dict[str, str] | None = None,
-                       is_query: bool = True, wait: float = 0) -> Reply:
+    async def _get(self, path: str, query: dict[str, Any], timeout: float, headers: dict[str, str],
+                   wait: float = 0) -> Reply:
+        async def send(endpoint: str, allowed: float) -> Reply:
+            parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
+                                   doseq=True, quote_via=quote)
+            return await self._connection.request(endpoint, "GET", f"{path}?{parameters}", None,
+                                                  allowed + NETWORK_SECONDS + wait, headers)
+
+        return await self._request(send, timeout, is_query=True)
+
+    async def _request(self, send: Callable[[str, float], Awaitable[Reply]], timeout: float,
+                       is_query: bool) -> Reply:
+        """`send` makes one attempt at an endpoint, with a timeout."""
         system = self._connection.system
         first = system.monotonic()
         deadline = first + timeout
@@ -176,12 +194,8 @@ class AsyncClient:
             began = system.monotonic()
             allowed = min(max(deadline - began, 0.001),
                           _SHORT_ATTEMPT_SECONDS if endpoint in leaderless else longest)
-            parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
-                                   doseq=True, quote_via=quote)
             try:
-                return await self._connection.request(
-                    endpoint, method, f"{path}?{parameters}", body,
-                    allowed + 0.5 + wait, headers)
+                return await send(endpoint, allowed)
             except Error as error:
                 if not is_transient(error):
                     if uncertain and error.code not in _DECISIVE:
@@ -277,8 +291,8 @@ class AsyncRef(Generic[A]):
     async def _events(self, cursor: str | None, wait: float, timeout: float) -> Any:
         query = {"key": self.key, "wait_ms": math.ceil(wait * 1000),
                  **({} if cursor is None else {"cursor": cursor})}
-        return (await self._client._request("GET", f"{self._target.path}/-/events", query, None,
-                                            timeout, self._target.headers, wait=wait)).body
+        return (await self._client._get(f"{self._target.path}/-/events", query, timeout,
+                                        self._target.headers, wait)).body
 
     async def _call(self, method: Any, args: tuple[Any, ...], kwargs: dict[str, Any],
                     waits: bool = True) -> Observed[Any]:
@@ -298,9 +312,8 @@ class AsyncRef(Generic[A]):
     async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,
                     waits: bool = True, is_typed: bool = True) -> Observed[Any]:
         headers = {"Prefer": "respond-async"} if not waits else {**EXACT_JSON} if is_typed else {}
-        if not is_query:
-            headers["Idempotency-Key"] = (self._idempotency_key
-                                          or self._client._connection.system.token_hex(16))
+        if self._idempotency_key and not is_query:
+            headers["Idempotency-Key"] = self._idempotency_key
         reply = await self._send(name, message, headers, is_query, self._timeout)
         return Observed(reply.body, reply.headers.get("Troupe-Cursor", ""))
 
@@ -308,10 +321,13 @@ class AsyncRef(Generic[A]):
                     is_query: bool, timeout: float, wait: float = 0) -> Reply:
         if self._traceparent:
             headers["traceparent"] = self._traceparent
-        # As a parameter, because URL parsers remove the keys "." and ".." from a path.
-        return await self._client._request(
-            "POST", f"{self._target.path}/-/{quote(name, safe='')}", {"key": self.key},
-            to_json(message), timeout, headers, is_query, wait)
+        address = Address(self._target.path, segment(self.key), segment(name))
+        call = Call(self._client._caller, address, to_json(message), headers, is_query, timeout,
+                    wait)
+        try:
+            return await self._client._request(call.attempt, timeout, is_query)
+        finally:
+            call.end()
 
 
 def _validate(decode: Callable[[Any], object], message: dict[str, Any]) -> None:

@@ -2,8 +2,8 @@
 
 import asyncio
 import errno
-from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, NamedTuple, TypeVar
 
 import aiohttp
 from pydantic_core import from_json
@@ -17,9 +17,12 @@ from ._saved_text import WatchedFile
 from ._system import System
 
 
+T = TypeVar("T")
 # Takes the seconds within which more must arrive, and whether the response has begun.
 Progress = Callable[[float, bool], None]
 EXACT_JSON = {"Prefer": "exact-json"}
+# Added to a request's timeout. The node's own should come first, since its error says more.
+NETWORK_SECONDS = 0.5
 _SIGN_IN_SECONDS = 5
 
 
@@ -67,12 +70,23 @@ class Connection:
                       progress: Progress | None = None) -> Reply:
         """`path` is percent-encoded. Raises Error, also if there is no response. With `progress`,
         the caller enforces the timeout."""
+        return await self.authorized(endpoint, lambda token: self._send(
+            endpoint, method, path, body, seconds, token, headers, progress), progress)
+
+    async def stream(self, endpoint: str, path: str, lines: bytes, token: str,
+                     receive: Callable[[bytes], None]) -> None:
+        """A POST without a timeout. `receive` gets a successful response as it arrives."""
+        await self._send(endpoint, "POST", path, lines, 0, token,
+                         {"Content-Type": "application/x-ndjson"}, receive=receive)
+
+    async def authorized(self, endpoint: str, send: Callable[[str], Awaitable[T]],
+                         progress: Progress | None = None) -> T:
+        """Calls `send` with the token, and again if that is rejected and there is another."""
         credentials = self._credentials
         token = self._signed_in or credentials.token()
         if token or not credentials.user:
             try:
-                return await self._send(endpoint, method, path, body, seconds, token, headers,
-                                        progress)
+                return await send(token)
             except Error as error:
                 if error.code != "forbidden":
                     raise
@@ -85,8 +99,7 @@ class Connection:
                 if self._signed_in in ("", token):
                     self._signed_in = ""  # If this fails, the given token has its turn again.
                     self._signed_in = await self._sign_in(endpoint)
-        token = self._signed_in or credentials.token()
-        return await self._send(endpoint, method, path, body, seconds, token, headers, progress)
+        return await send(self._signed_in or credentials.token())
 
     async def _sign_in(self, endpoint: str) -> str:
         passwords = self._credentials.passwords()
@@ -108,7 +121,8 @@ class Connection:
 
     async def _send(self, endpoint: str, method: str, path: str, body: bytes | None,
                     seconds: float, token: str, extra: Mapping[str, str] | None,
-                    progress: Progress | None = None) -> Reply:
+                    progress: Progress | None = None,
+                    receive: Callable[[bytes], None] | None = None) -> Reply:
         if self._session is None:
             self._session = aiohttp.ClientSession(
                 connector=_forks.Connector(limit=0),
@@ -119,15 +133,17 @@ class Connection:
             headers["Authorization"] = f"Bearer {token}"
         if progress:
             progress(seconds, False)
-        timeout = aiohttp.ClientTimeout(total=None if progress else seconds, ceil_threshold=3600)
+        timeout = aiohttp.ClientTimeout(total=None if progress or receive else seconds,
+                                        ceil_threshold=3600)
         try:
             async with self._session.request(
                     method, URL(endpoint + path, encoded=True), data=body, headers=headers,
                     ssl=self._authority.current() if self._authority else True,
                     allow_redirects=False, timeout=timeout) as response:
-                chunks = []
+                chunks: list[bytes] = []
+                take = receive if receive and response.status < 300 else chunks.append
                 async for chunk in response.content.iter_any():
-                    chunks.append(chunk)
+                    take(chunk)
                     if progress:
                         progress(seconds, True)
                 content = b"".join(chunks)

@@ -13,3 +13,4 @@ class System(NamedTuple):
     uniform: Callable[[float, float], float] = random.uniform
     token_hex: Callable[[int], str] = secrets.token_hex
     new_loop: Callable[[], asyncio.AbstractEventLoop] = asyncio.new_event_loop
+    time: Callable[[], float] = time.time

@@ -11,7 +11,7 @@ import type { Goal, Network } from "./network.js";
 import type { Reply, RequestOptions, Transport } from "./transport.js";
 
 export interface CallOptions extends RequestOptions {
-  /** Calls with the same key take effect once. By default each call has a new one. */
+  /** Calls with the same key take effect once. Without one, a call's own retries do. */
   idempotencyKey?: string;
   /** A W3C trace context. */
   traceparent?: string;
@@ -36,18 +36,20 @@ interface Page {
 }
 
 const POLL_MS = 10_000;
+const CALL_OPTIONS = ["idempotencyKey", "traceparent", "timeoutMs", "signal"];
 
-/** A header carries bytes, so other text is sent as its UTF-8. */
+/** As a header has it, with U+FFFD for an unpaired surrogate. */
 function headerValue(text: string, name: string): string {
   if (text === "" || text !== text.trim() || /\p{Cc}/u.test(text)) {
     throw new TypeError(`${name} is empty, or has control characters or spaces at its ends`);
   }
-  return String.fromCharCode(...new TextEncoder().encode(text));
+  return text.replace(/\p{Surrogate}/gu, "\uFFFD");
 }
 
 export class ActorRef<D extends ActorDeclaration> {
   readonly #transport: Transport;
   readonly #path: string;
+  readonly #callPath: string;
   readonly #query: Record<string, string>;
 
   /** @internal */
@@ -61,7 +63,8 @@ export class ActorRef<D extends ActorDeclaration> {
     // URL parsers remove these from a path.
     const isDots = key === "." || key === "..";
     this.#transport = transport;
-    this.#path = `${base}/${type.name}/${isDots ? "-" : encodeURIComponent(key)}`;
+    this.#callPath = `${base}/${type.name}/${encodeURIComponent(key)}`;
+    this.#path = isDots ? `${base}/${type.name}/-` : this.#callPath;
     this.#query = isDots ? { key } : {};
   }
 
@@ -187,19 +190,21 @@ export class ActorRef<D extends ActorDeclaration> {
     name: string, params: unknown, options: CallOptions, headers: Record<string, string>,
     waitMs?: number,
   ): Promise<Reply> {
-    checkOptions(options, ["idempotencyKey", "traceparent", "timeoutMs", "signal"], name);
+    checkOptions(options, CALL_OPTIONS, name);
     const { idempotencyKey, traceparent, timeoutMs, signal } = options;
     const message = this.type.message(name, "api", "queries");
     const isCommand = message.kind === "api";
-    if (isCommand) {
-      headers["Idempotency-Key"] =
-        headerValue(idempotencyKey ?? this.network.newKey(), "idempotencyKey");
+    // JavaScript callers may pass null for no key.
+    const key = idempotencyKey ?? undefined;
+    if (isCommand && key !== undefined) {
+      headers["Idempotency-Key"] = headerValue(key, "idempotencyKey");
     }
     if (traceparent !== undefined) headers.traceparent = headerValue(traceparent, "traceparent");
     const body = message.params.encode(params ?? {});
-    const path = `${this.#path}/${name}`;
-    return this.#transport.send(
-      { path, query: this.#query, body, headers, isCommand, waitMs, timeoutMs, signal });
+    return this.#transport.call({
+      path: `${this.#path}/${name}`, callPath: `${this.#callPath}/${name}`, query: this.#query,
+      body, headers, isCommand, waitMs, timeoutMs, signal,
+    });
   }
 }
 

@@ -6,7 +6,8 @@ import {
 } from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
-import { type Network, realNetwork } from "./network.js";
+import { Call, Caller, type CallRequest } from "./call.js";
+import { type Network, NETWORK_ALLOWANCE_MS, realNetwork, wasNotSent } from "./network.js";
 
 export interface RequestOptions {
   /** How long to try. The default is the client's. */
@@ -21,7 +22,7 @@ export interface Request extends RequestOptions {
   /** Makes it a POST. */
   body?: string;
   headers?: Record<string, string>;
-  /** It changes something, so `headers` must have an idempotency key. */
+  /** It changes something. */
   isCommand?: boolean;
   /** How long the node may hold a poll. */
   waitMs?: number;
@@ -43,17 +44,11 @@ const FIRST_ATTEMPT_MS = 2000;
 /** For an endpoint whose last response was no_leader. A proxy may choose the same node again. */
 const SHORT_ATTEMPT_MS = 500;
 const ATTEMPT_MS_MAX = 60_000;
-/** The node's own timeout should come first, since its error says more. */
-const NETWORK_ALLOWANCE_MS = 500;
-
-function wasNotSent(error: unknown): boolean {
-  const code = (error as { cause?: { code?: string } }).cause?.code ?? "";
-  return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$|CERT|SIGNATURE/.test(code);
-}
 
 export class Transport {
   readonly #endpoints: string[];
   readonly #credentials: Credentials;
+  readonly #caller: Caller;
   #current = 0;
 
   constructor(
@@ -63,13 +58,27 @@ export class Transport {
   ) {
     this.#endpoints = endpointsOf(options);
     this.#credentials = new Credentials(options);
+    this.#caller = new Caller(network);
   }
 
   send(request: Request): Promise<Reply> {
     return this.network.wait(() => this.#retry(request));
   }
 
-  async #retry(request: Request): Promise<Reply> {
+  /** A command or query, which may share a request with others. */
+  call(request: Request & CallRequest): Promise<Reply> {
+    return this.network.wait(async () => {
+      const timeoutMs = request.timeoutMs ?? this.timeoutMs;
+      const call = new Call(this.#caller, request, this.network.clock.now(), timeoutMs);
+      try {
+        return await this.#retry(request, call);
+      } finally {
+        call.end();
+      }
+    });
+  }
+
+  async #retry(request: Request, call?: Call): Promise<Reply> {
     const { network, network: { clock } } = this;
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be above 0, not ${timeoutMs}`);
@@ -87,10 +96,15 @@ export class Transport {
       let token: string | undefined;
       let failure: TroupeError;
       try {
-        token = await this.#credentials.obtain(endpoint);
+        token = this.#credentials.token ?? await this.#credentials.obtain(endpoint);
         const allowedMs = leaderless.has(endpoint) ? SHORT_ATTEMPT_MS : attemptMs;
         const leftMs = Math.max(1, Math.ceil(Math.min(allowedMs, deadline - began)));
-        return await attempt(network, endpoint, token, request, leftMs);
+        const result = call ? await call.attempt(endpoint, token, leftMs) : leftMs;
+        if (typeof result === "number") {
+          return await attempt(network, endpoint, token, request, result);
+        }
+        const { body = null, cursor = "", applied = "" } = result;
+        return { json: body, cursor, hasWaited: applied.startsWith("wait=") };
       } catch (error) {
         request.signal?.throwIfAborted();
         const isUnknown = request.isCommand && token !== undefined && !wasNotSent(error);
@@ -138,7 +152,9 @@ async function attempt(
   timeoutMs: number,
 ): Promise<Reply> {
   const query = new URLSearchParams({ ...request.query, timeout_ms: String(timeoutMs) });
-  const headers = { ...request.headers };
+  // A header carries bytes, so other text is sent as its UTF-8.
+  const headers = Object.fromEntries(Object.entries(request.headers ?? {}).map(([name, text]) =>
+    [name, String.fromCharCode(...new TextEncoder().encode(text))]));
   if (token) headers.Authorization = `Bearer ${token}`;
   if (request.body !== undefined) headers["Content-Type"] = "application/json";
   const controller = new AbortController();

@@ -320,3 +320,21 @@ test("a scenario has the same results in a simulation and on real processes", as
   const client = cluster.client("bank", { timeoutMs: 30_000 });
   assert.deepEqual(await scenario(client, () => worker.restart()), simulated);
 });
+
+test("batched calls take effect once while each node is killed", async (t) => {
+  const Counter = actor("Counter", {
+    state: z.object({ total: z.int() }),
+    api: { add: { result: z.int() } },
+  });
+  const app = new App("counting", { shards: 4 }).actor(Counter, { add: (c) => ++c.state.total });
+  const sim = await Simulation.start(app);
+  t.after(() => sim.close());
+  for (const total of [1, 2, 3]) {
+    const calls =
+      Array.from({ length: 40 }, (_, key) => sim.client.ref(Counter, `k${key}`).call("add"));
+    await Promise.race(calls);
+    await sim.killNode(total);
+    assert.deepEqual(await Promise.all(calls), calls.map(() => total));
+    await sim.startNode(total);
+  }
+});

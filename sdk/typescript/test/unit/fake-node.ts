@@ -11,11 +11,15 @@ export interface Received {
   headers: IncomingHttpHeaders;
   body: string;
   respond(body: unknown, status?: number, headers?: Record<string, string>): void;
+  /** Sends a part of a response with status 200. */
+  write(text: string): void;
   drop(): void;
 }
 
 export class FakeNode {
   endpoint = "";
+  /** Otherwise it rejects them, as an older release does. */
+  takesBatches = false;
   /** Sees each request first, and returns true if it has responded. */
   intercept: (request: Received) => boolean = () => false;
   readonly #queue: Received[] = [];
@@ -28,11 +32,17 @@ export class FakeNode {
         url: new URL(request.url ?? "", node.endpoint),
         headers: request.headers,
         body,
-        respond: (value, status = 200, headers = {}) => void response
-          .writeHead(status, { "Troupe-Cursor": "c0", ...headers })
-          .end(typeof value === "string" ? value : JSON.stringify(value)),
+        respond(value, status = 200, headers = {}) {
+          const all = { "Troupe-Cursor": "c0", ...headers };
+          if (!response.headersSent) response.writeHead(status, all);
+          response.end(typeof value === "string" ? value : JSON.stringify(value));
+        },
+        write: (part) => void response.write(part),
         drop: () => void request.socket.destroy(),
       };
+      if (!node.takesBatches && received.url.pathname.endsWith("/actors/v1")) {
+        return received.respond({ code: "method_not_allowed", message: "", retriable: false }, 405);
+      }
       if (node.intercept(received)) return;
       node.#queue.push(received);
       node.#wake?.();

@@ -3,7 +3,7 @@
 import type { TestContext } from "node:test";
 import { Client, type ClientOptions } from "troupe/client";
 import type { Fetch } from "#lib/authority.js";
-import { type Network, realNetwork } from "#lib/client/network.js";
+import { type Channel, type Network, realNetwork } from "#lib/client/network.js";
 import type { Clock } from "#lib/clock.js";
 
 const real = realNetwork(undefined);
@@ -41,6 +41,28 @@ export class VirtualNetwork implements Network {
     }
   };
 
+  readonly #channel: Channel = {
+    soon: (task) => {
+      this.#busy++;
+      real.channel().soon(() => {
+        task();
+        this.#busy--;
+        setImmediate(this.#jump);
+      });
+    },
+    after: (ms, task) => this.clock.after(ms, task),
+    stream: (...args) => {
+      this.#busy++;
+      return real.channel().stream(...args).finally(() => {
+        this.#busy--;
+        setImmediate(this.#jump);
+      });
+    },
+  };
+
+  readonly channel = () => this.#channel;
+  readonly follow: Network["follow"] = (outcome) => outcome;
+  readonly timeOfDay = () => this.nowMs;
   readonly random = () => real.random();
   readonly newKey = () => real.newKey();
   readonly wait: Network["wait"] = (body) => body();

@@ -23,9 +23,7 @@ _STUCK_MS = 5000  # A run stays stuck for a moment after its repair.
 
 class SimulatedAsyncClient(AsyncClient):
     def __init__(self, world: World, waits: Waits) -> None:
-        self._connection = SimulatedConnection(world, world.test)
-        self._timeout = _TIMEOUT_SECONDS
-        self._holds_status = True
+        self._use(SimulatedConnection(world, world.test), _TIMEOUT_SECONDS)
         self._world = world
         self._waits = waits
 

@@ -6,6 +6,7 @@ handlers run outside any event loop, so one that blocks on the simulation drives
 
 import asyncio
 import contextvars
+import functools
 import itertools
 import math
 import random
@@ -78,6 +79,7 @@ class World:
         self._command: dict[str, Any] = {}
         self._numbers = itertools.count(1)
         self._requests: dict[int, asyncio.Future[dict[str, Any]]] = {}
+        self._streams: dict[int, Callable[[bytes], None]] = {}  # By request.
         self._calls: dict[asyncio.Task[Any], None] = {}
         self._driving = threading.RLock()
         self._depth = 0
@@ -276,7 +278,10 @@ class World:
         reply = self.simulator.ask(command)
         self.now_ms, self.time_ms = reply["now_ms"], reply["time_ms"]
         for event in reply["events"]:
-            if "id" in event:
+            if event["kind"] == "part":
+                if receive := self._streams.get(event["id"]):
+                    receive(event["body"].encode())
+            elif "id" in event:
                 if (future := self._requests.pop(event["id"], None)) and not future.done():
                     future.set_result(event)
             elif event["kind"] == "idle":
@@ -288,12 +293,16 @@ class World:
 
     # Requests.
 
-    async def request(self, request: dict[str, Any], seconds: float | None) -> dict[str, Any]:
-        """Returns the simulator's event, or an empty one after the timeout."""
+    async def request(self, request: dict[str, Any], seconds: float | None,
+                      receive: Callable[[bytes], None] | None = None) -> dict[str, Any]:
+        """Returns the simulator's last event, or an empty one after the timeout. `receive` gets
+        the earlier parts of a streamed response."""
         loop = asyncio.get_running_loop()
         number = request["id"] = next(self._numbers)
         future: asyncio.Future[dict[str, Any]] = loop.create_future()
         self._requests[number] = future
+        if receive:
+            self._streams[number] = functools.partial(_post, loop, receive)
         self._command.setdefault("requests", []).append(request)
 
         def time_out() -> None:
@@ -306,8 +315,14 @@ class World:
         finally:
             if timer:
                 timer.cancel()
+            self._streams.pop(number, None)
             if self._requests.pop(number, None):
                 self._command.setdefault("cancel", []).append(number)
+
+
+def _post(loop: asyncio.AbstractEventLoop, receive: Callable[[bytes], None], part: bytes) -> None:
+    """A paused or killed host must not receive anything."""
+    loop.call_soon(receive, part)
 
 
 class SimulatedConnection(Connection):
@@ -317,19 +332,24 @@ class SimulatedConnection(Connection):
         self.endpoints = list(self._nodes)
         self.endpoint = world.random.choice(self.endpoints)
         self.system = System(lambda: world.now_ms / 1000, world.random.uniform,
-                             lambda count: world.random.randbytes(count).hex(), host.new_loop)
+                             lambda count: world.random.randbytes(count).hex(), host.new_loop,
+                             lambda: world.time_ms / 1000)
         self._world = world
         self._client = host.name
 
     async def _send(self, endpoint: str, method: str, path: str, body: bytes | None,
                     seconds: float, token: str, extra: Mapping[str, str] | None,
-                    progress: Progress | None = None) -> Reply:
+                    progress: Progress | None = None,
+                    receive: Callable[[bytes], None] | None = None) -> Reply:
         if progress:
             progress(seconds, False)
         event = await self._world.request(
             {"node": self._nodes[endpoint], "client": self._client, "method": method,
              "target": path, "headers": {"Content-Type": "application/json", **(extra or {})},
-             "body": (body or b"").decode()}, None if progress else seconds)
+             "body": (body or b"").decode()}, None if progress or receive else seconds, receive)
+        if receive and event.get("status") == 200:
+            receive(event["body"].encode())
+            return Reply(None, event["headers"])
         if event.get("kind") == "response":
             return reply_of(endpoint, event["status"], event["headers"], event["body"].encode())
         if event.get("kind") == "unreachable":

@@ -128,7 +128,7 @@ export class World {
     return () => void this.#timers.delete(timer);
   }
 
-  /** Returns the function that cancels the request. */
+  /** `done` also gets each part of a stream. Returns the function that cancels the request. */
   request(from: Process, request: HttpRequest, done: (event: SimulatorEvent) => void): () => void {
     let id: number | undefined;
     let isCancelled = false;
@@ -332,7 +332,7 @@ export class World {
     [this.nowMs, this.timeMs] = [reply.now_ms, reply.time_ms];
     for (const event of reply.events) {
       const done = this.#inFlight.get(event.id);
-      this.#inFlight.delete(event.id);
+      if (event.kind !== "part") this.#inFlight.delete(event.id);
       if (event.kind === "idle") this.#isIdle = true;
       else if (event.id === undefined) this.post(() => this.#host.onEvent(event));
       else done?.(event);

@@ -1,0 +1,265 @@
+// Sends the calls that start together as one request. See docs/specification/batches.md. Its user
+// decides about retries.
+
+import { errorOf } from "../connection.js";
+import { parseJson } from "../values/json.js";
+import { type Lane, Lanes, type Position } from "./lanes.js";
+import { type Channel, type Network, NETWORK_ALLOWANCE_MS, wasNotSent } from "./network.js";
+
+const CALLS_MAX = 512;
+/** In UTF-16 units, each of which takes up to three bytes. */
+const SIZE_MAX = 256 << 10;
+/** How long an endpoint is remembered as unable to take batches, or to stream their results. */
+const MEMORY_MS = 60_000;
+/** A proxy may reject the route with a 5xx status, or in a way that a browser hides. */
+const FAILURES_MAX = 3;
+
+export interface Sendable {
+  /** Of its line, except for the timeout and the lane. */
+  readonly members: string;
+  readonly waitMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly lane: Lane | undefined;
+  /** Set when it is sent, if it has a lane and none. */
+  positions: number[] | undefined;
+}
+
+/** A line of the response. */
+export interface Result {
+  index: number;
+  status: number;
+  cursor?: string;
+  position?: Position;
+  applied?: string;
+  body?: unknown;
+}
+
+interface Entry {
+  readonly call: Sendable;
+  readonly timeoutMs: number;
+  readonly resolve: (result: Result | undefined) => void;
+  readonly reject: (error: unknown) => void;
+  onAbort?: () => void;
+  isOver: boolean;
+}
+
+/** What is known about an endpoint. */
+interface Route {
+  readonly endpoint: string;
+  rejectsUntilMs: number;
+  /** There, a slow call holds back the others' results, so each call goes alone. */
+  buffersUntilMs: number;
+  /** Until its first result. */
+  failures: number | undefined;
+  sizeMax: number;
+}
+
+export class Batches {
+  readonly lanes: Lanes;
+  readonly #network: Network;
+  readonly #routes = new Map<string, Route>();
+  readonly #open = new Set<Batch>();
+
+  constructor(network: Network) {
+    this.#network = network;
+    this.lanes = new Lanes(network);
+  }
+
+  isAcceptedBy(endpoint: string): boolean {
+    return !this.#lasts(this.#routeOf(endpoint).rejectsUntilMs);
+  }
+
+  /**
+   * One attempt. Undefined if the batch was rejected for its route or size, so that the call has
+   * not run. Throws if the call has no result of its own.
+   */
+  send(
+    call: Sendable, endpoint: string, token: string, timeoutMs: number,
+  ): Promise<Result | undefined> {
+    call.signal?.throwIfAborted();
+    const batch = this.#batchFor(call, this.#routeOf(endpoint), token);
+    return this.#network.follow(new Promise((resolve, reject) => {
+      batch.add({ call, timeoutMs, resolve, reject, isOver: false });
+    }));
+  }
+
+  #batchFor(call: Sendable, route: Route, token: string): Batch {
+    const channel = this.#network.channel();
+    // A held query would keep the connection of a whole batch of short calls.
+    const isHeld = call.waitMs > 0;
+    if (!this.#lasts(route.buffersUntilMs)) {
+      for (const open of this.#open) {
+        if (open.route === route && open.channel === channel && open.token === token &&
+          open.isHeld === isHeld && open.hasSpaceFor(call)) return open;
+      }
+    }
+    const batch = new Batch(route, channel, token, isHeld, this.#network);
+    this.#open.add(batch);
+    channel.soon(() => {
+      this.#open.delete(batch);
+      void batch.run(this.lanes);
+    });
+    return batch;
+  }
+
+  #routeOf(endpoint: string): Route {
+    let route = this.#routes.get(endpoint);
+    if (!route) {
+      route = { endpoint, rejectsUntilMs: 0, buffersUntilMs: 0, failures: 0, sizeMax: SIZE_MAX };
+      this.#routes.set(endpoint, route);
+    }
+    return route;
+  }
+
+  #lasts(untilMs: number): boolean {
+    return untilMs !== 0 && this.#network.clock.now() < untilMs;
+  }
+}
+
+/** An older node does, and so may a proxy. */
+function rejectsRoute(status: number, body: string): boolean {
+  if (/"retriable":(true|false)/.test(body)) return status === 404 || status === 405;
+  return status === 501 || (status < 500 && status !== 408 && status !== 429);
+}
+
+class Batch {
+  readonly #network: Network;
+  readonly #controller = new AbortController();
+  #entries: Entry[] = [];
+  #size = 0;
+  #waiting = 0;
+  #isSent = false;
+  #incomplete = "";
+  #firstResultMs: number | undefined;
+
+  constructor(
+    readonly route: Route, readonly channel: Channel, readonly token: string,
+    readonly isHeld: boolean, network: Network,
+  ) {
+    this.#network = network;
+  }
+
+  hasSpaceFor({ members }: Sendable): boolean {
+    return this.#entries.length < CALLS_MAX && this.#size + members.length <= this.route.sizeMax;
+  }
+
+  add(entry: Entry): void {
+    const { signal, members } = entry.call;
+    this.#entries.push(entry);
+    this.#size += members.length;
+    this.#waiting++;
+    if (!signal) return;
+    entry.onAbort = () => this.#abandon([entry], signal.reason);
+    signal.addEventListener("abort", entry.onAbort);
+  }
+
+  async run(lanes: Lanes): Promise<void> {
+    this.#entries = this.#entries.filter(({ isOver }) => !isOver);
+    if (this.#entries.length === 0) return;
+    this.#isSent = true;
+    const timers = this.#startTimers();
+    const headers: Record<string, string> = { "Content-Type": "application/x-ndjson" };
+    if (this.token) headers.Authorization = `Bearer ${this.token}`;
+    const { signal } = this.#controller;
+    try {
+      const failed = await this.channel.stream(`${this.route.endpoint}/actors/v1`,
+        { method: "POST", headers, body: this.#encode(lanes), signal },
+        (text) => this.#receive(text));
+      if (failed) return this.#rejected(failed.status, failed.body);
+      if (this.#waiting > 0) throw new Error("the response has ended early");
+    } catch (error) {
+      if (!signal.aborted && !wasNotSent(error)) this.#noteFailure();
+      for (const entry of this.#entries) this.#end(entry)?.reject(error);
+    } finally {
+      for (const cancel of timers) cancel();
+    }
+  }
+
+  #encode(lanes: Lanes): string {
+    const sentAt = new Map<number[], number>();
+    let current: number[] | undefined;
+    let text = "";
+    this.#entries.forEach(({ call, timeoutMs }, index) => {
+      text += `{"timeout_ms":${timeoutMs},`;
+      if (call.lane) {
+        call.positions ??= current ??= lanes.positions();
+        const earlier = sentAt.get(call.positions);
+        if (earlier === undefined) sentAt.set(call.positions, index);
+        text += `"lane":"${call.lane.name}","sequence":${call.lane.sequence},` +
+          `"positions":${earlier ?? JSON.stringify(call.positions)},`;
+      }
+      text += `${call.members}}\n`;
+    });
+    return text;
+  }
+
+  /** Most calls have the same timeout, and share a timer. */
+  #startTimers(): (() => void)[] {
+    const due = new Map<number, Entry[]>();
+    for (const entry of this.#entries) {
+      const ms = entry.timeoutMs + entry.call.waitMs + NETWORK_ALLOWANCE_MS;
+      if (!due.get(ms)?.push(entry)) due.set(ms, [entry]);
+    }
+    return [...due].map(([ms, entries]) =>
+      this.channel.after(ms, () => this.#abandon(entries, new Error("no response in time"))));
+  }
+
+  /** Undefined if it is over already. */
+  #end(entry: Entry | undefined): Entry | undefined {
+    if (!entry || entry.isOver) return undefined;
+    entry.isOver = true;
+    this.#waiting--;
+    if (entry.onAbort) entry.call.signal?.removeEventListener("abort", entry.onAbort);
+    return entry;
+  }
+
+  #abandon(entries: Entry[], reason: unknown): void {
+    for (const entry of entries) this.#end(entry)?.reject(reason);
+    if (this.#isSent && this.#waiting === 0) this.#controller.abort(reason);
+  }
+
+  #rejected(status: number, body: string): void {
+    const { route } = this;
+    const isUnsent = status === 413 ? this.#entries.length > 1 : rejectsRoute(status, body);
+    if (!isUnsent) {
+      if (status >= 500 && !body.includes('"retriable"')) this.#noteFailure();
+      for (const one of this.#entries) this.#end(one)?.reject(errorOf(status, body, this.token));
+      return;
+    }
+    if (status === 413) route.sizeMax = Math.min(route.sizeMax, this.#size / 2);
+    else route.rejectsUntilMs = this.#network.clock.now() + MEMORY_MS;
+    for (const entry of this.#entries) this.#end(entry)?.resolve(undefined);
+  }
+
+  #noteFailure(): void {
+    const { route } = this;
+    if (route.failures === undefined || ++route.failures < FAILURES_MAX) return;
+    route.rejectsUntilMs = this.#network.clock.now() + MEMORY_MS;
+  }
+
+  #receive(text: string): void {
+    const lines = text.split("\n");
+    lines[0] = this.#incomplete + (lines[0] ?? "");
+    this.#incomplete = lines.pop() ?? "";
+    const nowMs = this.#network.clock.now();
+    for (const line of lines) {
+      const result = parseLine(line);
+      if (typeof result.index === "number") {
+        this.#firstResultMs ??= nowMs;
+        this.route.failures = undefined;
+        this.#end(this.#entries[result.index])?.resolve(result as Result);
+      } else if (nowMs - (this.#firstResultMs ?? -Infinity) < (result.streamed_ms ?? 0) / 4) {
+        this.route.buffersUntilMs = nowMs + MEMORY_MS;
+      }
+    }
+  }
+}
+
+/** Empty if it is not a JSON object. */
+function parseLine(line: string): Partial<Result> & { streamed_ms?: number } {
+  try {
+    return (parseJson(line) as Result | null) ?? {};
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,131 @@
+// One command or query, and its attempts in batches.
+//
+// A command without the user's key gets a lane. It changes to a generated key where lanes are not
+// offered, but only if none of its attempts in the lane can have run.
+
+import { errorOf } from "../connection.js";
+import { TroupeError } from "../errors.js";
+import { Batches, type Result, type Sendable } from "./batches.js";
+import { CALL_MS_MAX, couldRun, type Lane } from "./lanes.js";
+import { type Network, wasNotSent } from "./network.js";
+
+const STALE_POSITION = 428;
+const NO_LANE = 501;
+const NO_LANE_MS = 10_000;
+/** Of one attempt. None of these repeats follows a request that has run. */
+const REPEATS_MAX = 16;
+const MEMBERS: Record<string, string> =
+  { "Prefer": "prefer", "Idempotency-Key": "idempotency_key", "traceparent": "traceparent" };
+
+export interface CallRequest {
+  /** With the key in it, even if that is "." or "..". */
+  callPath: string;
+  body: string;
+  /** Belongs to the call, which may add a key. */
+  headers: Record<string, string>;
+  isCommand: boolean;
+  waitMs?: number;
+  signal?: AbortSignal;
+}
+
+/** What the calls of one client share. */
+export class Caller {
+  readonly batches: Batches;
+  keysUntilMs = -Infinity;
+
+  constructor(readonly network: Network) {
+    this.batches = new Batches(network);
+  }
+}
+
+export class Call implements Sendable {
+  members = "";
+  lane: Lane | undefined;
+  positions: number[] | undefined;
+  readonly waitMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly #caller: Caller;
+  readonly #request: CallRequest;
+  readonly #deadline: number;
+  /** In its lane. */
+  #mayHaveRun = false;
+
+  constructor(caller: Caller, request: CallRequest, nowMs: number, timeoutMs: number) {
+    this.#caller = caller;
+    this.#request = request;
+    this.#deadline = nowMs + timeoutMs;
+    this.waitMs = request.waitMs ?? 0;
+    this.signal = request.signal;
+    if (request.isCommand && request.headers["Idempotency-Key"] === undefined) {
+      const mayUseLane = timeoutMs <= CALL_MS_MAX && nowMs >= caller.keysUntilMs;
+      if (mayUseLane) this.lane = caller.batches.lanes.begin();
+      else request.headers["Idempotency-Key"] = caller.network.newKey();
+    }
+    this.#encode();
+  }
+
+  end(): void {
+    if (this.lane) this.#caller.batches.lanes.end(this.lane);
+    this.lane = undefined;
+  }
+
+  /** Returns a successful result, or else the time that is left to use the call's own route. */
+  async attempt(endpoint: string, token: string, timeoutMs: number): Promise<Result | number> {
+    const { batches, network: { clock } } = this.#caller;
+    for (let repeats = 0, leftMs = timeoutMs; repeats < REPEATS_MAX; repeats++) {
+      if (!this.#mayHaveRun && !batches.isAcceptedBy(endpoint)) {
+        if (this.lane) this.#useKey();
+        return leftMs;
+      }
+      try {
+        const result = await batches.send(this, endpoint, token, leftMs);
+        if (result?.position) batches.lanes.observe(result.position);
+        if (result && result.status < 300) return result;
+        this.#prepareRepeat(endpoint, token, result);
+      } catch (error) {
+        const isUnknown =
+          error instanceof TroupeError ? error.code === "outcome_unknown" : !wasNotSent(error);
+        if (isUnknown && this.positions?.some(Boolean)) this.#mayHaveRun = true;
+        throw error;
+      }
+      leftMs = Math.max(1, Math.ceil(Math.min(timeoutMs, this.#deadline - clock.now())));
+    }
+    throw new TroupeError("unreachable", `${endpoint}: no attempt was accepted`);
+  }
+
+  #prepareRepeat(endpoint: string, token: string, result: Result | undefined): void {
+    if (!result) {
+      if (!this.#mayHaveRun || this.#caller.batches.isAcceptedBy(endpoint)) return;
+      throw new TroupeError("unreachable", `${endpoint}: takes no batches`);
+    }
+    if (this.lane && result.status === STALE_POSITION && result.position) {
+      if (this.#mayHaveRun && couldRun(this.positions ?? [], result.position)) {
+        throw new TroupeError("outcome_unknown",
+          "an attempt was lost, and the app no longer has its result");
+      }
+      this.positions = undefined;
+      this.#mayHaveRun = false;
+    } else if (this.lane && result.status === NO_LANE) {
+      this.#caller.keysUntilMs = this.#caller.network.clock.now() + NO_LANE_MS;
+      if (this.#mayHaveRun) throw new TroupeError("unreachable", `${endpoint}: offers no lanes`);
+      this.#useKey();
+    } else {
+      throw errorOf(result.status, JSON.stringify(result.body ?? null), token);
+    }
+  }
+
+  #useKey(): void {
+    this.end();
+    this.positions = undefined;
+    this.#request.headers["Idempotency-Key"] = this.#caller.network.newKey();
+    this.#encode();
+  }
+
+  #encode(): void {
+    const { callPath, body, headers } = this.#request;
+    this.members = `"path":"${callPath}","message":${body}`;
+    for (const [name, value] of Object.entries(headers)) {
+      this.members += `,"${MEMBERS[name] ?? name}":${JSON.stringify(value)}`;
+    }
+  }
+}

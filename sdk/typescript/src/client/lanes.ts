@@ -1,0 +1,56 @@
+// Lanes, with which the attempts of a command take effect once without a stored key. See
+// docs/specification/batches.md#lanes.
+
+import type { Network } from "./network.js";
+
+/** A shard forgets a lane after 15 minutes. A position's age and a call's timeout stay below. */
+const POSITION_MS_MAX = 300_000;
+export const CALL_MS_MAX = 300_000;
+
+/** Has one call at a time. */
+export interface Lane {
+  readonly name: string;
+  sequence: number;
+}
+
+export type Position = readonly [shard: number, count: number, position: number];
+
+/** Those of one client, and so of one app. A lane may be used with any shard. */
+export class Lanes {
+  readonly #network: Network;
+  readonly #idle: Lane[] = [];
+  #seen: { position: number; timeMs: number }[] = [];
+
+  constructor(network: Network) {
+    this.#network = network;
+  }
+
+  begin(): Lane {
+    const lane = this.#idle.pop() ?? { name: this.#network.newKey(), sequence: 0 };
+    lane.sequence++;
+    return lane;
+  }
+
+  end(lane: Lane): void {
+    this.#idle.push(lane);
+  }
+
+  /** Keeps the latest position and not the highest, because a restore lowers it. */
+  observe([shard, count, position]: Position): void {
+    if (this.#seen.length !== count) {
+      this.#seen = Array.from({ length: count }, () => ({ position: 0, timeMs: 0 }));
+    }
+    this.#seen[shard] = { position, timeMs: this.#network.timeOfDay() };
+  }
+
+  positions(): number[] {
+    const nowMs = this.#network.timeOfDay();
+    return this.#seen.map(({ position, timeMs }) =>
+      (Math.abs(nowMs - timeMs) <= POSITION_MS_MAX ? position : 0));
+  }
+}
+
+/** Whether an attempt with these positions could run in the shard that has reported its own. */
+export function couldRun(positions: readonly number[], [shard, count]: Position): boolean {
+  return positions.length === count ? positions[shard] !== 0 : positions.some(Boolean);
+}

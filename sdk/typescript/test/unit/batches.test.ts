@@ -1,0 +1,140 @@
+// Batches and lanes, against scripted nodes.
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { actor, Client } from "troupe/client";
+import * as z from "zod";
+import { FakeNode, type Received } from "./fake-node.js";
+import { VirtualNetwork } from "./virtual-network.js";
+
+const Counter = actor("Counter", { api: { add: { result: z.int() } } });
+
+interface Line {
+  path: string;
+  lane?: string;
+  sequence?: number;
+  positions?: number[] | number;
+  idempotency_key?: string;
+}
+
+const linesOf = ({ body }: Received) => body.trim().split("\n").map((l) => JSON.parse(l) as Line);
+const line = (index: number, status: number, body: unknown, position?: number[]) =>
+  `${JSON.stringify({ index, status, body, position })}\n`;
+const failure = (code: string) => ({ code, message: code, retriable: false });
+
+/** The client has seen position 7 in the first of two shards. */
+async function started(t: TestContext, ...others: FakeNode[]) {
+  const node = await FakeNode.start(t);
+  node.takesBatches = true;
+  const network = new VirtualNetwork(t);
+  const endpoints = [node, ...others].map(({ endpoint }) => endpoint);
+  const client = new Client("a", { endpoints }, network);
+  const add = (key: string, options = {}) => client.ref(Counter, key).call("add", {}, options);
+  const call = add("..");
+  const first = await node.next();
+  first.respond(line(0, 428, failure("stale_position"), [0, 2, 6]));
+  const second = await node.next();
+  second.respond(line(0, 200, 1, [0, 2, 7]));
+  assert.equal(await call, 1);
+  assert.deepEqual([first, second].flatMap(linesOf).map((l) => [l.path, l.sequence, l.positions]),
+    [[], [6, 0]].map((positions) => ["/actors/v1/a/Counter/../add", 1, positions]));
+  return { node, network, add };
+}
+
+test("concurrent calls share a request, and each ends by itself", async (t) => {
+  const { node, add } = await started(t);
+  const stop = new AbortController();
+  const [slow, quick, rejected, aborted] =
+    [add("a"), add("b"), add("c", { idempotencyKey: "é" }), add("d", { signal: stop.signal })];
+  const batch = await node.next();
+  const lines = linesOf(batch);
+  assert.deepEqual(lines.map((l) => l.positions ?? l.idempotency_key), [[7, 0], 0, "é", 0]);
+  assert.equal(new Set(lines.map((l) => l.lane)).size, 4);
+  const last = line(0, 200, 3);
+  batch.write(line(1, 200, 2) + line(2, 422, failure("refused")) + last.slice(0, 9));
+  await Promise.all([assert.rejects(rejected, { code: "refused" }), quick]);
+  stop.abort();
+  await assert.rejects(aborted, { name: "AbortError" });
+  batch.respond(last.slice(9));
+  assert.deepEqual([await quick, await slow], [2, 3]);
+});
+
+test("a lost attempt is repeated in its lane, and never with a key on an older node", async (t) => {
+  const older = await FakeNode.start(t);
+  const { node, add } = await started(t, older);
+  older.intercept = (request) => (request.respond(-1), true);
+  const call = add("a");
+  const lost = await node.next();
+  lost.drop();
+  (await node.next()).respond(line(0, 501, failure("no_lane")));
+  const repeated = await node.next();
+  repeated.respond(line(0, 200, 2));
+  assert.equal(await call, 2);
+  const identity = (request: Received) =>
+    linesOf(request).map((l) => [l.lane, l.sequence, l.positions, l.idempotency_key]);
+  assert.deepEqual(identity(repeated), identity(lost));
+});
+
+test("after a lost attempt, a position is renewed only if that one could not run", async (t) => {
+  for (const [position, mayHaveRun] of [[[0, 2], true], [[1, 4], true], [[1, 2], false]] as const) {
+    const { node, add } = await started(t);
+    const call = add("a", { timeoutMs: 200 });
+    (await node.next()).drop();
+    node.intercept = (request) => {
+      const isRenewed = (linesOf(request)[0]?.positions as number[]).includes(9);
+      request.respond(isRenewed ? line(0, 200, 2) : line(0, 428, null, [...position, 9]));
+      return true;
+    };
+    if (mayHaveRun) await assert.rejects(call, { code: "outcome_unknown" });
+    else assert.equal(await call, 2);
+  }
+});
+
+test("a call gets a key where lanes are not offered, or if it may outlast its lane", async (t) => {
+  const { node, add } = await started(t);
+  node.intercept = (request) => {
+    const hasKey = linesOf(request)[0]?.idempotency_key !== undefined;
+    request.respond(hasKey ? line(0, 200, 5) : line(0, 200, 0));
+    return true;
+  };
+  assert.deepEqual([await add("a", { timeoutMs: 600_000 }), await add("a")], [5, 0]);
+  node.intercept = () => false;
+  const call = add("a");
+  (await node.next()).respond(line(0, 501, failure("no_lane")));
+  const keyed = await node.next();
+  keyed.respond(line(0, 200, 2));
+  assert.equal(await call, 2);
+  assert.deepEqual(linesOf(keyed).map((l) => [l.lane, l.idempotency_key?.length]),
+    [[undefined, 32]]);
+});
+
+test("batches shrink for a proxy that limits their size or buffers them", async (t) => {
+  for (const isBuffering of [false, true]) {
+    const { node, add } = await started(t);
+    const sizes: number[] = [];
+    node.intercept = (request) => {
+      const results = linesOf(request).map((_, index) => line(index, 200, 1));
+      sizes.push(results.length);
+      if (results.length > 1 && !isBuffering) request.respond("too large", 413);
+      else request.respond(results.join("") + (isBuffering ? '{"streamed_ms":900}\n' : ""));
+      return true;
+    };
+    for (const _ of isBuffering ? [1, 2] : [1]) await Promise.all([add("a"), add(`${_}`)]);
+    assert.deepEqual(sizes, [2, 1, 1]);
+  }
+});
+
+test("calls use their own route behind a proxy that rejects batches in any way", async (t) => {
+  for (const status of [200, 400, 403, 404, 502, 0]) {
+    const node = await FakeNode.start(t);
+    node.takesBatches = true;
+    node.intercept = (request) => {
+      if (request.headers["idempotency-key"]) request.respond(4);
+      else if (status) request.respond("<html>\n", status);
+      else request.drop();
+      return true;
+    };
+    const client = new Client("a", { endpoints: node.endpoint }, new VirtualNetwork(t));
+    assert.equal(await client.ref(Counter, "a").call("add"), 4);
+  }
+});
