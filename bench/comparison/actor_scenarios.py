@@ -56,7 +56,7 @@ class Run:
 
     def load(self, cluster: clusters.Cluster, operation: str, keys: int, clients: int = BUSY,
              over_http: bool = False, fill: bool = False, warmup_seconds: float = 0,
-             seconds: float | None = None) -> Results:
+             seconds: float | None = None, more: tuple[object, ...] = ()) -> Results:
         """HTTP requests go to the leader's node; Restate's to node 1."""
         endpoints = cluster.endpoints if operation == "watch" else cluster.peer_endpoints
         target = ["--endpoints", ",".join(endpoints)]
@@ -69,7 +69,7 @@ class Run:
         before = cluster.usage()["cpu_us"]
         results = self.measure("calls", *target, "--operation", operation, "--keys", keys,
                                "--clients", clients, "--seconds", seconds or self.args.seconds or 3,
-                               "--warmup", warmup_seconds, *(["--fill"] if fill else []))
+                               "--warmup", warmup_seconds, *(["--fill"] if fill else []), *more)
         return results | {"cpu_us": (cluster.usage()["cpu_us"] - before) / results["requests"]}
 
     def record(self, name: str, results: Results) -> Results:

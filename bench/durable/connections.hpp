@@ -2,6 +2,7 @@
 // of the protocol.
 #pragma once
 
+#include <algorithm>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -25,12 +26,15 @@ inline tcp::socket connect_to(asio::io_context& io, const std::string& endpoint)
   return socket;
 }
 
-/// Runs one Caller per client. `greet` prepares each connection before the clock starts.
+/// Runs one Caller per client, or per batch of them. `greet` prepares each connection before the
+/// clock starts.
 template <class Caller>
 measurements run_callers(const call_settings& settings, const auto& protocol, const auto& greet) {
+  const auto batch = std::max<std::size_t>(settings.batch, 1);
+  if (settings.clients % batch != 0) throw std::runtime_error("--batch must divide --clients");
   asio::io_context io(1);
   std::vector<tcp::socket> sockets;
-  for (std::size_t i = 0; i < settings.clients; ++i) {
+  for (std::size_t i = 0; i < settings.clients / batch; ++i) {
     greet(sockets.emplace_back(connect_to(io, settings.endpoints.front())));
   }
   closed_loop loop(settings);

@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <boost/asio/read_until.hpp>
 #include <boost/asio/write.hpp>
+#include <cstdlib>
+#include <utility>
 
 #include "bench/durable/connections.hpp"
 
@@ -21,6 +23,7 @@ std::string exchange(tcp::socket& socket, const std::string& request, const std:
 /// A Lua script increments the counter. WAITAOF waits until the primary and a replica have synced.
 struct valkey {
   std::string script_hash;
+  std::size_t batch = 0;
 
   static std::string command(std::initializer_list<std::string_view> words) {
     auto text = "*" + std::to_string(words.size()) + "\r\n";
@@ -33,15 +36,22 @@ struct valkey {
     const auto load = command({"SCRIPT", "LOAD", "return server.call('INCRBY', KEYS[1], ARGV[1])"});
     script_hash = exchange(socket, load + command({"PING"}), "PONG\r\n").substr(5, 40);
   }
-  [[nodiscard]] std::string request(const std::string& key) const {
-    return command({"EVALSHA", script_hash, "1", key, "1"}) + command({"WAITAOF", "1", "1", "0"});
+  [[nodiscard]] std::string increment(const std::string& key) const {
+    return command({"EVALSHA", script_hash, "1", key, "1"});
   }
-  static bool is_whole(const std::string& response) {
-    return std::ranges::count(response, '\n') == 4 || response.find('-') != std::string::npos;
+  static std::string wait_for_sync() { return command({"WAITAOF", "1", "1", "0"}); }
+  [[nodiscard]] std::string request(const std::string& key) const {
+    return increment(key) + wait_for_sync();
+  }
+  static bool is_whole(const std::string& response, std::size_t numbers = 1) {
+    return std::cmp_equal(std::ranges::count(response, '\n'), numbers + 3) ||
+           response.find('-') != std::string::npos;
+  }
+  static bool is_synced(const std::string& response) {
+    return response.ends_with(":1\r\n:1\r\n") || response.ends_with(":1\r\n:2\r\n");
   }
   static std::optional<std::uint64_t> counter_in(const std::string& response) {
-    const bool is_synced = response.ends_with(":1\r\n:1\r\n") || response.ends_with(":1\r\n:2\r\n");
-    if (!response.starts_with(':') || !is_synced) return std::nullopt;
+    if (!response.starts_with(':') || !is_synced(response)) return std::nullopt;
     return std::stoull(response.substr(1));
   }
 };
@@ -102,6 +112,52 @@ struct database_caller {
   }
 };
 
+/// Sends a command for each client of its batch, and then one WAITAOF for all of them.
+///
+/// A replica reports its sync only when it is asked again, or after a second. A few connections do
+/// not ask often enough, so a WAIT comes first.
+struct valkey_pipeline {
+  tcp::socket socket;
+  const valkey& protocol;
+  closed_loop& loop;
+  std::size_t number = 0;
+  std::vector<std::size_t> clients{};
+  std::string response{};
+  std::array<char, 4'096> buffer{};
+
+  void send_next() {
+    std::string request;
+    clients.clear();
+    for (auto client = number * protocol.batch; client < (number + 1) * protocol.batch; ++client) {
+      const auto key = loop.begin(client);
+      if (!key) continue;
+      request += protocol.increment(std::to_string(*key));
+      clients.push_back(client);
+    }
+    if (clients.empty()) return;
+    request += valkey::command({"WAIT", "1", "0"}) + valkey::wait_for_sync();
+    asio::write(socket, asio::buffer(request));
+    response.clear();
+    read();
+  }
+  void read() {
+    socket.async_read_some(asio::buffer(buffer), [this](auto failed, std::size_t bytes) {
+      if (failed) return loop.fail(failed.message());
+      response.append(buffer.data(), bytes);
+      if (!valkey::is_whole(response, clients.size() + 1)) return read();
+      if (!valkey::is_synced(response) || response.find('-') != std::string::npos) {
+        return loop.fail("unexpected response: " + response);
+      }
+      std::size_t at = 0;
+      for (const auto client : clients) {
+        loop.complete(client, std::strtoull(&response[at + 1], nullptr, 10));
+        at = response.find('\n', at) + 1;
+      }
+      send_next();
+    });
+  }
+};
+
 template <class Protocol>
 measurements call_with(const call_settings& settings) {
   Protocol protocol;
@@ -112,6 +168,12 @@ measurements call_with(const call_settings& settings) {
 }  // namespace
 
 measurements call_database(const call_settings& settings) {
+  if (settings.batch > 0) {
+    if (settings.operation != "valkey") throw std::runtime_error("--batch needs call or valkey");
+    valkey protocol{.script_hash = {}, .batch = settings.batch};
+    return run_callers<valkey_pipeline>(settings, protocol,
+                                        [&](auto& socket) { protocol.greet(socket); });
+  }
   return (settings.operation == "valkey" ? call_with<valkey> : call_with<postgres>)(settings);
 }
 

@@ -118,6 +118,7 @@ class http_caller {
 }  // namespace
 
 measurements call_http(const call_settings& settings) {
+  if (settings.batch > 0) return call_in_batches(settings);
   return run_callers<http_caller>(settings, form_of(settings), [](tcp::socket& /*socket*/) {});
 }
 
