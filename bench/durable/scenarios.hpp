@@ -30,6 +30,8 @@ struct call_settings {
   std::string operation = "call";
   std::size_t clients = 256;
   std::uint64_t keys = 100'000;
+  std::size_t batch = 0;   ///< if not 0, so many clients share each request; call or valkey only
+  bool has_lanes = false;  ///< for calls in batches
   double seconds = 5;
   /// Of a closed loop. If above 0, responses before and after `seconds` count only in `requests`.
   /// Valkey needs that: the last requests of a load may wait a second for their sync.
@@ -60,6 +62,7 @@ T value_of(const outcome<T>& result) {
 measurements call_native(const call_settings& settings);
 /// Uses the first endpoint.
 measurements call_http(const call_settings& settings);
+measurements call_in_batches(const call_settings& settings);
 /// Increments counters in Valkey or PostgreSQL, at the first endpoint.
 measurements call_database(const call_settings& settings);
 /// Each client watches the same actor through server-sent events. The actor publishes its next

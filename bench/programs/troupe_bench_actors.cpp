@@ -27,6 +27,8 @@ int main(int argc, char** argv) try {
   calls->add_option("--keys", load.keys, "actors or keys")->check(CLI::Range(1, 100'000'000));
   calls->add_option("--seconds", load.seconds, "duration")->check(CLI::Range(0.1, 3'600.0));
   calls->add_option("--warmup", load.warmup_seconds, "seconds")->check(CLI::Range(0.0, 60.0));
+  calls->add_option("--batch", load.batch, "calls in a request")->check(CLI::Range(0, 1'024));
+  calls->add_flag("--lanes", load.has_lanes, "with --batch: use lanes, as the SDKs do");
   calls->add_flag("--fill", load.fill, "visit each key once; other runs need this first");
 
   fault_settings faults;
