@@ -20,8 +20,8 @@ import { pathOf } from "./root.js";
 /** @typedef {{name: string, isQuery: boolean, message: any}} Handler `message` is a schema */
 /** @typedef {{field: string, choices?: string[]}} Index an indexed field, and its values if few */
 /**
- * @typedef {{handlers: Handler[], indexes: Index[], hasEvents: boolean, isWorkflow: boolean}}
- * ActorType
+ * @typedef {{handlers: Handler[], indexes: Index[], times: import("./times.js").Places[],
+ * hasEvents: boolean, isWorkflow: boolean}} ActorType
  */
 
 const TOKEN = "troupe.token";
@@ -485,10 +485,19 @@ export const apps = {
     for (const [path, { get, post }] of Object.entries(paths)) {
       const [type, , name] = path.split("/").slice(4); // after /actors/v1/{app}
       const isWorkflow = "x-troupe-workflow" in (get ?? post);
-      const described = types.get(type) ?? { handlers: [], indexes: [], hasEvents: false, isWorkflow };
+      const described = types.get(type) ?? {
+        handlers: [],
+        indexes: [],
+        times: [],
+        hasEvents: false,
+        isWorkflow,
+      };
       types.set(type, described);
       if (get && name) described.hasEvents = true;
-      if (get && !name) described.indexes = indexesOf(get.parameters);
+      if (get && !name) {
+        described.indexes = indexesOf(get.parameters);
+        described.times = get["x-troupe-times"] ?? [];
+      }
       if (!post) continue;
       described.handlers.push({
         name,
@@ -616,7 +625,7 @@ export const runs = {
    * @param {string} app
    * @param {string} type
    * @param {Parameters} selection a filter, `from` and `limit`
-   * @returns {Promise<{runs: {key: string}[], next: string | null}>}
+   * @returns {Promise<{runs: {key: string, error: string}[], next: string | null}>}
    */
   list: (app, type, selection) =>
     json("GET", actorsPath(app, type), { runs: "list", ...selection }),

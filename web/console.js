@@ -1,5 +1,5 @@
 // The console: routes the URL to a page, refreshes it, and remembers the namespace and theme.
-import { linkTo, readAddress } from "./address.js";
+import { keepInAddress, linkTo, readAddress } from "./address.js";
 import { apps, namespaces, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
 import { formatExact } from "./exact_json.js";
@@ -31,7 +31,7 @@ import { session } from "./session.js";
 
 /**
  * @typedef {import("./page.js").Page & {asked: number, shown: string, timer: number, region:
- * HTMLElement, loaded?: {data: any}}} Open
+ * HTMLElement, at: string | null, loaded?: {data: any}}} Open
  */
 
 const REFRESH_MS = 2000;
@@ -80,9 +80,6 @@ const NAVIGATION = /** @type {const} */ ([
   "groups",
   "nodes",
   "keys",
-  "services",
-  "configs",
-  "namespaces",
   "users",
 ]);
 /** Sections that are listed only for administrators. */
@@ -171,6 +168,12 @@ function render(page) {
   const text = formatExact([page.loaded.data, page.concerns ? [status, nodes] : null]);
   if (text !== page.shown) replace(page.region, page.show(page.loaded.data));
   page.shown = text;
+  if (page.at === null) return;
+  /** @type {HTMLElement | null} */
+  const wanted = page.region.querySelector(`[data-place="${CSS.escape(page.at)}"]`);
+  page.at = null;
+  wanted?.focus({ preventScroll: true });
+  wanted?.scrollIntoView({ block: "center" });
 }
 
 /**
@@ -214,11 +217,16 @@ function open() {
     known === "service" || known === "config" ? parts[0] : query.get("namespace") || "public";
   if (current) clearTimeout(current.timer);
   current?.close?.();
+  // The place is visited once, so the links that the page makes from its address must not have it.
+  const at = query.get("at");
+  query.delete("at");
+  if (at !== null) keepInAddress({ at: "" });
   /** @type {Open} */
   const page = {
     asked: 0,
     shown: "",
     timer: 0,
+    at,
     region: h("section", { "aria-label": t("content") }),
     ...PAGES[known](parts, { namespace, query, refresh: () => refresh(page) }),
   };
@@ -245,19 +253,24 @@ const inNamespace = (namespace) => ({
  * @param {string} namespace
  */
 function showNavigation(section, namespace) {
-  navigation.replaceChildren(
-    ...NAVIGATION.filter(isListed).map((name) =>
+  /** @param {string} name */
+  const link = (name) =>
+    h(
+      "a",
+      { href: linkTo(name, [], inNamespace(namespace)), "aria-current": name === section && "page" },
+      t(/** @type {import("./language.js").TextKey} */ (name)),
+    );
+  replace(navigation, [
+    NAVIGATION.filter(isListed).map(link),
+    modules.pages.map(({ title, path }) => h("a", { href: pathOf(path) }, title)),
+    modules.hasNacos &&
       h(
-        "a",
-        {
-          href: linkTo(name, [], inNamespace(namespace)),
-          "aria-current": name === section && "page",
-        },
-        t(name),
+        "div",
+        { role: "group", "aria-labelledby": "nacos" },
+        h("span", { id: "nacos" }, "Nacos"),
+        [...OF_NACOS].map(link),
       ),
-    ),
-    ...modules.pages.map(({ title, path }) => h("a", { href: pathOf(path) }, title)),
-  );
+  ]);
   if (![...namespaceField.options].some((option) => option.value === namespace)) {
     namespaceField.append(h("option", { value: namespace }, namespace));
   }

@@ -3,6 +3,14 @@
 /** A string, with its colon if it is a member's name; or a number. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|-?\d[\d.eE+-]*/g;
 
+/** Text that `formatExact` writes without quotes. */
+export class Literal {
+  /** @param {string} text */
+  constructor(text) {
+    this.text = text;
+  }
+}
+
 /**
  * Large integers pass through JSON.parse as strings, so every string value gets a first character
  * that says which it is.
@@ -27,6 +35,7 @@ export function parseExact(text) {
  * @returns {string}
  */
 export function formatExact(value, indent = "", outer = "") {
+  if (value instanceof Literal) return value.text;
   if (typeof value === "bigint") return String(value);
   if (value === null || typeof value !== "object") return JSON.stringify(value) ?? "null";
   const inner = outer + indent;

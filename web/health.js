@@ -4,8 +4,8 @@ import { session } from "./session.js";
 
 /**
  * @typedef {{kind: string, severity: string, node: number | null, group: string | null, app: string
- * | null, evidence: string, remedy: string, commands: {command: string}[], groups?: string[]}}
- * Finding
+ * | null, evidence: string, remedy: string, commands: {command: string}[], groups?: string[],
+ * actor?: string}} Finding
  */
 /**
  * @typedef {{id: number, state: string, version: string | null, commit: string | null, zone?:

@@ -77,6 +77,12 @@ export function replace(region, content) {
 }
 
 /**
+ * The attributes of an element to which a link with the parameter `at` can lead.
+ * @param {string} name
+ */
+export const place = (name) => ({ "data-place": name, "data-focus": name, tabindex: "-1" });
+
+/**
  * A text of any length: it wraps, is truncated after three lines, and has a full tooltip.
  * @param {string} text
  */

@@ -137,6 +137,12 @@ class app_check {
                      name_});
   }
 
+  void note_actor(finding_kind kind, const std::string& actor, const std::string& what,
+                  const remedy& fix) const {
+    note(kind, what, fix);
+    out_->back().actor = actor;
+  }
+
   template <class Number>
   [[nodiscard]] std::uint64_t total(Number shard_report::* count) const {
     std::uint64_t sum = 0;
@@ -263,11 +269,12 @@ class app_check {
                {"app", "workers", name_}));
     }
     if (workers_.held_actors == 0) return;
-    note(kind_named("held_work"),
-         "work waits for " + workers_.held_for + ", which version " +
-             std::to_string(workers_.version) + " lacks (actors: " +
-             std::to_string(workers_.held_actors) + "; one is " + workers_.held_actor + ")",
-         remedy().ctl("deploy or activate a version that has it: ", {"app", "versions", name_}));
+    note_actor(
+        kind_named("held_work"), workers_.held_actor,
+        "work waits for " + workers_.held_for + ", which version " +
+            std::to_string(workers_.version) + " lacks (actors: " +
+            std::to_string(workers_.held_actors) + "; one is " + workers_.held_actor + ")",
+        remedy().ctl("deploy or activate a version that has it: ", {"app", "versions", name_}));
   }
 
   void check_turns() const {
@@ -283,10 +290,10 @@ class app_check {
       if (can_be_named(late->retried_actor)) {
         fix.ctl(". To see the item: ", actor_command("show", name_, late->retried_actor));
       }
-      note(kind_named("backlog"),
-           "a handler of " + late->retried_actor + " has asked for retries for " +
-               seconds_text(late->retried_ms),
-           fix);
+      note_actor(kind_named("backlog"), late->retried_actor,
+                 "a handler of " + late->retried_actor + " has asked for retries for " +
+                     seconds_text(late->retried_ms),
+                 fix);
     }
   }
 
@@ -331,7 +338,7 @@ class app_check {
       if (reason == "operator") {
         fix.say("; then resume each");
         if (can_be_named(all.actor)) fix.ctl(": ", actor_command("resume", name_, all.actor));
-        note(kind_named("paused"), "an operator has paused actors" + detail, fix);
+        note_actor(kind_named("paused"), all.actor, "an operator has paused actors" + detail, fix);
       } else if (all.longest_ms > pause_ms_max && longest_without_worker() == nullptr) {
         fix.offer("; deploy a fix and run ", {action::resume_app, {}, name_});
         if (can_be_named(all.actor)) {
@@ -339,11 +346,11 @@ class app_check {
                   true)
               .ctl("; or the whole actor: ", actor_command("delete", name_, all.actor), true);
         }
-        note(kind_named("paused"),
-             (reason == "own_sends" ? "actors are paused because too many of their sends wait"
-                                    : "actors are paused because their shard is full") +
-                 detail,
-             fix);
+        note_actor(kind_named("paused"), all.actor,
+                   (reason == "own_sends" ? "actors are paused because too many of their sends wait"
+                                          : "actors are paused because their shard is full") +
+                       detail,
+                   fix);
       }
     }
   }
@@ -388,7 +395,7 @@ class app_check {
       const auto version = std::to_string(*missing_versions_.begin());
       fix.say("; those that need version " + version + " continue by themselves once you start " +
               "a worker of that version that keeps its runs, as in " +
-              "docs/how-to/operate-workflows.md. For the others");
+              "docs/how-to/repair-runs.md. For the others");
     }
     fix.ctl(missing_versions_.empty() ? "; fix the cause, then: " : ", fix the cause, then: ",
             {"workflow", "resume", name_, "--phase", "stuck"});
@@ -404,10 +411,10 @@ class app_check {
       fix.ctl(". To see the run: ", actor_command("show", name_, run, "workflow"))
           .ctl("; to end it: ", actor_command("cancel", name_, run, "workflow"), true);
     }
-    note(kind_named("effect_failing"),
-         "run " + run + " has retried a step for " + seconds_text(workers_.retried_ms) + ": " +
-             workers_.retry_error,
-         fix);
+    note_actor(kind_named("effect_failing"), run,
+               "run " + run + " has retried a step for " + seconds_text(workers_.retried_ms) +
+                   ": " + workers_.retry_error,
+               fix);
   }
 
   void check_workflows() const {

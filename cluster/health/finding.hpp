@@ -116,6 +116,7 @@ struct finding {
   std::string group{};
   std::string app{};
   std::vector<std::string> groups{};  ///< if there are several: the first 256
+  std::string actor{};                ///< TYPE/KEY, if `evidence` names one of `app`
 };
 
 }  // namespace troupe::health

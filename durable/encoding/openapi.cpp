@@ -4,6 +4,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
 #include "durable/encoding/json.hpp"
 #include "durable/encoding/json_schema.hpp"
@@ -78,6 +79,22 @@ document real_schema(const schema_type& type, json_direction direction) {
     described["maximum"] = 3.4028235e38;
   }
   return described;
+}
+
+void add_struct_names(const schema_type& type, std::vector<std::string>& names) {
+  if (type.kind == type_kind::structure) names.push_back(type.name);
+  for (const auto& element : type.element) add_struct_names(element, names);
+}
+
+std::set<std::string> reachable(std::vector<std::string> from,
+                                by_name<std::vector<std::string>>& edges) {
+  std::set<std::string> found;
+  while (!from.empty()) {
+    const auto [name, is_new] = found.insert(std::move(from.back()));
+    from.pop_back();
+    if (is_new) from.insert(from.end(), edges[*name].begin(), edges[*name].end());
+  }
+  return found;
 }
 
 /// Describes types, and the structs that clients can see in them.
@@ -172,24 +189,8 @@ class openapi_types {
     json_direction direction;
   };
 
-  static void add_struct_names(const schema_type& type, std::vector<std::string>& names) {
-    if (type.kind == type_kind::structure) names.push_back(type.name);
-    for (const auto& element : type.element) add_struct_names(element, names);
-  }
-
   static bool has_real(const schema_type& type) {
     return type.kind == type_kind::real || std::ranges::any_of(type.element, has_real);
-  }
-
-  static std::set<std::string> reachable(std::vector<std::string> from,
-                                         by_name<std::vector<std::string>>& edges) {
-    std::set<std::string> found;
-    while (!from.empty()) {
-      const auto [name, is_new] = found.insert(std::move(from.back()));
-      from.pop_back();
-      if (is_new) from.insert(from.end(), edges[*name].begin(), edges[*name].end());
-    }
-    return found;
   }
 
   document untyped_schema(const std::string& place) {
@@ -247,6 +248,73 @@ class openapi_types {
   std::set<std::string> with_two_forms_;  ///< structs whose request and response differ
   std::set<std::string> referenced_;
   std::vector<pending_struct> pending_;
+};
+
+/// Where an actor's state has time points, as `x-troupe-times` in
+/// docs/specification/actor-encoding.md. Structs have numbers, because they may contain themselves,
+/// and their names may be private.
+class state_times {
+ public:
+  explicit state_times(const schema& active) : active_(active) {
+    by_name<std::vector<std::string>> outer;
+    std::vector<std::string> direct;
+    for (const auto& [name, fields] : active.structs) {
+      std::vector<std::string> inner;
+      for (const auto& field : fields) {
+        if (field.second.is_retired) continue;
+        add_struct_names(field.second.type, inner);
+        if (has_time(field.second.type)) direct.push_back(name);
+      }
+      for (const auto& one : inner) outer[one].push_back(name);
+    }
+    with_times_ = reachable(std::move(direct), outer);
+  }
+
+  /// Empty if it has none.
+  [[nodiscard]] document describe(const schema_type& state) const {
+    std::vector<std::string> numbered;
+    auto structs = document::array();
+    if (places_in(state, numbered).is_null()) return structs;
+    while (structs.size() < numbered.size()) {
+      auto members = document::object();
+      for (const auto& [name, field] : active_.structs.at(numbered[structs.size()])) {
+        if (field.is_retired) continue;
+        if (auto found = places_in(field.type, numbered); !found.is_null()) members[name] = found;
+      }
+      structs.push_back(std::move(members));
+    }
+    return structs;
+  }
+
+ private:
+  static bool has_time(const schema_type& type) {
+    return type.unit == "ms since 1970" || std::ranges::any_of(type.element, has_time);
+  }
+
+  /// Null if there are none.
+  document places_in(const schema_type& type, std::vector<std::string>& numbered) const {
+    if (type.kind == type_kind::structure) {
+      if (!with_times_.contains(type.name)) return nullptr;
+      const auto number = std::ranges::find(numbered, type.name) - numbered.begin();
+      if (std::cmp_equal(number, numbered.size())) numbered.push_back(type.name);
+      return number;
+    }
+    if (type.element.empty()) return has_time(type) ? document("time") : document();
+    if (type.kind != type_kind::variant) {
+      auto inner = places_in(type.element.front(), numbered);
+      if (inner.is_null() || type.kind == type_kind::optional) return inner;
+      return document::array({std::move(inner)});
+    }
+    document alternatives;
+    for (const auto& [position, name] : type.names) {
+      auto inner = places_in(type.element[static_cast<std::size_t>(position)], numbered);
+      if (!inner.is_null()) alternatives[name] = std::move(inner);
+    }
+    return alternatives;
+  }
+
+  const schema& active_;
+  std::set<std::string> with_times_;
 };
 
 document object_with(const document& properties) {
@@ -472,6 +540,7 @@ void make_operation_ids_unique(document& paths) {
 std::string openapi_document(const schema& active, const openapi_options& options) {
   auto paths = document::object();
   openapi_types types(active, options);
+  const state_times times(active);
   for (const auto& [type, actor] : active.actors) {
     const auto prefix = "/actors/v1/" + active.app + "/" + type;
     const auto add = [&, is_workflow = actor.is_workflow](const std::string& suffix,
@@ -479,7 +548,9 @@ std::string openapi_document(const schema& active, const openapi_options& option
       if (is_workflow) operation["x-troupe-workflow"] = true;
       paths[prefix + suffix][method] = std::move(operation);
     };
-    add("", "get", list_operation(active, type, types));
+    auto list = list_operation(active, type, types);
+    if (auto found = times.describe(actor.state); !found.empty()) list["x-troupe-times"] = found;
+    add("", "get", std::move(list));
     for (const auto& [name, handler] : actor.handlers) {
       if (!handler.is_public) continue;
       auto call = call_operation(type, name, handler, types);

@@ -28,6 +28,7 @@ Json describe_verdict(const health::verdict& verdict) {
                         {"remedy", found.remedy.text},
                         {"commands", commands}});
     if (found.groups.size() > 1) findings.back()["groups"] = found.groups;
+    if (!found.actor.empty()) findings.back()["actor"] = found.actor;
   }
   auto nodes = Json::array();
   for (const auto& [id, node] : verdict.nodes) {

@@ -107,6 +107,29 @@ class ConsoleHealthTest(ConsoleCase):
             label("health.critical"))
         self.assert_findings("group/kv", "kv", ["no quorum", "several"])
 
+    def test_a_finding_links_to_what_it_names(self):
+        groups = [f"g{number}" for number in range(6)]
+        findings, expected = [], []
+        for named, links in (
+                ({}, ["nodes"]),
+                ({"kind": "move", "group": "shop:1"}, ["group/shop%3A1", "shards"]),
+                ({"group": "g0", "groups": groups},
+                 [f"group/{g}" for g in groups[:5]] + ["groups"]),
+                ({"kind": "dead_letters", "app": "a"}, ["app/a", "app/a?at=deadLetters"]),
+                ({"kind": "held_work", "app": "a", "actor": "T/../?k"},
+                 ["app/a", "actor/a/T/..%2F%3Fk"]),
+                ({"kind": "effect_failing", "app": "a", "actor": "T/k"}, ["app/a", "run/a/T/k"]),
+                ({"node": 1}, ["nodes?at=node+1"])):
+            findings.append(finding("warning", "some fault", **named))
+            expected += [f"#/{link}" for link in links]
+        self.show(verdict("warning", findings), label("health.warning"))
+        self.assertEqual(self.browser.run("return [...document.querySelectorAll('.findings a')]"
+                                          ".map(e => e.getAttribute('href'))"), expected)
+        self.screenshot("finding-links")
+        self.browser.click(".findings a", label("node", id=1))
+        self.browser.wait_text("td :focus", label("node.this", id=1))
+        self.screenshot("finding-node")
+
     def test_a_long_list_is_cut_after_the_worst_findings(self):
         many = [finding("warning", "late")] * 10_000 + [finding("critical", "lost")]
         self.show(verdict("critical", many), label("health.critical"))

@@ -30,6 +30,8 @@ class ConsoleTextsTest(unittest.TestCase):
             cluster.start()
             browser.open(f"http://{cluster.nodes[0].http_address}/console/#/services")
             browser.wait_text("h1", "服务")
+            self.assertEqual(browser.text("header nav [role=group] > *").split(),
+                             ["Nacos", "服务", "配置", "命名空间"])
             self.assertEqual(browser.run("return document.documentElement.lang"), "zh-CN")
             browser.click("header nav a", "总览")
             browser.wait_text("main", label("start.firstApp", "chinese"))

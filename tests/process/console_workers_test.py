@@ -1,6 +1,9 @@
 """The console's pages for an app whose handlers run in workers."""
 
 import contextlib
+import json
+import re
+import urllib.parse
 
 from actor_operations_test import wait_for_level_3
 from console_actors_test import MARKUP, ActorsCase
@@ -33,6 +36,8 @@ class ConsoleWorkersTest(ActorsCase):
         browser.wait_text("main", "no_worker")
         browser.wait_text(".card.bad", label("workers"))
         self.screenshot("app-no-worker")
+        self.click_in_page(".findings a", label("workers"))
+        browser.wait_text("h2:focus", label("workers"))
 
         with worker:
             browser.wait_text(f"table[aria-label='{label('workers')}']", name)
@@ -87,6 +92,45 @@ class ConsoleWorkersTest(ActorsCase):
             browser.wait_text(".actors", label("actors.noMatch", type="Order"))
             self.go("app/shop?text=LAMP")
             wait_keys("eu-17")
+
+    def test_the_times_in_a_state_are_shown_as_times(self):
+        browser = self.browser
+        time, count = {"type": "time_ms"}, {"type": "int64"}
+        link = {"at": time, "next": {"type": {"optional": {"struct": "Link"}}}}
+        fields = {"due": time, "unset": time, "far": time, "count": count,
+                  "links": {"type": {"map": {"list": {"struct": "Link"}}}}}
+        body = {"structs": {"Link": link},
+                "actors": {"Task": {"fields": fields, "handlers": {"put": {"kind": "api"}}}}}
+        ms = 1_700_000_000_000
+        state = {"due": ms, "unset": 0, "far": 2**53 - 1, "count": ms,
+                 "links": {"a": [{"at": ms, "next": {"at": ms, "next": None}}]}}
+        shown = r"1[45] Nov 2023, \d\d:\d\d:20"  # in any time zone
+        with self.register("tasks", "w", body) as worker:
+            self.go("actor/tasks/Task/a")
+            self.choose("#message", "put")
+            self.send()
+            worker.finish("a", value=None, state=state)
+            browser.wait_text("#state", "Nov 2023")
+            self.screenshot("actor-times")
+            self.assertEqual(json.loads(re.sub(shown, str(ms), browser.text("#state"))), state)
+            self.assertEqual(re.findall(rf'"(\w+)": {shown}', browser.text("#state")),
+                             ["due", "at", "at"])
+            self.click_in_page("main button", label("state.json"))
+            self.assertEqual(json.loads(browser.text("#state")), state)
+            self.go("app/tasks?text=nov+2023")
+            browser.wait_text(".actors td", "Task/a")
+            self.assertRegex(browser.text(".actors tbody"), rf"Task/a\s+{ms}\s+{shown}")
+            self.screenshot("actors-times")
+
+    def test_a_finding_leads_to_its_paused_actor(self):
+        key = f"../{MARKUP}"
+        with self.register("pauses", "w", described()):
+            query = urllib.parse.urlencode({"type": "Counter", "key": key})
+            self.ask("POST", f"/admin/v1/apps/pauses/pause-actor?{query}")
+            self.addCleanup(self.ask, "POST", f"/admin/v1/apps/pauses/resume-actor?{query}")
+            self.go("start")
+            self.click_in_page(".findings a", f"Counter/{key}")
+            self.browser.wait_text("h1", f"Counter/{key}")
 
     def test_the_form_has_required_fields_also_of_a_struct_that_contains_itself(self):
         link = {"type": {"optional": {"struct": "Link"}}, "required": True}

@@ -55,6 +55,12 @@ class ConsoleWorkflowsTest(WorkflowsCase):
         self.wait_column(3, ["completed"] * 3 + ["abandoned", "uncertain"])
         self.assertIn('{"by": "Ann", "pace": "express"}', browser.text(".steps tr:nth-child(3)"))
         self.screenshot("run")
+        self.go("start")
+        self.click_in_page(".findings a", label("runs.stuck"))
+        browser.wait_text("h3:focus", label("runs.firstStuck"))
+        browser.wait_text("main td a", "shipment/s-1042")
+        self.screenshot("workflows-stuck")
+        self.open_run("s-1042", "stuck")
 
         self.click_in_page(".run button", label("actor.resume"))
         self.confirm()

@@ -4,9 +4,10 @@ import { actors, apps, Rejection } from "../api.js";
 import { formatExact } from "../exact_json.js";
 import { feedOf } from "../feed.js";
 import { t } from "../language.js";
-import { date, h, notice, table } from "../page.js";
+import { button, date, h, notice, table } from "../page.js";
 import { ACTORS } from "../rights.js";
 import { session } from "../session.js";
+import { withTimes } from "../times.js";
 import { callForm } from "./actor_call.js";
 import { actorControls, cancelButton } from "./app_operations.js";
 import { actorLink, shortJson, workName } from "./apps.js";
@@ -14,20 +15,36 @@ import { actorLink, shortJson, workName } from "./apps.js";
 const START_OF_HISTORY = "0-0-0";
 
 /**
+ * @param {any} state
+ * @param {import("../times.js").Places[]} times
+ * @param {{showsJson: boolean}} choice outlasts a refresh
+ */
+function stateOf(state, times, choice) {
+  const [json, readable] = [state, withTimes(state, times)].map((each) => formatExact(each, "  "));
+  const shown = h("pre", { class: "content", id: "state", tabindex: "0", "data-focus": "state" });
+  const show = () => {
+    shown.textContent = choice.showsJson ? json : readable;
+    other.textContent = t(choice.showsJson ? "state.times" : "state.json");
+  };
+  const change = () => {
+    choice.showsJson = !choice.showsJson;
+    show();
+  };
+  const other = button("", change, { key: "times" });
+  show();
+  return [shown, json !== readable && h("p", { class: "bar small" }, other)];
+}
+
+/**
  * @param {{app: string, type: string, key: string}} actor
  * @param {any} inspected null if the actor has neither state nor pending work
+ * @param {import("../page.js").Child} state
  * @param {() => void} refresh
  */
-const inspectionOf = (actor, inspected, refresh) => [
+const inspectionOf = (actor, inspected, state, refresh) => [
   h("h2", {}, t("state")),
   actorControls(actor, inspected, refresh),
-  inspected?.state
-    ? h(
-        "pre",
-        { class: "content", id: "state", tabindex: "0", "data-focus": "state" },
-        formatExact(inspected.state, "  "),
-      )
-    : table("", [], [], t("actor.new")),
+  state || table("", [], [], t("actor.new")),
   h("h2", {}, t("work")),
   table(
     t("work"),
@@ -60,12 +77,18 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
   /** @type {ReturnType<typeof feedOf> | undefined} */
   let feed;
   let isClosed = false;
+  /** @type {import("../times.js").Places[]} */
+  let times = [];
+  const choice = { showsJson: false };
+  /** @param {any} inspected */
+  const state = (inspected) => inspected?.state && stateOf(inspected.state, times, choice);
 
   /** Runs once, so that typed values survive a refresh. */
   const build = async () => {
     const { types, structs } = await apps.describe(app);
     if (isClosed || calls.hasChildNodes()) return;
     const described = types.get(type);
+    times = described?.times ?? [];
     const handlers = (described?.handlers ?? []).filter(({ isQuery }) => may(isQuery ? "r" : "w"));
     calls.append(
       h("h2", {}, t("actor.call")),
@@ -108,7 +131,7 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
     },
     show: (data) =>
       data
-        ? inspectionOf(actor, data.inspected, refresh)
+        ? inspectionOf(actor, data.inspected, state(data.inspected), refresh)
         : [h("h2", {}, t("state")), h("p", { class: "dim" }, t("actor.notAdministrator"))],
     close: () => {
       isClosed = true;

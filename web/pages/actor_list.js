@@ -1,10 +1,11 @@
 // The actors of one app with their fields, and a form to filter them or to open one by its key.
 import { linkTo } from "../address.js";
 import { actors, Rejection } from "../api.js";
-import { formatExact } from "../exact_json.js";
+import { formatExact, Literal } from "../exact_json.js";
 import { t } from "../language.js";
 import { h, long, notice, number, replace, table } from "../page.js";
 import { session } from "../session.js";
+import { withTimes } from "../times.js";
 import { actorLink, shortJson } from "./apps.js";
 
 /** @typedef {Map<string, import("../api.js").ActorType>} Types */
@@ -27,6 +28,10 @@ const TEXT_MAX = 2000;
 /** @param {any} value */
 const textOf = (value) => (typeof value === "string" ? value : formatExact(value));
 
+/** @param {any} value */
+const hasMembers = (value) =>
+  value !== null && typeof value === "object" && !(value instanceof Literal);
+
 /**
  * Whether a value contains the text at any depth. The names of fields do not count.
  * @param {any} value
@@ -34,14 +39,14 @@ const textOf = (value) => (typeof value === "string" ? value : formatExact(value
  * @returns {boolean}
  */
 const contains = (value, text) =>
-  value !== null && typeof value === "object"
+  hasMembers(value)
     ? Object.values(value).some((member) => contains(member, text))
     : textOf(value).toLowerCase().includes(text);
 
 /** @param {any} value */
 function fieldCell(value) {
   if (value === null || value === undefined) return h("span", { class: "dim" }, "–");
-  return typeof value === "object" ? shortJson(value) : long(textOf(value).slice(0, TEXT_MAX));
+  return hasMembers(value) ? shortJson(value) : long(textOf(value).slice(0, TEXT_MAX));
 }
 
 /**
@@ -145,8 +150,9 @@ export function actorList(app, { query }, filters) {
       .map((index) => [`where.${index.field}`, filters.value(parameterOf(index))])
       .filter(([, value]) => value !== "");
     const page = await listPage(type, Object.fromEntries(wanted), Boolean(text));
+    const times = described.get(type)?.times ?? [];
     const rows = page.keys
-      .map((key, at) => ({ key, state: page.states?.[at] ?? null }))
+      .map((key, at) => ({ key, state: withTimes(page.states?.[at] ?? null, times) }))
       .filter(({ state }) => !text || (state && contains(state, text)));
     return {
       type,

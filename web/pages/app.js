@@ -5,7 +5,7 @@ import { apps } from "../api.js";
 import { confirm } from "../dialog.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
-import { button, card, date, h, long, notice, number, table } from "../page.js";
+import { button, card, date, h, long, notice, number, place, table } from "../page.js";
 import { session } from "../session.js";
 import { actorList } from "./actor_list.js";
 import { bulkButtons, effectsTable, pausedSection } from "./app_operations.js";
@@ -156,7 +156,7 @@ export function appPage([name = ""], context) {
     items.length === 0
       ? h("p", { class: "dim" }, t("deadLetters.none"))
       : [
-          h("h2", {}, t("deadLetters")),
+          h("h2", place("deadLetters"), t("deadLetters")),
           bulkButtons(name, refresh),
           table(
             t("deadLetters"),
@@ -174,7 +174,7 @@ export function appPage([name = ""], context) {
     letters && deadLetters(letters),
     paused && pausedSection(name, paused, refresh),
     effects && [
-      h("h2", {}, t("effects")),
+      h("h2", place("effects"), t("effects")),
       effectsTable(name, effects.items, refresh),
       filters.pageLinks("effects", effects.next),
     ],

@@ -2,7 +2,7 @@
 import { actors, apps } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
-import { button, bytes, date, h, long, notice, number, table, tag } from "../page.js";
+import { button, bytes, date, h, long, notice, number, place, table, tag } from "../page.js";
 import { actorLink } from "./apps.js";
 
 /** @typedef {{app: string, type: string, key: string}} Actor */
@@ -135,7 +135,7 @@ export function actorControls(actor, inspected, refresh) {
  * @param {() => void} refresh
  */
 export const pausedSection = (app, paused, refresh) => [
-  h("h2", {}, t("paused")),
+  h("h2", place("paused"), t("paused")),
   paused.some(({ pause }) => pause.reason !== "operator") &&
     notice([
       `${t("paused.advice")} `,

@@ -1,6 +1,6 @@
 // The workers of an app, its backlog and its running turns, on the page of that app.
 import { t } from "../language.js";
-import { card, duration, h, long, number, table, tag } from "../page.js";
+import { card, duration, h, long, number, place, table, tag } from "../page.js";
 import { actorLink, workerCount } from "./apps.js";
 
 const TURNS_SHOWN = 20;
@@ -45,7 +45,7 @@ export function workersSection(app, pageOf) {
   const link = (actor) => actorLink(app.name, actor, pageOf(actor.type));
   /** @type {any[]} */
   const turns = app.turns.slice(0, TURNS_SHOWN);
-  const workers = [h("h2", {}, t("workers")), workersTable(app)];
+  const workers = [h("h2", place("workers"), t("workers")), workersTable(app)];
   if (turns.length === 0 && !app.retried_actor) {
     return [workers, h("p", { class: "dim" }, t("turns.none"))];
   }

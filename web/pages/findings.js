@@ -27,19 +27,60 @@ export function healthTag(term) {
   return tag(kind, t(text));
 }
 
+const GROUPS_MAX = 5;
+/** The kinds of findings that the page of shards explains. */
+const OF_PLACEMENT = new Set(["directory", "missing_replica", "move", "placement", "zone"]);
+/**
+ * The section of an app's page that lists what a kind of finding is about.
+ * @type {Map<string, import("../language.js").TextKey>}
+ */
+const APP_SECTIONS = new Map([
+  ["dead_letters", "deadLetters"],
+  ["paused", "paused"],
+  ["no_worker", "workers"],
+  ["worker_hung", "workers"],
+  ["effect_overdue", "effects"],
+  ["effect_failing", "effects"],
+]);
+
+/**
+ * @param {Finding} finding
+ * @param {string} app
+ * @returns {[string, string][]} addresses with their texts
+ */
+function placesInApp({ kind, actor }, app) {
+  /** @type {[string, string][]} */
+  const places = [[linkTo("app", [app]), t("finding.app", { app })]];
+  const isRun = kind === "effect_failing" && actor;
+  const at = APP_SECTIONS.get(kind);
+  if (at && !isRun) places.push([linkTo("app", [app], { at }), t(at)]);
+  if (kind === "workflow_stuck") {
+    places.push([linkTo("workflows", [], { at: `stuck ${app}` }), t("runs.stuck")]);
+  }
+  if (kind === "workflow_version") {
+    places.push([linkTo("workflows", [], { at: `versions ${app}` }), t("runs.byVersion")]);
+  }
+  if (actor) {
+    const [type, ...key] = actor.split("/");
+    places.push([linkTo(isRun ? "run" : "actor", [app, type, key.join("/")]), actor]);
+  }
+  return places;
+}
+
 /** @param {Finding} finding */
-function affectedBy({ kind, node, group, app }) {
-  /**
-   * @param {string} href
-   * @param {string} text
-   */
-  const link = (href, text) => h("a", { href, "data-focus": `${kind} ${text}` }, long(text));
-  const links = [
-    app && link(linkTo("app", [app]), t("finding.app", { app })),
-    group && link(linkTo("group", [group]), t("finding.group", { group })),
-    node && link(linkTo("nodes"), t("node", { id: node })),
-  ];
-  return links.some(Boolean) ? links : t("cluster");
+function affectedBy(finding) {
+  const { kind, node, group, app, groups = group ? [group] : [] } = finding;
+  const places = app ? placesInApp(finding, app) : [];
+  for (const name of groups.slice(0, GROUPS_MAX)) {
+    places.push([linkTo("group", [name]), t("finding.group", { group: name })]);
+  }
+  if (groups.length > GROUPS_MAX) places.push([linkTo("groups"), t("finding.moreGroups")]);
+  if (OF_PLACEMENT.has(kind)) places.push([linkTo("shards"), t("shards")]);
+  if (node) places.push([linkTo("nodes", [], { at: `node ${node}` }), t("node", { id: node })]);
+  if (places.length === 0) places.push([linkTo("nodes"), t("cluster")]);
+  return places.map(([href, text]) =>
+    h("a", { href, "data-focus": `${kind} ${href}` }, long(text)),
+  );
 }
 
 /**

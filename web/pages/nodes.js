@@ -2,7 +2,7 @@
 import { cluster } from "../api.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
-import { bytes, card, date, h, long, number, table } from "../page.js";
+import { bytes, card, date, h, long, number, place, table } from "../page.js";
 import { healthTag, nodeState } from "./findings.js";
 import { metricValue, writeGraphs } from "./metrics.js";
 
@@ -25,7 +25,7 @@ function nodeRow({ id, address, peer, seen }, own) {
     class: state === "down" && "bad",
     cells: [
       healthTag(state),
-      t(id === own ? "node.this" : "node", { id }),
+      h("span", place(`node ${id}`), t(id === own ? "node.this" : "node", { id })),
       long(zone || "–"),
       version,
       commit && h("span", { class: "mono" }, commit),

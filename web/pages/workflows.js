@@ -1,10 +1,13 @@
 // The workflows of all apps, with the unfinished runs of each version.
-import { apps } from "../api.js";
+import { apps, runs } from "../api.js";
 import { t } from "../language.js";
-import { h, notice, number, table, tag, wordsOf } from "../page.js";
+import { h, long, notice, number, place, table, tag, wordsOf } from "../page.js";
 import { session } from "../session.js";
-import { appLink } from "./apps.js";
+import { actorLink, appLink } from "./apps.js";
 import { workflowsTable } from "./runs.js";
+
+/** Of each type. Its own page lists them all. */
+const STUCK_SHOWN = 5;
 
 /** @param {any} app */
 const versionsTable = ({ workflow_runs: versions, version: active, workers }) =>
@@ -22,11 +25,42 @@ const versionsTable = ({ workflow_runs: versions, version: active, workers }) =>
     "",
   );
 
-/** @param {{app: any, types: string[], problem?: string}} found */
-const appSection = ({ app, types, problem }) => [
+/**
+ * @param {any} app
+ * @param {string[]} types
+ */
+async function stuckRuns(app, types) {
+  if (!app.workflow_runs?.some((/** @type {any} */ { stuck }) => stuck > 0)) return [];
+  const pages = await Promise.all(
+    types.map((type) => runs.list(app.name, type, { phase: "stuck", limit: STUCK_SHOWN })),
+  );
+  return pages.flatMap((page, at) => page.runs.map((run) => ({ ...run, type: types[at] })));
+}
+
+/**
+ * @param {string} app
+ * @param {any[]} stuck
+ */
+const stuckTable = (app, stuck) =>
+  table(
+    t("runs.stuck"),
+    [t("runs"), t("runs.error")],
+    stuck.map((run) => ({ cells: [actorLink(app, run, "run"), long(run.error)] })),
+    "",
+  );
+
+/** @param {{app: any, types: string[], stuck?: any[], problem?: string}} found */
+const appSection = ({ app, types, stuck = [], problem }) => [
   h("h2", {}, appLink(app.name)),
   problem ? notice(problem, true) : workflowsTable(app.name, types),
-  app.workflow_runs?.length > 0 && [h("h3", {}, t("runs.byVersion")), versionsTable(app)],
+  stuck.length > 0 && [
+    h("h3", place(`stuck ${app.name}`), t("runs.firstStuck")),
+    stuckTable(app.name, stuck),
+  ],
+  app.workflow_runs?.length > 0 && [
+    h("h3", place(`versions ${app.name}`), t("runs.byVersion")),
+    versionsTable(app),
+  ],
 ];
 
 /** @returns {import("../page.js").Page} */
@@ -46,7 +80,8 @@ export function workflowsPage() {
           all.filter(([, type]) => type.isWorkflow).map(([name]) => name),
         );
       }
-      return { app, types: known.get(id) ?? [] };
+      const types = known.get(id) ?? [];
+      return { app, types, stuck: await stuckRuns(app, types) };
     } catch (failure) {
       return { app, types: [], problem: wordsOf(failure) };
     }

@@ -425,6 +425,7 @@ TEST_CASE("the leaders' reports on an app's workers are combined") {
   const workers_report held{1, 0, 2, "t/k", "handler t.f"};
   CHECK_THAT(only_finding(with(held, held)),
              Contains("held_work") && Contains("handler t.f, which version 1 lacks (actors: 4"));
+  CHECK(diagnose(with(held)).findings.at(0).actor == "t/k");
 
   CHECK(lines_of(with({.retried_ms = 20'000, .retried_run = "t/a"})).empty());
   auto retried = with({.retried_ms = 21'000, .retried_run = "t/a", .retry_error = "slow"},
@@ -434,6 +435,7 @@ TEST_CASE("the leaders' reports on an app's workers are combined") {
   CHECK_THAT(only_finding(retried), Contains("effect_failing") &&
                                         Contains("run t/b has retried a step for 2000 s: down") &&
                                         Contains("troupectl workflow show shop t b"));
+  CHECK(diagnose(retried).findings.at(0).actor == "t/b");
 
   auto stuck = with({.version = 3, .missing_version = 2});
   stuck.nodes[0].apps["shop"].shards["shop:0"].stuck_runs = 1;
