@@ -15,6 +15,9 @@ run_site() {
   say "  python3 -m http.server --bind 127.0.0.1 --directory $SITE"
 }
 
-check_site() { build_site && python3 tests/docs/site_links.py "$SITE"; }
+check_site() {
+  install_packages packages-console.txt
+  build_site && python3 tests/docs/site_links.py "$SITE" && python3 tests/docs/site_tabs.py "$SITE"
+}
 
 test_site() { count_command check_site; }

@@ -22,6 +22,8 @@ markdown_extensions:
       # The anchors that a git host gives to headings.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
   - pymdownx.highlight
+  - pymdownx.tabbed:
+      alternate_style: true
   - pymdownx.superfences:
       custom_fences:
         # Not the class "mermaid", for which the theme would load Mermaid from another host.

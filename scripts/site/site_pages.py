@@ -1,7 +1,8 @@
 """site_pages: turns files of the repository into pages for MkDocs. Independent of the navigation.
 
 The pages are written for a git host. It shows any file or folder that a page links to, and its
-Markdown differs from that of MkDocs in the indentation of lists and in the escapes of tables.
+Markdown differs from that of MkDocs in the indentation of lists and in the escapes of tables. It
+has no tabs: between the comments TABS_BEGIN and TABS_END, each line in bold starts one on the site.
 """
 
 import os
@@ -19,6 +20,9 @@ CODE_OR_LINK = re.compile(CODE.pattern + r"|\]\((?P<path>[^()\s#]+)(?P<anchor>#[
 # A git host has no generated pages, so the manual names their files. The site links to them.
 BUILT_PAGE = re.compile(r"`build/site/html/(api/[\w/.]+\.html)`")
 LIST_INDENT = 4
+TABS_BEGIN = "<!-- tabs -->"
+TABS_END = "<!-- /tabs -->"
+TAB_TITLE = re.compile(r"\*\*([^*]+)\*\*")
 
 
 def name_on_site(path: pathlib.Path) -> str:
@@ -55,9 +59,17 @@ def converted(root: pathlib.Path, path: pathlib.Path) -> tuple[str, list[pathlib
         return f"]({os.path.relpath(name_on_site(target), path.parent)}{found['anchor'] or ''})"
 
     lines = []
+    is_in_tabs = False
     fence = ""
     padding = ""  # brings the lines of the current list item to LIST_INDENT
     for line in markdown_of(root, path).splitlines():
+        if not fence and line in (TABS_BEGIN, TABS_END):
+            is_in_tabs = line == TABS_BEGIN
+            lines.append("")
+            continue
+        if not fence and is_in_tabs and (title := TAB_TITLE.fullmatch(line)):
+            lines.append(f'=== "{title[1]}"')
+            continue
         if not fence and line[:1].strip():
             item = ITEM.match(line)
             padding = " " * (LIST_INDENT - item.end()) if item else ""
@@ -67,5 +79,8 @@ def converted(root: pathlib.Path, path: pathlib.Path) -> tuple[str, list[pathlib
             line = CODE_OR_LINK.sub(relinked, line)
             if line.startswith("|"):
                 line = CODE.sub(lambda code: code[0].replace("\\|", "|"), line)
-        lines.append(padding + line if line.startswith(" ") else line)
+        line = padding + line if line.startswith(" ") else line
+        lines.append(" " * LIST_INDENT + line if is_in_tabs and line else line)
+    if is_in_tabs:
+        raise ValueError(f"{path}: {TABS_END} is missing")
     return "\n".join(lines) + "\n", targets
