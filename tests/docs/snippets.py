@@ -2,8 +2,8 @@
 """Every code block of the tutorials, the cookbook and the how-to pages is compiled or run, unless
 its page says why it cannot be. tests/process/manual_page.py describes the markup.
 
-C++ that a page does not save to a file is part of an example, which the test of the installed
-package or tests/examples/ builds. Indentation, empty lines and clang-format's markers do not count.
+C++, Python or TypeScript that a page does not save to a file is part of an example, which tests
+build and run. Indentation, empty lines and clang-format's markers do not count.
 
 snippets.py [ROOT] prints each block that breaks these rules, and exits with 1 if there are any.
 """
@@ -22,6 +22,8 @@ import manual_page  # noqa: E402
 GUIDES = ("docs/tutorials/*.md", "docs/cookbook/*.md", "docs/how-to/*.md")
 # Of these pages, only the C++ is checked.
 PAGES = ("README.md", "README.zh-CN.md", "docs/reference/cpp.md", "docs/concepts/actors.md")
+EXAMPLES = {"cpp": ["examples/**/*.?pp"], "python": ["examples/**/*.py"],
+            "ts": ["sdk/typescript/test/examples/**/*.ts"]}
 BLOCK = re.compile(r"^```cpp\n(.*?)^```$", re.M | re.S)
 
 
@@ -32,12 +34,13 @@ def bare(code: str) -> str:
 
 
 @functools.cache
-def cpp_examples(root: pathlib.Path) -> list[str]:
-    return [bare(path.read_text(encoding="utf-8")) for path in root.glob("examples/**/*.?pp")]
+def examples(root: pathlib.Path, language: str) -> list[str]:
+    return [bare(path.read_text(encoding="utf-8"))
+            for pattern in EXAMPLES.get(language, []) for path in root.glob(pattern)]
 
 
-def is_in_example(root: pathlib.Path, code: str) -> bool:
-    return any(bare(code) in example for example in cpp_examples(root))
+def is_in_example(root: pathlib.Path, language: str, code: str) -> bool:
+    return any(bare(code) in example for example in examples(root, language))
 
 
 def unchecked(root: pathlib.Path, page: pathlib.Path) -> typing.Iterator[str]:
@@ -56,7 +59,7 @@ def unchecked(root: pathlib.Path, page: pathlib.Path) -> typing.Iterator[str]:
             is_checked = (manual_page.is_step(part, options)
                           or manual_page.is_output(part, step_end)
                           or part["language"] == "mermaid"
-                          or (part["language"] == "cpp" and is_in_example(root, part["body"])))
+                          or is_in_example(root, part["language"], part["body"]))
         if manual_page.is_step(part, options):
             step_end = part.end()
         if is_checked:
@@ -74,25 +77,33 @@ def unknown(root: pathlib.Path) -> typing.Iterator[str]:
         page = path.relative_to(root)
         text = path.read_text(encoding="utf-8")
         for block in BLOCK.finditer(text):
-            if not is_in_example(root, block[1]):
+            if not is_in_example(root, "cpp", block[1]):
                 line = text.count("\n", 0, block.start()) + 1
                 yield f"{page}:{line}: this C++ is in no example:\n{block[1]}"
 
 
 def unknown_python(root: pathlib.Path) -> typing.Iterator[str]:
     """The same for the Python of the READMEs. The SDK's test runs those examples."""
-    examples = [bare(path.read_text(encoding="utf-8")) for path in root.glob("examples/**/*.py")]
     for page in sorted(root.glob("README*.md")):
         text = page.read_text(encoding="utf-8")
         for block in re.findall(r"^```python\n(.*?)^```$", text, re.M | re.S):
-            if not any(bare(block) in example for example in examples):
+            if not is_in_example(root, "python", block):
                 yield f"{page.name}: this Python is in no example:\n{block}"
+
+
+def untranslated(root: pathlib.Path) -> typing.Iterator[str]:
+    """README.zh-CN.md has the blocks of README.md, whose commands manual_test.py runs."""
+    english, chinese = ([re.sub(r" +# .*", "", part["body"])
+                         for part, _, _ in manual_page.parts(root / name) if not part["options"]]
+                        for name in ("README.md", "README.zh-CN.md"))
+    if english != chinese:
+        yield "README.zh-CN.md: apart from comments, its blocks must be those of README.md"
 
 
 def main() -> int:
     here = pathlib.Path(__file__).resolve()
     root = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else here.parents[2]
-    found = [*unknown(root), *unknown_python(root)]
+    found = [*unknown(root), *unknown_python(root), *untranslated(root)]
     for pattern in GUIDES:
         for page in sorted(root.glob(pattern)):
             found += unchecked(root, page)

@@ -17,6 +17,7 @@ class SnippetsTest(unittest.TestCase):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (root / "examples").mkdir()
         (root / "examples/known.hpp").write_text("  int known;\n", encoding="utf-8")
+        (root / "examples/known.py").write_text("known = 1\n", encoding="utf-8")
         (root / "reader.py").write_text("page.md", encoding="utf-8")
         (root / "other.py").write_text("", encoding="utf-8")
         page = root / "page.md"
@@ -25,6 +26,9 @@ class SnippetsTest(unittest.TestCase):
                 (f"{SHELL}\nProse.\n\n{TEXT}", 1),
                 ("```cpp\nint known;\n```\n", 0),
                 ("```cpp\nint unknown;\n```\n", 1),
+                ("```python\nknown = 1\n```\n", 0),
+                ("```python\nknown = 2\n```\n", 1),
+                ("```ts\nknown = 1\n```\n", 1),
                 ("~~~sh\ntrue\n~~~\n", 1),
                 (SCRIPT, 1),
                 (f"<!-- test: file a.js -->\n{SCRIPT}", 0),
