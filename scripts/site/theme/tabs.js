@@ -12,16 +12,11 @@
 
   /** @param {string | null} title */
   const show = (title) => {
-    for (const tab of tabs) {
-      if (tab.checked || titleOf(tab) !== title) continue;
-      tab.checked = true;
-      tab.dispatchEvent(new Event("change")); // The theme then moves its underline.
-    }
+    for (const tab of tabs) if (titleOf(tab) === title) tab.checked = true;
   };
 
   for (const tab of tabs) {
-    tab.addEventListener("change", (event) => {
-      if (!event.isTrusted) return;
+    tab.addEventListener("change", () => {
       show(titleOf(tab));
       window.localStorage.setItem(CHOSEN, titleOf(tab));
     });
