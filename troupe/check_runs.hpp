@@ -1,4 +1,4 @@
-// check_runs: replays exported runs against an app's current code (docs/how-to/check-runs.md).
+// check_runs: replays exported runs against an app's current code (docs/how-to/deploy-safely.md).
 // Independent of test frameworks; link troupe::testing.
 #pragma once
 
