@@ -413,10 +413,12 @@ void take_committed(self_pointer self, raft::entries& entries) {
   const auto now = self->clock().now();
   const bool is_awaited = state.is_leader || !state.proposals.empty() || !state.queries.empty();
   const bool is_late = !is_awaited && state.options.may_apply_late &&
-                       state.late.may_wait(entries, now) && state.options.may_apply_late();
+                       state.late.may_wait(entries, now) && state.options.may_apply_late(entries);
   state.gate->read_ahead(entries);
   std::move(entries.begin(), entries.end(), std::back_inserter(state.queued));
   if (!is_late) return apply_next(self);
+  // Not an earlier one than is set: both would ring, and each would start another.
+  if (state.next_sweep.is_set()) return;
   state.next_sweep.set(self, state.options.ticker, now + late_apply::delay_max);
 }
 
@@ -441,7 +443,7 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
       [=](committed& entries) { take_committed(self, entries.entries); },
       [=](serve_queries& ready) {
         auto& state = self->state;
-        // Also for a local read, which reaches the processor behind these entries.
+        // Also for a local read, which does not wait, but then follows the collected entries.
         state.late.interrupt();
         apply_next(self);
         if (ready.index <= state.applied && !state.data->monitor().is_blocked()) {

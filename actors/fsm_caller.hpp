@@ -47,9 +47,9 @@ struct fsm_caller_options {
   /// If not empty, the processor gets a skipped command with this before it, to clean up after it.
   /// To set actors aside it is doubled, and followed by each actor and a space, then a newline.
   std::string skipped_prefix = {};
-  /// Whether nothing but queries waits for this replica's state now. A busy follower then collects
-  /// entries (applying/late_apply.hpp) until a query comes.
-  std::function<bool()> may_apply_late = {};
+  /// Whether nothing but queries needs these entries on this replica now. A busy follower then
+  /// collects entries (applying/late_apply.hpp) until a query comes.
+  std::function<bool(const raft::entries&)> may_apply_late = {};
 };
 
 fsm_caller_actor spawn_fsm_caller(caf::actor_system& system, fsm_caller_options options);

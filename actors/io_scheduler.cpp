@@ -27,6 +27,8 @@ constexpr std::chrono::milliseconds turns_time_max{2};
 /// every few of them.
 constexpr std::chrono::milliseconds turn_time_max{5};
 constexpr std::size_t messages_at_once = 10;
+/// A woken processor waits this long for others, and then for the end of the current turn.
+constexpr std::chrono::microseconds hand_over_delay{200};
 
 /// A bit of an actor's flags that CAF 0.17 does not use.
 constexpr int is_processor_flag = 0x40000000;
@@ -130,16 +132,24 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     serving_now = this;
     unit here(*this);
     std::size_t turns = 0;
-    const auto end = std::chrono::steady_clock::now() + turns_time_max;
+    const auto start = std::chrono::steady_clock::now();
+    auto hand_over_at = start + hand_over_delay;
     auto* actor = next();
     for (; actor != nullptr; actor = next()) {
       run(*actor, here);
-      if (++turns == turns_max || std::chrono::steady_clock::now() >= end) break;
+      const auto now = std::chrono::steady_clock::now();
+      if (now >= hand_over_at) hand_over();
+      if (woken_processors.empty()) hand_over_at = now + hand_over_delay;
+      if (++turns == turns_max || now >= start + turns_time_max) break;
     }
     serving_now = nullptr;
+    hand_over();
+    if (actor != nullptr) serve_later();
+  }
+
+  void hand_over() {
     if (!woken_processors.empty()) processors_.add(woken_processors);
     woken_processors.clear();
-    if (actor != nullptr) serve_later();
   }
 
   /// Null: nothing is left to run, and the caller no longer counts as serving.
@@ -194,7 +204,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
   static thread_local const io_scheduler* serving_now;
-  /// Handed over together when this thread stops serving, which saves a thread switch for each.
+  /// Handed over together, which saves a thread switch for each.
   static thread_local std::vector<processor_threads::job> woken_processors;
   static thread_local bool gathering;                  ///< this thread is within a serves_woken
   static thread_local io_scheduler* woken_in_handler;  ///< counts us as serving already

@@ -11,6 +11,7 @@
 #include "codec/group_level.hpp"
 #include "persistence/hot_keys.hpp"
 #include "raft/configuration.hpp"
+#include "raft/entry.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::groups {
@@ -50,7 +51,9 @@ class request_gate {
   [[nodiscard]] virtual std::string cluster_key_prefix() const { return {}; }
   [[nodiscard]] virtual persistence::hot_keys hot_keys() const { return {}; }
   /// See actors::fsm_caller_options::may_apply_late.
-  [[nodiscard]] virtual bool may_apply_late() const { return false; }
+  [[nodiscard]] virtual bool may_apply_late(const raft::entries& /*committed*/) const {
+    return false;
+  }
 
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;

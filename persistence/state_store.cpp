@@ -53,7 +53,8 @@ class stored_group final : public group_state {
   }
   void keep_hot(const hot_keys& keys) override {
     const std::lock_guard guard(owner_->mutex);
-    if (owner_->epoch != epoch_) return;
+    // A snapshot that is being installed is about to drop the table.
+    if (owner_->epoch != epoch_ || owner_->is_switching) return;
     owner_->held->keep_hot(keys, state_key(owner_->current(), state_space::data));
   }
 

@@ -222,8 +222,11 @@ persistence::hot_keys app_replica::hot_keys() const {
   return hot_keys_of_shard(app()->shard_count);
 }
 
-bool app_replica::may_apply_late() const {
-  return polls().size() == 0;
+/// HTTP routes use the stored schema without a query.
+bool app_replica::may_apply_late(const raft::entries& committed) const {
+  return polls().size() == 0 && std::ranges::none_of(committed, [](const auto& e) {
+           return operation_of(e->data.view()) == operation::declare;
+         });
 }
 
 bool app_replica::is_unused() const {

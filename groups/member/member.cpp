@@ -128,7 +128,9 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   caller.group = spec_.name;
   if (spec_.gate) {
     caller.skipped_prefix = spec_.gate->skipped_prefix();
-    caller.may_apply_late = [gate = spec_.gate] { return gate->may_apply_late(); };
+    caller.may_apply_late = [gate = spec_.gate](const auto& entries) {
+      return gate->may_apply_late(entries);
+    };
   }
   if (entry_) caller.hold = entry_->hold();
   fsm_caller_ = actors::spawn_fsm_caller(system, std::move(caller));

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <new>
+#include <stdexcept>
 #include <utility>
 
 namespace troupe::persistence {
@@ -42,6 +43,7 @@ std::uint64_t held_writes::recount() {
 
 std::uint64_t held_writes::add(batch_changes& committed) {
   const std::lock_guard guard(mutex_);
+  if (!table_ && committed.hot.size() > 0) throw std::logic_error("a batch has lost its table");
   const auto reserved = table_ ? table_->reserve(committed.hot) : hot_rows::reservation();
   gaps->commit(committed.plain);
   added_->append(committed.plain);
@@ -50,7 +52,7 @@ std::uint64_t held_writes::add(batch_changes& committed) {
   table_->commit(committed.hot, reserved);
   committed.hot.truncate(0);
   try {
-    if (table_->is_mostly_dirty()) spill();
+    if (table_->needs_spill()) spill();
   } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the next commit tries again
   }
   table_->trim();

@@ -37,7 +37,7 @@ std::optional<hot_rows::stored_value> hot_rows::find(std::string_view key) {
 
 void hot_rows::remember(std::string_view key, const stored_value& value) {
   // Only commits trim, and a reader may never commit.
-  if (bytes_ > 2 * bytes_max_) return;
+  if (bytes_ > 2 * bytes_max_ || (value && is_large(value->size()))) return;
   auto& r = at(claim(key, value ? value->size() : 0));
   if (r.state != row_state::unknown) return;
   set(r, value);
@@ -76,7 +76,9 @@ void hot_rows::spill(const std::function<void(change_log&)>& take) {
   for (const auto id : dirty_) {
     auto& r = at(id);
     r.is_dirty = false;
-    if (r.state == row_state::absent && !r.was_read) remove(id);
+    const bool has_shrunk = r.outside && r.capacity / 4 > r.key_bytes + r.value_bytes + sizeof(row);
+    const bool is_over = r.state == row_state::absent && !r.was_read;
+    if (is_over || has_shrunk || is_large(r.value_bytes)) remove(id);
   }
   dirty_.clear();
   dirty_row_bytes_ = 0;

@@ -43,8 +43,10 @@ class hot_rows {
   void commit(const change_log& changes, const reservation& reserved) noexcept;
   /// Passes the dirty rows to `take`, if there are any. They stay dirty if it throws.
   void spill(const std::function<void(change_log&)>& take);
-  /// Whether trim() needs a spill() first.
-  [[nodiscard]] bool is_mostly_dirty() const { return dirty_row_bytes_ > bytes_max_ / 2; }
+  /// Whether trim() needs a spill() first, or a later one would take more than a few milliseconds.
+  [[nodiscard]] bool needs_spill() const {
+    return dirty_row_bytes_ > bytes_max_ / 2 || dirty_.size() > dirty_rows_max;
+  }
   void trim() noexcept;
 
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
@@ -84,12 +86,15 @@ class hot_rows {
     std::uint32_t row = 0;
   };
   static constexpr std::uint32_t chunk_rows = 128;
+  static constexpr std::size_t dirty_rows_max = 65'536;
 
   [[nodiscard]] row& at(std::uint32_t id) { return (*chunks_[id / chunk_rows])[id % chunk_rows]; }
   /// The key's slot, or the free one at which the search ended.
   [[nodiscard]] std::size_t slot_of(std::string_view key, std::uint32_t hash);
   /// The key's row, new if necessary, with space for a value of this size.
   [[nodiscard]] std::uint32_t claim(std::string_view key, std::size_t value_bytes);
+  /// It would evict too many others.
+  [[nodiscard]] bool is_large(std::size_t bytes) const { return bytes > bytes_max_ / 16; }
   void widen(row& r, std::size_t bytes);
   void add_chunk();
   void grow_index();

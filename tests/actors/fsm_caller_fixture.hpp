@@ -13,6 +13,7 @@ struct scripted_processor {
   std::vector<persistence::applied_change> changes;
   std::vector<std::string> queries;
   std::vector<std::size_t> query_jobs;  ///< how many queries came together
+  std::size_t commands_before_query = 0;
   std::vector<raft::term> leaderships;
   std::size_t commands_per_turn = 1000;
   bool holds = false;  ///< answers only when told to, by answer()
@@ -64,6 +65,7 @@ inline scripted_actor spawn_scripted(test_system& t, std::shared_ptr<scripted_pr
                   return play->held.promise;
                 },
                 [=](actors::query_job& q) {
+                  play->commands_before_query = play->commands().size();
                   play->query_jobs.push_back(q.queries.size());
                   for (auto& query : q.queries) {
                     play->queries.emplace_back(query.request.view());
@@ -84,7 +86,7 @@ struct caller_rig {
     o.batch_entries_max = batch_entries_max;
     o.batch_bytes_max = batch_bytes_max;
     o.hold = hold;
-    o.may_apply_late = [this] { return may_apply_late; };
+    o.may_apply_late = [this](const auto&) { return may_apply_late; };
     caller = t.keep(actors::spawn_fsm_caller(*t.system, std::move(o)));
   }
 

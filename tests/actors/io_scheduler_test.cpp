@@ -91,6 +91,23 @@ TEST_CASE("an actor runs on the thread that serves the sockets") {
   CHECK(ran.get_future().get() == s.threads.front().get_id());
 }
 
+TEST_CASE("a processor that an actor wakes runs elsewhere, whether or not that actor goes on") {
+  const bool goes_on = GENERATE(false, true);
+  std::promise<std::thread::id> ran;
+  const auto has_run = ran.get_future().share();
+  io_system s(1);
+  const auto waker = s.system->spawn([&](counting_actor::pointer self) {
+    const spawns_processors apart;
+    s.system->spawn([&] { ran.set_value(std::this_thread::get_id()); });
+    return counting_actor::behavior_type{[=](int) {
+      const bool is_over = has_run.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+      goes_on && !is_over ? self->send(counting_actor(self), 0) : self->quit();
+    }};
+  });
+  send(waker, 0);
+  CHECK(has_run.get() != s.threads.front().get_id());
+}
+
 TEST_CASE("an actor that is slow leaves messages for its next turn, so that others have theirs") {
   using namespace std::chrono_literals;
   std::atomic<int> handled = 0;

@@ -33,7 +33,7 @@ TEST_CASE("late apply: a busy follower applies what it has collected as one batc
   busy_follower r;
   r.commit_each(5);
   CHECK(r.unapplied() == 5);
-  r.t.pass(2 * late_apply::delay_max);
+  r.t.pass(late_apply::delay_max + 5ms);
   CHECK(r.unapplied() == 0);
   CHECK(r.processor->batches.back().size() == 5);
   r.commit_each(3 * late_apply::busy_commits, late_apply::delay_max + 1ms);
@@ -51,6 +51,8 @@ TEST_CASE("late apply: whatever needs the entries gets them at once") {
   }
   SECTION("a local read") {
     r.ask(0, "q");
+    r.t.run();
+    CHECK(r.processor->commands_before_query == r.committed);
   }
   SECTION("a read of an entry that is still to come") {
     r.ask(r.committed + 20, "q");

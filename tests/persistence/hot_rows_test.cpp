@@ -7,10 +7,12 @@
 #include <atomic>
 #include <catch2/catch.hpp>
 #include <map>
+#include <mutex>
 #include <random>
 #include <string>
 #include <thread>
 
+#include "persistence/database/held_writes.hpp"
 #include "persistence/database/info_log.hpp"
 #include "persistence/prefix_discard.hpp"
 #include "persistence/state_store.hpp"
@@ -42,6 +44,7 @@ model with_prefix(model rows, std::string_view prefix) {
 /// Keys that begin with 'h' or 'i' are hot.
 struct hot_store {
   scratch_directory directory;
+  std::mutex rounds;  ///< none begins while a test holds it
   state_store_options options;
   std::uint64_t bytes_max;
   std::unique_ptr<state_store> store;
@@ -49,6 +52,7 @@ struct hot_store {
 
   explicit hot_store(std::uint64_t table_bytes_max = 1U << 20U) : bytes_max(table_bytes_max) {
     options.path = directory.path() + "/state";
+    options.writing = [this](bool) { const std::lock_guard wait(rounds); };
     reopen();
   }
   void close() {
@@ -132,7 +136,7 @@ TEST_CASE("hot rows: the table over what it has spilled is the state, within its
         REQUIRE(table.dirty_bytes() > 0);
       }
     }
-    if (table.is_mostly_dirty() || random() % 100 == 0) {
+    if (table.needs_spill() || random() % 100 == 0) {
       table.spill(take);
       REQUIRE(below == state);
     }
@@ -151,6 +155,42 @@ TEST_CASE("hot rows: a row that is used often outlasts many that are used once")
     table.trim();
   }
   CHECK(table.removals() > 800);
+}
+
+TEST_CASE("hot rows: a large row evicts no others, and neither does one that was large") {
+  hot_rows table("", 8'000);
+  table.remember("small", "1");
+  table.remember("read", std::string(7'900, 'v'));
+  change_log changes;
+  changes.put("", "written", std::string(7'900, 'v'));
+  changes.put("", "shrunk", std::string(7'900, 'v'));
+  changes.put("", "shrunk", "1");
+  table.commit(changes, table.reserve(changes));
+  REQUIRE(table.needs_spill());
+  table.spill([](const change_log& spilled) { CHECK(spilled.size() == 2); });
+  CHECK(table.bytes() < 200);
+  CHECK(table.find("small"));
+}
+
+TEST_CASE("hot rows: a value that was read before its row came and went is not remembered") {
+  held_writes held;
+  held.keep_hot(hot_keys_of("h", 1'000), "p");
+  const auto before = held.find_hot("ph").stamp;
+  batch_changes erasure;
+  erasure.hot.erase("p", "h");
+  held.add(erasure);
+  REQUIRE(held.begin_writing());
+  held.remember("ph", "old", before);
+  CHECK(!held.find_hot("ph").value);
+}
+
+TEST_CASE("hot rows: a batch whose table is gone is not committed in part") {
+  held_writes held;
+  batch_changes changes;
+  changes.plain.put("p", "plain", "1");
+  changes.hot.put("p", "here", "1");
+  CHECK_THROWS_AS(held.add(changes), std::logic_error);
+  CHECK(held.seen().empty());
 }
 
 TEST_CASE("hot rows: any order of batches, rounds, views and restarts agrees with a map") {
@@ -231,6 +271,7 @@ TEST_CASE("hot rows: a batch finds an erasure that left the table after its firs
   hot_store s;
   s.write("item", "1");
   s.reopen();
+  const std::lock_guard no_round(s.rounds);
   s.write("item", std::nullopt);
   const auto batch = s.state->begin();
   CHECK(!batch->get("plain"));
@@ -269,13 +310,14 @@ TEST_CASE("hot rows: an erasure reaches the database only if the row did") {
   s.write("item", "stored");
   REQUIRE(s.store->flush().ok());
   s.reopen();  // so that no block is cached
-  const auto batch = s.state->begin();
+  auto batch = s.state->begin();
   batch->erase("item");
   for (const auto* key : {"inbox", "plain"}) {
     batch->put(key, "brief");
     batch->erase(key);
   }
   REQUIRE(s.commit(*batch).ok());
+  batch.reset();
   s.close();
   rocksdb::Options unlogged;
   unlogged.info_log = make_info_log(s.options.path);
@@ -294,9 +336,12 @@ TEST_CASE("hot rows: held bytes count a changed row once, and return to zero") {
   hot_store s;
   const auto batch = s.state->begin();
   for (int i = 0; i < 1'000; ++i) batch->put("here", std::string(1'000, 'v'));
+  std::unique_lock no_round(s.rounds);
   REQUIRE(s.commit(*batch).ok());
+  CHECK(s.store->held_bytes() > 1'000);
   CHECK(s.store->held_bytes() < 10'000);
   CHECK(s.state->view()->get("here"));
+  no_round.unlock();
   REQUIRE(s.store->flush().ok());
   CHECK(s.store->held_bytes() == 0);
 }
