@@ -42,6 +42,8 @@ std::uint32_t dispatcher::pin_of(std::uint32_t shard) const {
 void dispatcher::lead(std::uint32_t shard, const served_version& version, std::uint64_t now_ms) {
   follow(shard);
   shards_.emplace(shard, led_shard{version, pin_of(shard), now_ms}).first->second.led_ms = now_ms;
+  // A take may be from the last leader's node, whose turns would be lost. The others come again.
+  while (!takes_.empty()) reply_to(takes_.begin());
 }
 
 void dispatcher::follow(std::uint32_t shard) {

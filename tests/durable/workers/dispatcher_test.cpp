@@ -101,6 +101,16 @@ TEST_CASE("an actor has one turn while its lease is renewed, and another a secon
   CHECK(n.take().at(0).basis.first == first.basis.first + 1);
 }
 
+TEST_CASE("a new leader gives no turn to a take that waited before, whose node may have died") {
+  leading_node n;
+  n.turns.follow(0);
+  n.send({.capacity = 1});
+  n.turns.lead(0, n.s.summary.version, n.now_ms);
+  n.call("a");
+  CHECK(n.settle().turns.empty());
+  CHECK(n.take().size() == 1);
+}
+
 TEST_CASE("a turn survives a pause of its worker, but not its death or a lost response") {
   leading_node n;
   n.call("a");
