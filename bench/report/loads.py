@@ -39,6 +39,15 @@ def worker(language: str) -> list[Row]:
             (Versus("Restate", "Restate, 1 client", shown=is_first),), P50)]
 
 
+def runs(language: str) -> list[Row]:
+    peer, is_first = "Restate with one partition", language == "TypeScript"
+    return [
+        Row(f"{language} workflow runs", "runs", f"{language}, 256 clients",
+            (Versus("Restate, one partition", f"{peer}, 256 clients", shown=is_first),)),
+        Row(f"one {language} workflow run", "runs", f"{language}, 1 client",
+            (Versus("Restate, one partition", f"{peer}, 1 client", shown=is_first),), P50)]
+
+
 def sharded(title: str, load: str, unit: str = RATE) -> Row:
     return Row(title, "shards", f"{load}, 16 shards", own("one shard", f"{load}, 1 shard"), unit)
 
@@ -53,6 +62,10 @@ TABLES = {
         Row("native calls to 1,000,000 actors", "million", r"[\d,]+ actors, 256 clients"),
         Row("HTTP calls", "databases", "calls, Troupe",
             (Versus("Valkey", "calls, Valkey"), Versus("PostgreSQL", "calls, PostgreSQL"))),
+        Row("HTTP calls in batches of 64", "batches", "Troupe, batched", (
+            Versus("Valkey", "Valkey"), Versus("Valkey, 64 per round trip", "Valkey, pipelined"))),
+        *(Row(f"calls from one {language} process", "clients", f"{language}, 256 in flight, now")
+          for language in ("TypeScript", "Python")),
         Row("HTTP calls with idempotency keys", "keyed", "with keys",
             own("without keys", "without keys", shown=False)),
         Row("HTTP calls to 1,000 actors", "restate", "256 in flight: Troupe",
@@ -75,14 +88,15 @@ TABLES = {
         Row("one workflow run", "workflows", "Troupe, 1 in flight", tuple(
             Versus(peer, f"{peer}, 1 in flight") for peer in ("Restate", "Temporal")), P50)],
     "workers": [
-        *worker("TypeScript"), *worker("Python"),
-        Row("Python workflow runs", "worker_workflows", r"Python, \d+ clients",
+        *worker("TypeScript"), *worker("Python"), *runs("TypeScript"), *runs("Python"),
+        Row("Python workflow runs from the SDK's client", "worker_workflows", r"Python, \d+ clients",
             (Versus("Temporal", r"Temporal, \d+ clients"),))],
     "shards": [
         *(Row(f"native calls, {count} shards", "shards", f"calls, {count} shards",
               own("one shard", "calls, 1 shard", shown=False)) for count in (16, 256)),
         sharded("messages between actors, 4,096 in flight", "messages"),
         sharded("chains of three requests", "256 chains"),
+        sharded("such chains among actors that share a shard", "256 related chains"),
         sharded("one chain", "one chain", P50)],
     "raft": [
         Row("writes to one Raft group", "raft", "group, one group",
