@@ -137,8 +137,8 @@ void append_result_line(std::string& out, std::size_t index, const response& res
   out.append(R"(,"status":)").append(std::to_string(result.status));
   for (const auto& [name, value] : result.headers) {
     for (const auto& [header, before] : result_members) {
-      if (name == header)
-        out.append(before).append(value).append(before.back() == '"' ? 1 : 0, '"');
+      if (name != header) continue;
+      out.append(before).append(value).append(before.back() == '"' ? 1 : 0, '"');
     }
   }
   if (!result.body.empty()) out.append(R"(,"body":)").append(result.body);

@@ -25,6 +25,10 @@ namespace {
 constexpr std::size_t lane_name_bytes_max = 64;
 /// As for the request line and headers of a single call.
 constexpr std::size_t call_head_bytes_max = 64U << 10U;
+/// Every call copies and reads the batch's query and headers.
+constexpr std::size_t shared_head_bytes_max = 16U << 10U;
+/// Up to this size, they cost less than the rest of a call.
+constexpr std::size_t short_head_bytes_max = 2U << 10U;
 /// A result up to this size is kept even beyond the client memory budget, as any error must be.
 constexpr std::size_t short_result_bytes_max = 1'024;
 /// How often a write waits for work that is already queued, and that may add results to it.
@@ -35,6 +39,14 @@ constexpr std::chrono::milliseconds reported_stream_time{500};
 response batch_part(std::string lines) {
   // The header keeps nginx from buffering the stream.
   return {200, std::move(lines), "application/x-ndjson", {{"X-Accel-Buffering", "no"}}};
+}
+
+std::size_t shared_head_bytes(const request& r) {
+  auto bytes = r.query.size();
+  for (const auto& header : r.headers) {
+    bytes += sizeof(header) + header.first.size() + header.second.size();
+  }
+  return bytes;
 }
 
 class line_exchange;
@@ -300,6 +312,7 @@ class line_exchange final : public batched_call,
 };
 
 void running_batch::start_calls() {
+  const auto head_bytes = shared_head_bytes(whole_->request());
   for (std::size_t bytes = 0; started_ < lines_.size();) {
     if (bytes > inline_json_bytes_max) {
       return whole_->post([self = shared_from_this()] { self->start_calls(); });
@@ -308,7 +321,7 @@ void running_batch::start_calls() {
     const auto call = std::make_shared<line_exchange>(shared_from_this(), started_++);
     if (line.size() > inline_json_bytes_max) return start_large_call(call, line);
     call->contain([&] { start_call(call, parse_call_line(line)); });
-    bytes += line.size();
+    bytes += line.size() + (head_bytes > short_head_bytes_max ? head_bytes : 0);
   }
 }
 
@@ -396,6 +409,11 @@ void serve_batch(const exchange_ptr& whole, bool offers_lanes,
   if (r.header("Idempotency-Key")) {
     return whole->respond(
         invalid_argument("Idempotency-Key: a batch has none; give each call an idempotency_key"));
+  }
+  if (shared_head_bytes(r) > shared_head_bytes_max) {
+    return whole->respond(answer_of(431, "too_large",
+                                    "the query and headers of a batch exceed " +
+                                        std::to_string(shared_head_bytes_max) + " bytes"));
   }
   std::vector<std::string_view> lines;
   for (auto rest = r.body; !rest.empty();) {

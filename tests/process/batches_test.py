@@ -91,6 +91,9 @@ class BatchesTest(unittest.TestCase):
         self.assertEqual(self.post(body_of(restock("c")), {"Idempotency-Key": "k"}).status, 400)
         self.assertEqual(self.post(body_of(restock("c")), {"Origin": "http://other"}).status, 403)
         self.assertEqual(self.post(body_of(*[restock("c")] * 1025)).status, 413)
+        for headers in ({"Prefer": "x" * 17_000}, {f"a{number}": "" for number in range(600)}):
+            self.assertEqual(self.post(body_of(restock("c")), headers).status, 431)
+        self.headers = {"Cookie": "x" * 8_000}
         self.assertEqual(self.statuses(*[restock("c")] * 1024), [200] * 1024)
         self.assertEqual(self.stock("c"), 1025)
         self.assertRegex(request(self.node, "GET", "/metrics").body.decode(),
