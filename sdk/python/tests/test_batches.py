@@ -140,11 +140,13 @@ def test_batches_shrink_for_a_proxy_that_limits_their_size_or_buffers_them(is_bu
     assert [len(lines) for lines in scripted(respond, scenario)] == [2, 1, 1]
 
 
-@pytest.mark.parametrize("status", [200, 301, 400, 403, 404, 502])
+@pytest.mark.parametrize("status", [200, 301, 400, 403, 404, 431, 502])
 def test_calls_use_their_own_route_behind_a_proxy_that_rejects_batches(status):
     async def respond(request):
         if "Idempotency-Key" in request.headers:
             return web.json_response("alone")
+        if status == 431:
+            return error(status, "too_large")
         return web.Response(status=status, text="<html>\n")
 
     def call(endpoint):
@@ -159,18 +161,23 @@ def test_calls_use_their_own_route_behind_a_proxy_that_rejects_batches(status):
     assert run(scenario()) == ["alone"] * 4
 
 
-def test_an_old_position_is_not_sent_and_a_forked_process_takes_new_lanes():
+def test_an_old_position_is_not_sent_and_a_forked_or_resumed_process_takes_new_lanes():
     now = [0]
     lanes = Lanes(System(time=lambda: now[0]))
     for shard in (0, 1):
         lanes.observe("a", [shard, 2, 5])
         now[0] += 200
     assert lanes.positions("a") == [0, 5]
+    in_flight = lanes.begin()
     lanes.end(lane := lanes.begin())
     if (child := os.fork()) == 0:
-        os._exit(lanes.begin().name == lane.name)
+        lanes.end(in_flight)
+        os._exit(lanes.begin().name in (lane.name, in_flight.name))
     assert os.waitpid(child, 0)[1] == 0
     assert (lanes.begin() is lane, lane.sequence) == (True, 2)
+    lanes.end(lane)
+    now[0] += 61
+    assert lanes.begin().name != lane.name
 
 
 app = troupe.App("counting", shards=4)

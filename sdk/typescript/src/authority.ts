@@ -17,6 +17,7 @@ export interface FetchOptions {
   headers: Record<string, string>;
   body: string | undefined;
   signal: AbortSignal;
+  redirect?: "manual";
 }
 export type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
 

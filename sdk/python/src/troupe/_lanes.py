@@ -4,7 +4,7 @@ See docs/specification/batches.md#lanes.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from . import _forks
 from ._system import System
@@ -12,6 +12,8 @@ from ._system import System
 # A shard forgets a lane after 15 minutes. A position's age and a call's timeout stay well below.
 POSITION_SECONDS_MAX = 300
 CALL_SECONDS_MAX = 300
+# After a longer pause, the process may be one of several that were started from a snapshot.
+_PAUSE_SECONDS_MAX = 60
 
 
 @dataclass(slots=True)
@@ -19,6 +21,7 @@ class Lane:
     """Has one call at a time."""
 
     name: bytes
+    pool: "list[Lane]" = field(repr=False, compare=False)  # To which it returns.
     sequence: int = 0
 
 
@@ -28,21 +31,26 @@ class Lanes:
     def __init__(self, system: System) -> None:
         self._system = system
         self._idle: list[Lane] = []
+        self._used = 0.0  # The time of the last call.
         self._seen: dict[str, list[tuple[int, float]]] = {}  # By app and shard: position and time.
         _forks.watch(self)
 
     def after_fork(self) -> object:
-        """The parent goes on using its lanes."""
+        """The parent goes on using its lanes, also those of the calls in flight."""
         self._idle = []
         return None
 
     def begin(self) -> Lane:
-        lane = self._idle.pop() if self._idle else Lane(self._system.token_hex(16).encode())
+        before, self._used = self._used, self._system.time()
+        if abs(self._used - before) > _PAUSE_SECONDS_MAX:
+            self._idle = []
+        idle = self._idle
+        lane = idle.pop() if idle else Lane(self._system.token_hex(16).encode(), idle)
         lane.sequence += 1
         return lane
 
     def end(self, lane: Lane) -> None:
-        self._idle.append(lane)
+        lane.pool.append(lane)
 
     def observe(self, app: str, position: Sequence[int]) -> None:
         """Keeps the latest position and not the highest, because a restore lowers it."""

@@ -118,7 +118,7 @@ export class Batches {
 
 /** An older node does, and so may a proxy. */
 function rejectsRoute(status: number, body: string): boolean {
-  if (/"retriable":(true|false)/.test(body)) return status === 404 || status === 405;
+  if (/"retriable":(true|false)/.test(body)) return [404, 405, 431].includes(status);
   return status === 501 || (status < 500 && status !== 408 && status !== 429);
 }
 

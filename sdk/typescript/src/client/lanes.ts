@@ -6,6 +6,8 @@ import type { Network } from "./network.js";
 /** A shard forgets a lane after 15 minutes. A position's age and a call's timeout stay below. */
 const POSITION_MS_MAX = 300_000;
 export const CALL_MS_MAX = 300_000;
+/** After a longer pause, the process may be one of several that were started from a snapshot. */
+const PAUSE_MS_MAX = 60_000;
 
 /** Has one call at a time. */
 export interface Lane {
@@ -19,6 +21,7 @@ export type Position = readonly [shard: number, count: number, position: number]
 export class Lanes {
   readonly #network: Network;
   readonly #idle: Lane[] = [];
+  #usedMs = 0;
   #seen: { position: number; timeMs: number }[] = [];
 
   constructor(network: Network) {
@@ -26,6 +29,9 @@ export class Lanes {
   }
 
   begin(): Lane {
+    const nowMs = this.#network.timeOfDay();
+    if (Math.abs(nowMs - this.#usedMs) > PAUSE_MS_MAX) this.#idle.length = 0;
+    this.#usedMs = nowMs;
     const lane = this.#idle.pop() ?? { name: this.#network.newKey(), sequence: 0 };
     lane.sequence++;
     return lane;

@@ -73,7 +73,8 @@ function channelOf(send: Fetch): Channel {
     soon: (task) => void soon(task),
     after: (ms, task) => realClock.after(ms, task),
     async stream(url, options, receive) {
-      const response = await send(url, options);
+      // For `location /actors/v1/`, nginx redirects a batch, and fetch would follow with a GET.
+      const response = await send(url, { ...options, redirect: "manual" });
       if (!response.ok) return { status: response.status, body: await response.text() };
       // Some implementations of fetch have no streams.
       const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader();

@@ -108,6 +108,20 @@ test("a call gets a key where lanes are not offered, or if it may outlast its la
     [[undefined, 32]]);
 });
 
+test("a lane is used again, but not after a long pause", async (t) => {
+  const { node, network, add } = await started(t);
+  const sequences: unknown[] = [];
+  node.intercept = (request) => {
+    sequences.push(linesOf(request)[0]?.sequence);
+    request.respond(line(0, 200, 1));
+    return true;
+  };
+  await add("a");
+  network.nowMs += 61_000;
+  await add("a");
+  assert.deepEqual(sequences, [2, 1]);
+});
+
 test("batches shrink for a proxy that limits their size or buffers them", async (t) => {
   for (const isBuffering of [false, true]) {
     const { node, add } = await started(t);
@@ -125,12 +139,14 @@ test("batches shrink for a proxy that limits their size or buffers them", async 
 });
 
 test("calls use their own route behind a proxy that rejects batches in any way", async (t) => {
-  for (const status of [200, 400, 403, 404, 502, 0]) {
+  for (const status of [200, 301, 400, 403, 404, 431, 502, 0]) {
     const node = await FakeNode.start(t);
     node.takesBatches = true;
     node.intercept = (request) => {
       if (request.headers["idempotency-key"]) request.respond(4);
-      else if (status) request.respond("<html>\n", status);
+      else if (request.url.pathname.endsWith("/")) request.respond(failure("forbidden"), 403);
+      else if (status === 431) request.respond(failure("too_large"), status);
+      else if (status) request.respond("<html>\n", status, { Location: "/actors/v1/" });
       else request.drop();
       return true;
     };
