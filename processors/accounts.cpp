@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "processors/configuration/narrow_actions.hpp"
 #include "processors/configuration/token_rows.hpp"
 #include "processors/counted_keys.hpp"
 #include "processors/payload.hpp"
@@ -110,6 +111,10 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
   if (verb.starts_with(auth::token_verb_prefix)) {
     if (entry.level >= codec::group_level::level_4) return change_token(entry, batch);
     return reply::refused(auth::refusal_below_level(verb));
+  }
+  if (entry.level >= codec::group_level::level_4) {
+    const auto narrow = auth::decode_narrow_permission(entry.data.view());
+    if (narrow) return change(*narrow, entry.index, batch);
   }
   const auto decoded = auth::decode_command(entry.data.view());
   if (!decoded) return operation_failed("Account", decoded.error().what);

@@ -3,8 +3,8 @@
 
 /** @typedef {{resource: string, action: string}} Permission */
 /**
- * @typedef {{namespace: string, group: string, name: string}} Place `name` with its kind:
- * "config/app.yaml"
+ * @typedef {{namespace: string, group: string, name: string, action?: string}} Place `name` with
+ * its kind: "config/app.yaml". For actors, `action` is the narrow one that also suffices.
  */
 
 /** Takes the place of the namespace in the permissions for actors. No wildcard matches it. */
@@ -45,7 +45,8 @@ export const permits = (permissions, action, place) =>
     const covered = placeOf(permission.resource);
     return (
       covered !== null &&
-      permission.action.includes(action) &&
+      ([action, "rw"].includes(permission.action) ||
+        matches(permission.action, place.action ?? "")) &&
       (covered.namespace === ACTORS) === (place.namespace === ACTORS) &&
       matches(covered.namespace, place.namespace) &&
       matches(covered.group, place.group) &&
@@ -74,7 +75,7 @@ export function readableConfigurations(permissions, namespace) {
   const searches = new Map();
   for (const { resource, action } of permissions) {
     const place = placeOf(resource);
-    if (!place || !action.includes("r") || !matches(place.namespace, namespace)) continue;
+    if (!place || !["r", "rw"].includes(action) || !matches(place.namespace, namespace)) continue;
     // "*/app" covers "config/app", "*" everything.
     const dataId =
       /^(?:config|\*)\/(.+)$/s.exec(place.name)?.[1] ??

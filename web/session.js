@@ -49,7 +49,7 @@ export const session = {
    * @returns {boolean}
    */
   mayList: (app, type, prefix) =>
-    session.may("r", { namespace: ACTORS, group: app, name: `${type}/${prefix}*` }),
+    session.may("r", { namespace: ACTORS, group: app, name: `${type}/${prefix}*`, action: "list" }),
   /** Loads the current user, prompting for a name and password if necessary. */
   async begin() {
     try {

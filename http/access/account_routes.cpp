@@ -17,6 +17,7 @@
 #include "node/node.hpp"
 #include "node/worker_apps.hpp"
 #include "processors/configuration.hpp"
+#include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {
@@ -80,6 +81,23 @@ std::optional<response> check_worker_permission(const view_ptr& view, std::strin
   const auto why = running ? groups::check_level_for_workers(*running) : error{};
   if (why.code == error_code::refused) return caused_by(400, why.message);
   return std::nullopt;
+}
+
+std::optional<response> check_actor_action(std::string_view resource, std::string_view action) {
+  const bool is_of_actors = resource.starts_with(auth::actor_resource_prefix);
+  if (auth::is_narrow_action(action) == is_of_actors || auth::is_broad_action(action)) {
+    return std::nullopt;
+  }
+  return caused_by(400, is_of_actors ? "action: is not " + std::string(auth::actor_actions_text)
+                                     : "action: is only for a resource @actor:APP:TYPE/KEY");
+}
+
+/// Below level 4, the group rejects a narrow action in the words of earlier releases.
+response narrow_write_failed(const error& e) {
+  if (e.message.find("is not r, w or rw") == std::string::npos) return write_failed(e);
+  return caused_by(400,
+                   "action: needs feature level 4. Upgrade every node, then run troupectl "
+                   "finish-upgrade");
 }
 
 std::string random_password() {
@@ -224,9 +242,12 @@ void account_api::propose(const exchange_ptr& call, const auth::command& c, resp
                        std::string(r.method).append(" ").append(r.path), call->user());
     call->respond(done);
   };
+  const auto* const granted = std::get_if<auth::permission_command>(&c);
+  const bool is_narrow = granted != nullptr && auth::is_narrow_action(granted->permission.action);
   view_->group(std::string(group_name))
-      .propose(raft::bytes(auth::encode(c)), with_trace(call),
-               on_strand(call, std::move(accepted), write_failed));
+      .propose(
+          raft::bytes(auth::encode(c)), with_trace(call),
+          on_strand(call, std::move(accepted), is_narrow ? narrow_write_failed : write_failed));
 }
 
 void account_api::propose_user(const exchange_ptr& call, std::string_view verb,
@@ -417,6 +438,7 @@ void account_api::add_permission(const exchange_ptr& call, const naming_paramete
   if (!resource_pattern::parse(resource)) {
     return call->respond(caused_by(400, "resource: must be namespace:group:name, as in dev:*:*"));
   }
+  if (auto bad = check_actor_action(resource, action)) return call->respond(*bad);
   propose(call, auth::permission_command{auth::verb_permission_add, {role, resource, action}},
           rest_result_ok("add permission ok!"));
 }
@@ -425,6 +447,7 @@ void account_api::remove_permission(const exchange_ptr& call, const naming_param
   const auto role = p.text("role");
   const auto resource = p.text("resource");
   const auto action = p.text("action");
+  if (auto bad = check_actor_action(resource, action)) return call->respond(*bad);
   propose(call, auth::permission_command{auth::verb_permission_remove, {role, resource, action}},
           rest_result_ok("delete permission ok!"));
 }

@@ -6,6 +6,7 @@
 #include <shared_mutex>
 
 #include "http/access/service_token.hpp"
+#include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {
@@ -21,11 +22,14 @@ using processors::matches_wildcard;
 /// colons.
 constexpr std::array<std::string_view, 2> kinds{":naming/", ":config/"};
 
-bool permits(std::string_view action, access_mode how) {
-  return action == "rw" || action == (how == access_mode::read ? "r" : "w");
-}
-
 }  // namespace
+
+bool action_permits(std::string_view granted, const resource& what, access_mode how) {
+  if (!auth::is_broad_action(granted)) {
+    return !what.action.empty() && matches_wildcard(granted, what.action);
+  }
+  return how != access_mode::narrow && granted != (how == access_mode::read ? "w" : "r");
+}
 
 std::optional<resource_pattern> resource_pattern::parse(std::string_view text) {
   const auto first = text.find(':');
@@ -82,7 +86,7 @@ bool account_table::permits(std::string_view user, const resource& what, access_
     const auto found = known_.permissions.find(role);
     if (found == known_.permissions.end()) continue;
     for (const auto& [written, pattern] : found->second) {
-      if (http::permits(written.second, how) && pattern.covers(what)) return true;
+      if (action_permits(written.second, what, how) && pattern.covers(what)) return true;
     }
   }
   return false;

@@ -24,6 +24,7 @@ struct resource {
   std::string name;       ///< with its kind: "naming/orders", "config/app.yaml"
   bool is_actor = false;  ///< then `group` is the app, and `name` is "type/key"
   bool is_worker = false;  ///< then `group` is the app
+  std::string action{};    ///< for actors: the narrow action that also permits the request
 };
 
 /// Starts the permissions for durable actors. No wildcard matches it.
@@ -31,7 +32,14 @@ inline constexpr std::string_view actor_namespace = "@actor";
 /// Starts the permission of an app's workers, "@worker:APP". No wildcard matches it.
 inline constexpr std::string_view worker_namespace = "@worker";
 
-enum class access_mode : std::uint8_t { read, write };
+enum class access_mode : std::uint8_t {
+  read,
+  write,
+  narrow,  ///< neither r nor w permits it
+};
+
+/// Whether the action of a permission that covers the resource suffices.
+bool action_permits(std::string_view granted, const resource& what, access_mode how);
 
 struct stored_account {
   std::string hash;

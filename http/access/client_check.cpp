@@ -9,6 +9,7 @@
 #include "durable/protocol.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "http/access/service_token.hpp"
+#include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::http {
 
@@ -27,31 +28,42 @@ bool may_connect(const account_table& accounts, const std::string& user) {
                              [&](const auto& row) { return row.resource.starts_with(prefix); });
 }
 
+struct actor_use {
+  durable::actor_address actor;
+  std::string action;
+};
+
 /// Nullopt unless the request is a call, a query, a poll or a list.
-std::optional<durable::actor_address> actor_requested_by(const codec::request& r) {
+std::optional<actor_use> actor_requested_by(const codec::request& r) {
+  namespace auth = processors::auth;
+  const auto calling = [](const auto& sent) {
+    return actor_use{sent.actor, std::string(auth::action_call_prefix) + sent.name};
+  };
   if (r.kind == codec::request_kind::propose) {
     const auto sent = durable::decode_command(r.data.view());
     const auto* const call = sent ? std::get_if<durable::call_command>(&sent->command) : nullptr;
-    if (call != nullptr) return call->actor;
+    if (call != nullptr) return calling(*call);
   } else if (r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local) {
     const auto sent = durable::decode_query(r.data.view());
     if (!sent) return std::nullopt;
-    if (const auto* query = std::get_if<durable::actor_query>(&*sent)) return query->actor;
-    if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) return poll->actor;
+    if (const auto* query = std::get_if<durable::actor_query>(&*sent)) return calling(*query);
+    if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) {
+      return actor_use{poll->actor, std::string(auth::action_watch)};
+    }
     // Only a permission that covers every key with the prefix matches the final '*'.
     if (const auto* list = std::get_if<durable::actors_query>(&*sent)) {
-      return durable::actor_address{list->type, list->prefix + '*'};
+      return actor_use{{list->type, list->prefix + '*'},
+                       std::string(list->wants_states ? auth::action_states : auth::action_list)};
     }
   }
   return std::nullopt;
 }
 
-/// A state may have fields that its queries withhold, so a type opts in by declaring an index.
-bool lists_hidden_states(const codec::request& r, const durable::schema& active) {
-  if (durable::operation_of(r.data.view()) != durable::operation::list_actors) return false;
-  const auto list = std::get<durable::actors_query>(durable::decode_query(r.data.view()).value());
-  const auto type = active.actors.find(list.type);
-  return list.wants_states && (type == active.actors.end() || type->second.indexes.empty());
+/// A state may have fields that its queries withhold, so r shows only those of indexed types.
+bool lists_hidden_states(const actor_use& use, const durable::schema& active) {
+  if (use.action != processors::auth::action_states) return false;
+  const auto type = active.actors.find(use.actor.type);
+  return type == active.actors.end() || type->second.indexes.empty();
 }
 
 }  // namespace
@@ -69,22 +81,26 @@ error check_client_request(
   const bool is_shard_count =
       r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app);
   if (is_shard_count) return {};
-  const auto actor = actor_requested_by(r);
-  if (!actor) {
+  const auto use = actor_requested_by(r);
+  if (!use) {
     return {
         error_code::refused,
         "authorization failed: only administrators may do more than call, watch and list actors",
         {}};
   }
   const bool writes = r.kind == codec::request_kind::propose;
-  const resource touched{std::string(actor_namespace), app, actor->type + '/' + actor->key, true};
-  // Matching a wildcard takes time, and no actor has a longer address.
+  const resource touched{.namespace_id = std::string(actor_namespace),
+                         .group = app,
+                         .name = use->actor.type + '/' + use->actor.key,
+                         .is_actor = true,
+                         .action = use->action.substr(0, durable::key_bytes_max)};
+  // Matching a wildcard takes time, and no actor has a longer address or handler name.
   const bool is_address = touched.name.size() <= 2 * durable::key_bytes_max + 1;
   if (!is_address) return durable::check_key("actor type and key", touched.name);
   if (!accounts.permits(user, touched, writes ? access_mode::write : access_mode::read)) {
     return {error_code::refused,
             std::string("authorization failed: this needs the permission ") + (writes ? "w" : "r") +
-                " on @actor:" + touched.group + ':' + touched.name,
+                " on @actor:" + touched.group + ':' + touched.name + ", or " + touched.action,
             {}};
   }
   // Any other group would take the bytes for a request of its own.
@@ -92,9 +108,12 @@ error check_client_request(
   if (!active) {
     return {error_code::unknown_group, "this node has no app '" + app + "'", {}};
   }
-  if (!lists_hidden_states(r, *active)) return {};
+  if (!lists_hidden_states(*use, *active) || accounts.permits(user, touched, access_mode::narrow)) {
+    return {};
+  }
   return {error_code::refused,
-          "authorization failed: only administrators may list the states of a type without indexes",
+          "authorization failed: listing the states of a type without indexes needs the permission "
+          "states",
           {}};
 }
 

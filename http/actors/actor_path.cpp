@@ -3,16 +3,26 @@
 #include <array>
 #include <utility>
 
+#include "processors/configuration/narrow_actions.hpp"
+
 namespace troupe::http {
 
 namespace {
 
+bool asks_for_states(const request& r) {
+  parameters given;
+  return !given.add_form(r.query) || given.find("states").value_or("false") != "false";
+}
+
 std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/) {
+  namespace auth = processors::auth;
   const auto path = parse_actor_path(r).value();
   return {{.namespace_id = std::string(actor_namespace),
            .group = path.app,
            .name = path.actor.type + '/' + path.actor.key,
-           .is_actor = true}};
+           .is_actor = true,
+           .action = r.method == "POST" ? std::string(auth::action_call_prefix) + path.name
+                                        : std::string(auth::action_watch)}};
 }
 
 /// Only a permission that ends in a wildcard matches the final '*', and it then covers every key
@@ -22,12 +32,9 @@ std::vector<resource> listed_actors(const request& r, const form_ptr& form) {
   const auto prefix = given.add_form(r.query) ? given.find("prefix") : std::nullopt;
   auto all = addressed_actor(r, form);
   all.front().name.append(prefix.value_or("")).append("*");
+  all.front().action =
+      asks_for_states(r) ? processors::auth::action_states : processors::auth::action_list;
   return all;
-}
-
-bool asks_for_states(const request& r) {
-  parameters given;
-  return !given.add_form(r.query) || given.find("states").value_or("false") != "false";
 }
 
 std::optional<actor_path> split_actor_path(std::string_view path) {
@@ -88,9 +95,10 @@ access_need actor_need_of(const request& r, const actor_path& path,
                           const durable::hosted_app* app) {
   const auto how = mode_of(r.method);
   if (path.is_openapi()) return {access_class::signed_in, how};
-  // A state may have fields that its queries withhold, so a type opts in by declaring an index.
-  if (path.segments == 2 && (!asks_for_states(r) || (app != nullptr && has_indexes(*app, path)))) {
-    return {access_class::permitted, how, listed_actors};
+  if (path.segments == 2) {
+    // A state may have fields that its queries withhold, so r shows only those of indexed types.
+    const bool is_hidden = asks_for_states(r) && (app == nullptr || !has_indexes(*app, path));
+    return {access_class::permitted, is_hidden ? access_mode::narrow : how, listed_actors};
   }
   // An inspection also shows the messages of other actors.
   if (path.segments < 4) return {access_class::administrator, how};

@@ -5,6 +5,7 @@
 
 #include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
+#include "processors/configuration/account_messages.hpp"
 #include "tests/http/secured_server.hpp"
 
 namespace client_check_test {
@@ -81,6 +82,26 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   CHECK(allowed(kind::propose, "kv", call) == "nacos;");
   CHECK(allowed(kind::propose, "shop", encode(durable::start_command{})) == "nacos;");
   CHECK(allowed(kind::query, "shop", encode(durable::inspect_query{{"order", "a1"}})) == "nacos;");
+
+  indexes = {};
+  const std::pair<std::string, std::string> narrow[] = {
+      {"call:pay", encode(durable::actor_query{{"order", "a1"}, "pay"})},
+      {"watch", encode(durable::poll_query{{"order", "a1"}})},
+      {"list", encode(durable::actors_query{"order", "", 9, "a"})},
+      {"states", with_states}};
+  auto& accounts = *server.cluster->accounts;
+  for (const auto& granted : narrow) {
+    const processors::auth::permission one{"developer", "@actor:shop:order/a*", granted.first};
+    accounts.permission_put(one);
+    for (const auto& [action, bytes] : narrow) {
+      INFO(granted.first << " for " << action);
+      CHECK(allowed(kind::query, "shop", bytes).starts_with("nacos;ann;") ==
+            (action == granted.first));
+    }
+    CHECK(allowed(kind::propose, "shop", encode(durable::call_command{{"order", "a1"}, "pay"}))
+              .starts_with("nacos;ann;") == (granted.first == "call:pay"));
+    accounts.permission_erased(one);
+  }
   for (const auto how : {kind::propose_session, kind::transfer, kind::change, kind::members}) {
     CHECK(allowed(how, "shop", call) + allowed(how, "shop", query) == "nacos;nacos;");
   }

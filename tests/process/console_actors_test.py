@@ -218,6 +218,12 @@ class ConsoleActorRightsTest(ActorsCase):
         browser.type("dialog input[name=name]", "box/a:*")
         self.confirm()
         browser.wait_text("main", "@actor:*:box/a:*")
+        browser.click("main button", label("permission.newActors"))
+        for name, text in (("role", "clerk"), ("name", "box/z"), ("handler", "record")):
+            browser.type(f"dialog input[name={name}]", text)
+        self.choose("dialog select", "call")
+        self.confirm()
+        browser.wait_text("main", "call:record")
 
         self.go("start")
         browser.wait_text(".changes", label("change.commandBy", user="nacos", node=1))

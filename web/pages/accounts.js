@@ -12,6 +12,7 @@ const ADMINISTRATOR = "ROLE_ADMIN";
 
 /** @type {Record<string, import("../language.js").TextKey>} */
 const ACTIONS = { r: "permission.r", w: "permission.w", rw: "permission.rw" };
+const NARROW_ACTIONS = ["call", "watch", "list", "states"];
 /** @param {string} action */
 export const actionText = (action) => (action in ACTIONS ? t(ACTIONS[action]) : action);
 
@@ -88,15 +89,18 @@ const permissionDialog = (isForActors) =>
             h("option", { value: "r" }, t("permission.r")),
             h("option", { value: "w" }, t("permission.w")),
             h("option", { value: "rw" }, t("permission.rw")),
+            (isForActors ? NARROW_ACTIONS : []).map((value) => h("option", { value }, value)),
           ),
         ),
       ),
+      ...(isForActors ? [h("p", {}, field(t("permission.handler"), "handler", {}))] : []),
     ],
     act: (form) =>
       accounts.permit({
         role: String(form.get("role")),
         resource: ["namespace", "group", "name"].map((part) => form.get(part)).join(":"),
-        action: String(form.get("action")),
+        // The node rejects a handler with another action than call, and call without one.
+        action: [form.get("action"), form.get("handler")].filter(Boolean).join(":"),
       }),
   });
 

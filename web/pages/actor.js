@@ -70,8 +70,12 @@ const inspectionOf = (actor, inspected, state, refresh) => [
 export function actorPage([app = "", type = "", ...rest], { refresh }) {
   const actor = { app, type, key: rest.join("/") };
   const title = `${type}/${actor.key}`;
-  /** @param {"r" | "w"} action */
-  const may = (action) => session.may(action, { namespace: ACTORS, group: app, name: title });
+  /**
+   * @param {"r" | "w"} broad
+   * @param {string} [action] a narrow one that also suffices
+   */
+  const may = (broad, action) =>
+    session.may(broad, { namespace: ACTORS, group: app, name: title, action });
   const calls = h("section");
   const events = h("section");
   /** @type {ReturnType<typeof feedOf> | undefined} */
@@ -89,7 +93,9 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
     if (isClosed || calls.hasChildNodes()) return;
     const described = types.get(type);
     times = described?.times ?? [];
-    const handlers = (described?.handlers ?? []).filter(({ isQuery }) => may(isQuery ? "r" : "w"));
+    const handlers = (described?.handlers ?? []).filter(({ isQuery, name }) =>
+      may(isQuery ? "r" : "w", `call:${name}`),
+    );
     calls.append(
       h("h2", {}, t("actor.call")),
       handlers.length > 0
@@ -100,7 +106,7 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
       const href = linkTo("run", [app, type, actor.key]);
       calls.append(h("p", {}, h("a", { href }, t("actor.asRun"))));
     }
-    if (!described?.hasEvents || !may("r")) return;
+    if (!described?.hasEvents || !may("r", "watch")) return;
     feed = feedOf({
       poll: (cursor, signal) => actors.events(actor, cursor, signal),
       from: START_OF_HISTORY,

@@ -68,7 +68,7 @@ export function configurationsPage(_, context) {
   const filters = filtersOf(context);
   const mayCreate =
     session.isAdministrator ||
-    session.who?.permissions.some((permission) => permission.action.includes("w"));
+    session.who?.permissions.some((permission) => ["w", "rw"].includes(permission.action));
   /** @param {any} c */
   const row = (c) => ({
     cells: [

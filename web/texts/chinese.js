@@ -269,6 +269,7 @@ export const chinese = {
   "permission.name": "名称",
   "permission.hint": "* 代表任意字符。名称为 naming/服务名 或 config/DATAID。",
   "permission.action": "权限",
+  "permission.handler": "处理函数（用于 call）",
   "permission.r": "读",
   "permission.w": "写",
   "permission.rw": "读写",

@@ -268,6 +268,7 @@ export const english = {
   "permission.name": "Name",
   "permission.hint": "* matches any characters. A name is naming/SERVICE or config/DATAID.",
   "permission.action": "Access",
+  "permission.handler": "Handler, for call",
   "permission.r": "read",
   "permission.w": "write",
   "permission.rw": "read and write",

@@ -7,6 +7,8 @@
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
+#include "http/wire/text_forms.hpp"
+#include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -22,7 +24,7 @@ struct account_arguments {
   std::string user;
   std::string role;
   std::string resource;
-  std::string action;
+  std::vector<std::string> actions;
   std::string token_name;
 };
 
@@ -210,8 +212,21 @@ outcome role_revoke(session& s, const account_arguments& arguments) {
           : arguments.user + " no longer has the role " + arguments.role);
 }
 
-parameters permission_of(const account_arguments& arguments) {
-  return {{"role", arguments.role}, {"resource", arguments.resource}, {"action", arguments.action}};
+/// Each action is a permission of its own.
+outcome change_permissions(session& s, const account_arguments& arguments, bool grants) {
+  std::string named;
+  for (const auto& action : arguments.actions) {
+    const parameters one{
+        {"role", arguments.role}, {"resource", arguments.resource}, {"action", action}};
+    const auto done =
+        send_to_nacos(s, grants ? form("POST", permissions_path, one)
+                                : http_request{"DELETE", permissions_path + query_of(one), {}, {}});
+    if (!done) return raft::unexpected<failure>(done.error());
+    named.append(named.empty() ? "" : ", ").append(action);
+  }
+  const auto text = (grants ? "granted " : "revoked ") + named + " on " + arguments.resource +
+                    (grants ? " to " : " from ") + arguments.role;
+  return report(s, {{"done", text}}, text);
 }
 
 outcome permission_list(session& s, const account_arguments&) {
@@ -220,15 +235,23 @@ outcome permission_list(session& s, const account_arguments&) {
 }
 
 outcome permission_grant(session& s, const account_arguments& arguments) {
-  return done_or_failed(
-      s, form("POST", permissions_path, permission_of(arguments)),
-      "granted " + arguments.action + " on " + arguments.resource + " to " + arguments.role);
+  return change_permissions(s, arguments, true);
 }
 
 outcome permission_revoke(session& s, const account_arguments& arguments) {
-  return done_or_failed(
-      s, {"DELETE", permissions_path + query_of(permission_of(arguments)), {}, {}},
-      "revoked " + arguments.action + " on " + arguments.resource + " from " + arguments.role);
+  return change_permissions(s, arguments, false);
+}
+
+/// Returns what is wrong with it. r, w and rw may have any case.
+std::string normalize_action(std::string& action) {
+  namespace auth = processors::auth;
+  if (auth::is_narrow_action(action)) return {};
+  for (const auto* broad : {"r", "w", "rw"}) {
+    if (!http::equal_ignoring_case(action, broad)) continue;
+    action = broad;
+    return {};
+  }
+  return action + " is not " + std::string(auth::actor_actions_text);
 }
 
 void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
@@ -237,9 +260,10 @@ void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
                  "@actor:APP:TYPE/KEY, @worker:APP, namespace:group:naming/SERVICE or\n"
                  "namespace:group:config/DATA-ID; * is a wildcard")
       ->required();
-  app.add_option("action", arguments.action, "r, w or rw")
+  app.add_option("action", arguments.actions,
+                 "r, w or rw; for actors also call:HANDLER, watch, list or states")
       ->required()
-      ->transform(CLI::IsMember({"r", "w", "rw"}, CLI::ignore_case));
+      ->transform(CLI::Validator(normalize_action, ""));
 }
 
 }  // namespace
