@@ -46,7 +46,7 @@ void admit(const guard& door, const std::vector<extension>& extensions,
       return call->respond(std::move(*closed));
     }
   }
-  if (!door.is_enabled()) return pass();
+  if (!door.checks(r)) return pass();
   for (const auto& e : extensions) {
     if (const auto need = e.need_of ? e.need_of(r) : std::nullopt) {
       return door.admit(call, *need, std::move(pass));

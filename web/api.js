@@ -484,6 +484,7 @@ export const apps = {
     const types = new Map();
     for (const [path, { get, post }] of Object.entries(paths)) {
       const [type, , name] = path.split("/").slice(4); // after /actors/v1/{app}
+      if (post && !name) continue; // It issues tokens.
       const isWorkflow = "x-troupe-workflow" in (get ?? post);
       const described = types.get(type) ?? {
         handlers: [],

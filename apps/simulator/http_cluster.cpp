@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "apps/simulator/time_skipper.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/never_blocks.hpp"
 #include "http/access/guard.hpp"
@@ -18,12 +19,18 @@
 namespace troupe::simulated {
 namespace {
 
-/// Admits everyone. Requests that wait refer to it, so it outlives all nodes.
+/// The cluster whose time the guard has. There is one at a time.
+const node_world*& guarded_world() {
+  static const node_world* world = nullptr;
+  return world;
+}
+
+/// Checks only end users. Requests that wait refer to it, so it outlives all nodes.
 const http::guard& open_guard() {
-  static const http::guard door(
-      std::make_shared<http::authenticator>(http::auth_settings{},
-                                            std::make_shared<http::account_table>(), nullptr),
-      std::function<std::uint64_t()>([] { return 0; }));
+  static const http::guard door(std::make_shared<http::authenticator>(
+                                    http::auth_settings{}, std::make_shared<http::account_table>(),
+                                    [] { return wall_ms(*guarded_world()); }),
+                                std::function<std::uint64_t()>([] { return 0; }));
   return door;
 }
 
@@ -53,7 +60,14 @@ struct http_cluster::node_routes {
     const auto registrar = [&on](const std::string& name, auto shards, auto instance, auto done) {
       groups::register_worker_app(on, {name, shards, instance}, std::move(done));
     };
-    http::actors_extension(apps).add_routes(router, open_guard());
+    const auto actors = http::actors_extension(apps);
+    actors.add_routes(router, open_guard());
+    router.set_gate(
+        [need_of = actors.need_of](const http::exchange_ptr& call, std::function<void()> pass) {
+          const auto& r = call->request();
+          if (!open_guard().checks(r)) return pass();
+          open_guard().admit(call, need_of(r).value_or(http::access_need{}), std::move(pass));
+        });
     http::workers_extension(apps, registrar, nullptr).add_routes(router, open_guard());
   }
 
@@ -150,6 +164,7 @@ class http_cluster::connected_exchange final
 
 http_cluster::http_cluster(std::uint64_t seed, std::uint32_t nodes, duration time, bool is_verbose)
     : node_world(seed, node_options{}.election_timeout, is_verbose) {
+  guarded_world() = this;
   clock_spread = {};
   set_wall(time);
   for (std::uint64_t id = 1; id <= nodes; ++id) members_.emplace(id);

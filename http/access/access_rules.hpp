@@ -30,6 +30,7 @@ struct access_need {
   access_class what = access_class::administrator;
   access_mode how = access_mode::read;
   resource_reader touched = nullptr;  ///< for access_class::permitted
+  bool admits_end_users = false;
 };
 
 struct access_rule {

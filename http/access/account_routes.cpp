@@ -58,6 +58,12 @@ std::optional<response> check_name(std::string_view param, std::string_view text
                             std::to_string(bytes_max) + " bytes");
 }
 
+/// A handler would take such an account for an end user.
+std::optional<response> check_new_user(std::string_view user) {
+  if (!user.starts_with(end_user_prefix)) return std::nullopt;
+  return caused_by(400, "username: must not start with user:, which marks end users");
+}
+
 std::optional<response> check_password(std::string_view param, std::string_view password) {
   const bool fits = !password.empty() && password.size() <= password_bytes_max &&
                     password.find('\0') == std::string_view::npos;
@@ -276,6 +282,7 @@ void account_api::add_user(const exchange_ptr& call, const naming_parameters& p)
   if (accounts_->find(user)) {
     return call->respond(caused_by(400, "user '" + user + "' already exist!"));
   }
+  if (auto bad = check_new_user(user)) return call->respond(*bad);
   propose_user(call, auth::verb_user_add, user, password, rest_result_ok("create user ok!"));
 }
 
@@ -319,6 +326,7 @@ void account_api::import_user(const exchange_ptr& call, const naming_parameters&
   if (!auth::is_bcrypt(hash) || !parse_number(hash.substr(4, 2), 4, 14)) {
     return call->respond(caused_by(400, "hash: must be a bcrypt hash with a cost from 4 to 14"));
   }
+  if (auto bad = check_new_user(user); bad && !accounts_->find(user)) return call->respond(*bad);
   const auto verb = p.find("role") == auth::admin_role ? auth::verb_user_admin
                     : accounts_->find(user)            ? auth::verb_user_update
                                                        : auth::verb_user_add;

@@ -25,7 +25,8 @@ raft::unexpected<denial> deny_by_accounts(std::string text) {
   return raft::unexpected(denial{403, std::move(text), true});
 }
 
-bool needs_confirmation(const authenticator::user_or_denial& who) {
+template <class Sender>
+bool needs_confirmation(const raft::expected<Sender, denial>& who) {
   return !who && who.error().status == 403 && who.error().depends_on_accounts;
 }
 
@@ -78,6 +79,11 @@ std::pair<std::string, std::string> password_in(const request& r, const paramete
   return {pair.substr(0, colon), pair.substr(colon + 1)};
 }
 
+form_ptr credentials_in_head(request r) {
+  r.body = {};
+  return credentials_in(r);
+}
+
 }  // namespace
 
 form_ptr credentials_in(const request& r) {
@@ -94,6 +100,23 @@ std::string service_token_in(const request& r, const form_ptr& form) {
     }
   }
   return {};
+}
+
+std::string end_user_token_in(const request& r) {
+  const auto may_have = [](std::optional<std::string_view> text) {
+    return text && text->find(end_user_token_prefix) != std::string_view::npos;
+  };
+  if (!may_have(r.header("Authorization")) && !may_have(r.header("accessToken")) &&
+      !may_have(r.query)) {
+    return {};
+  }
+  const auto form = credentials_in_head(r);
+  auto token = token_in(r, form ? *form : parameters());
+  return token.starts_with(end_user_token_prefix) ? token : std::string();
+}
+
+denial not_for_end_users() {
+  return {403, "the token of an end user can only call, watch and list actors over HTTP"};
 }
 
 denial accounts_not_current() {
@@ -120,6 +143,7 @@ authenticator::authenticator(auth_settings settings, std::shared_ptr<const accou
                              std::function<std::uint64_t()> now_ms,
                              password_hasher::settings hashing)
     : settings_(std::move(settings)),
+      end_users_(settings_.enabled ? settings_.key : std::nullopt),
       accounts_(std::move(accounts)),
       now_ms_(now_ms ? std::move(now_ms) : system_now_ms),
       hasher_(hashing) {
@@ -152,6 +176,7 @@ authenticator::user_or_denial authenticator::by_token(const std::string& token) 
   if (!signer_ || token.size() > stranger_bytes_max) {
     return deny(std::string(text_of(token_fault::invalid)));
   }
+  if (token.starts_with(end_user_token_prefix)) return raft::unexpected(not_for_end_users());
   if (is_service_token(token)) {
     if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
     if (auto owner = accounts_->owner_of_token(hash_of_secret(token))) return *std::move(owner);
@@ -167,6 +192,47 @@ authenticator::user_or_denial authenticator::by_token(const std::string& token) 
     return deny_by_accounts(std::string(text_of(token_fault::expired)));
   }
   return claims->user;
+}
+
+void authenticator::by_end_user_token(const std::string& token,
+                                      const std::function<void(end_user_or_denial)>& done) const {
+  auto who = check_end_user_token(token);
+  if (!needs_confirmation(who)) return done(std::move(who));
+  when_current([this, token, done](bool is_current) {
+    done(is_current ? check_end_user_token(token) : raft::unexpected(accounts_not_current()));
+  });
+}
+
+authenticator::end_user_or_denial authenticator::check_end_user_token(
+    const std::string& token) const {
+  if ((settings_.enabled && !signer_) || token.size() > stranger_bytes_max) {
+    return deny(std::string(text_of(token_fault::invalid)));
+  }
+  const auto claims = end_users_.read(token, now_ms_());
+  if (!claims) return deny(std::string(text_of(claims.error())));
+  if (!settings_.enabled) return *claims;
+  if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
+  const auto& [issuer, service_token] = (*claims)->issuer;
+  const auto account = accounts_->find(issuer.user);
+  const bool lasts = service_token.empty()
+                         ? account && account->revision == issuer.revision &&
+                               account->fingerprint == issuer.fingerprint
+                         : accounts_->owner_of_token(service_token) == issuer.user;
+  if (!lasts) return deny_by_accounts("the credentials that issued this token have ended");
+  if (const auto caller = (*claims)->caller(); accounts_->find(caller)) {
+    return deny_by_accounts("an account has the name " + caller + "; delete it");
+  }
+  return *claims;
+}
+
+std::optional<token_issuer> authenticator::issuer_of(const request& r,
+                                                     const std::string& user) const {
+  const auto account = accounts_->find(user);
+  if (!account) return std::nullopt;
+  const auto form = credentials_in_head(r);
+  const auto token = token_in(r, form ? *form : parameters());
+  if (is_service_token(token)) return token_issuer{{user}, hash_of_secret(token)};
+  return token_issuer{{user, account->revision, account->fingerprint}};
 }
 
 void authenticator::by_password(const std::string& user, const std::string& password,

@@ -18,6 +18,7 @@
 #include "http/access/access_token.hpp"
 #include "http/access/account_barrier.hpp"
 #include "http/access/account_table.hpp"
+#include "http/access/end_user_token.hpp"
 #include "http/access/host_rule.hpp"
 #include "http/access/password_attempts.hpp"
 #include "http/access/password_hasher.hpp"
@@ -42,6 +43,9 @@ bool is_body_data(const request& r);
 /// The hash of the request's service token; empty if it has none. `form` may be null.
 std::string service_token_in(const request& r, const form_ptr& form);
 
+/// Empty unless the token in the request's headers or query is an end user's.
+std::string end_user_token_in(const request& r);
+
 struct auth_settings {
   bool enabled = false;
   std::chrono::seconds token_lifetime{18'000};
@@ -64,6 +68,8 @@ struct denial {
 
 /// The 503 of a node that cannot tell whether its accounts are current.
 denial accounts_not_current();
+/// The 403 for an end user's token anywhere else than at actors.
+denial not_for_end_users();
 
 /// Any thread.
 class authenticator {
@@ -71,6 +77,7 @@ class authenticator {
   using user_or_denial = raft::expected<std::string, denial>;
   /// Called once: at once, or on another thread.
   using completion = std::function<void(user_or_denial)>;
+  using end_user_or_denial = raft::expected<end_user_signer::claims_ptr, denial>;
 
   /// `now_ms`: since the epoch, for the lifetime of tokens; the system clock when empty.
   authenticator(auth_settings settings, std::shared_ptr<const account_table> accounts,
@@ -88,6 +95,15 @@ class authenticator {
   [[nodiscard]] const auth_settings& settings() const { return settings_; }
   [[nodiscard]] const account_table& accounts() const { return *accounts_; }
   [[nodiscard]] password_hasher& hasher() { return hasher_; }
+  [[nodiscard]] const end_user_signer& end_users() const { return end_users_; }
+  [[nodiscard]] std::uint64_t now_ms() const { return now_ms_(); }
+
+  /// The only function that accepts such a token, also while authentication is off.
+  void by_end_user_token(const std::string& token,
+                         const std::function<void(end_user_or_denial)>& done) const;
+  /// For a request that was recognised as `user`. Nullopt if there is no such account.
+  [[nodiscard]] std::optional<token_issuer> issuer_of(const request& r,
+                                                      const std::string& user) const;
 
   /// By whatever the request carries; `form` holds what its query and, if it has one, its form say.
   void recognise(const request& r, const parameters& form, const completion& done);
@@ -108,6 +124,7 @@ class authenticator {
   using asked = std::tuple<std::string, std::string, std::string>;
 
   [[nodiscard]] std::uint64_t now_s() const { return now_ms_() / 1'000; }
+  [[nodiscard]] end_user_or_denial check_end_user_token(const std::string& token) const;
   void check_password(const std::string& user, const std::string& password, completion done,
                       std::string_view address);
   void compare(const asked& what, bool is_known, const std::string& address);
@@ -115,6 +132,7 @@ class authenticator {
 
   auth_settings settings_;
   std::optional<token_signer> signer_;
+  end_user_signer end_users_;
   std::shared_ptr<const account_table> accounts_;
   std::shared_ptr<account_barrier> barrier_;
   std::function<std::uint64_t()> now_ms_;

@@ -8,6 +8,7 @@
 #include "http/dialect/nacos_result.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
+#include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::http {
 
@@ -136,8 +137,13 @@ void guard::permit(const exchange_ptr& call, access_mode how,
 void guard::admit(const exchange_ptr& call, const access_need& need,
                   std::function<void()> pass) const {
   const auto& r = call->request();
-  if (!who_->settings().enabled) return pass();
   if (who_->is_server(r)) return pass();
+  if (need.what != access_class::open) {
+    if (const auto token = end_user_token_in(r); !token.empty()) {
+      return admit_end_user({call, need, std::make_shared<parameters>(), std::move(pass)}, token);
+    }
+  }
+  if (!who_->settings().enabled) return pass();
   const bool is_small = lets_strangers_send(r.path.size() + r.query.size() + r.body.size());
   if (need.what == access_class::open) {
     if (is_small) return pass();
@@ -162,8 +168,34 @@ void guard::admit(const exchange_ptr& call, const access_need& need,
   });
 }
 
+void guard::admit_end_user(const asked& a, const std::string& token) const {
+  if (!a.need.admits_end_users) {
+    return a.call->respond(refusal_(a.call->request(), not_for_end_users()));
+  }
+  who_->by_end_user_token(token, [this, a](const auto& who) {
+    a.call->post([this, a, who] {
+      if (!who) return a.call->respond(refusal_(a.call->request(), who.error()));
+      a.call->set_end_user(*who);
+      judge(a, (*who)->caller());
+    });
+  });
+}
+
+bool guard::may_as_end_user(const end_user_claims& claims, const asked& a) const {
+  if (!a.need.admits_end_users) return false;
+  if (a.need.what != access_class::permitted) return a.need.what == access_class::signed_in;
+  return std::ranges::all_of(a.need.touched(a.call->request(), a.form), [&](resource each) {
+    if (!claims.permits(each, a.need.how)) return false;
+    if (!is_enabled()) return true;
+    const auto& issuer = claims.issuer.account.user;
+    if (!who_->accounts().permits(issuer, each, a.need.how)) return false;
+    each.action = processors::auth::action_issue;
+    return who_->accounts().permits(issuer, each, access_mode::narrow);
+  });
+}
+
 bool guard::confirm(const exchange_ptr& call, const access_need& need) const {
-  if (!who_->settings().enabled || who_->is_server(call->request())) return true;
+  if (!call->end_user() && (!is_enabled() || who_->is_server(call->request()))) return true;
   const auto is_permitted = [this, call, need] {
     return may(call->user(), {call, need, nullptr, {}});
   };
@@ -201,14 +233,15 @@ void guard::judge(const asked& a, const std::string& user) const {
 }
 
 bool guard::may(const std::string& user, const asked& a) const {
+  if (const auto& claims = a.call->end_user()) return may_as_end_user(*claims, a);
   const auto& accounts = who_->accounts();
-  const auto& [what, how, touched] = a.need;
+  const auto what = a.need.what;
   if (what == access_class::signed_in || accounts.is_administrator(user)) return true;
   if (what == access_class::own_account) {
     return naming_parameters(a.form).find("username") == user;
   }
   if (what == access_class::administrator) return false;
-  return permits_all(user, touched(a.call->request(), a.form), how);
+  return permits_all(user, a.need.touched(a.call->request(), a.form), a.need.how);
 }
 
 bool guard::permits_all(const std::string& user, const std::vector<resource>& touched,

@@ -36,6 +36,11 @@ class guard {
   /// The response to a request that a foreign web page has sent, directly or by DNS rebinding.
   [[nodiscard]] std::optional<response> reject_foreign_page(const request& r) const;
   [[nodiscard]] bool is_enabled() const { return who_->settings().enabled; }
+  /// False if admit() lets it pass in any case. An end user is checked even without authentication.
+  [[nodiscard]] bool checks(const request& r) const {
+    return is_enabled() || !end_user_token_in(r).empty();
+  }
+  [[nodiscard]] const authenticator& who() const { return *who_; }
 
   /// Whether so many bytes may be parsed before their sender is known.
   [[nodiscard]] bool lets_strangers_send(std::size_t bytes) const {
@@ -48,6 +53,8 @@ class guard {
 
  private:
   struct asked;
+  void admit_end_user(const asked& a, const std::string& token) const;
+  [[nodiscard]] bool may_as_end_user(const end_user_claims& claims, const asked& a) const;
   void judge(const asked& a, const std::string& user) const;
   [[nodiscard]] bool may(const std::string& user, const asked& a) const;
   [[nodiscard]] bool permits_all(const std::string& user, const std::vector<resource>& touched,

@@ -86,19 +86,23 @@ std::optional<actor_path> parse_actor_path(const request& r) {
   return path;
 }
 
+access_need need_of_any_caller(access_mode how) {
+  return {access_class::signed_in, how, nullptr, true};
+}
+
 access_need need_of_call(bool is_query) {
   return {access_class::permitted, is_query ? access_mode::read : access_mode::write,
-          addressed_actor};
+          addressed_actor, true};
 }
 
 access_need actor_need_of(const request& r, const actor_path& path,
                           const durable::hosted_app* app) {
   const auto how = mode_of(r.method);
-  if (path.is_openapi()) return {access_class::signed_in, how};
+  if (path.is_openapi() || path.is_of_tokens()) return {access_class::signed_in, how};
   if (path.segments == 2) {
     // A state may have fields that its queries withhold, so r shows only those of indexed types.
     const bool is_hidden = asks_for_states(r) && (app == nullptr || !has_indexes(*app, path));
-    return {access_class::permitted, is_hidden ? access_mode::narrow : how, listed_actors};
+    return {access_class::permitted, is_hidden ? access_mode::narrow : how, listed_actors, true};
   }
   // An inspection also shows the messages of other actors.
   if (path.segments < 4) return {access_class::administrator, how};

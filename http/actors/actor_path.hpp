@@ -15,6 +15,8 @@ namespace troupe::http {
 
 inline constexpr std::string_view actors_root = "/actors/v1";
 inline constexpr std::string_view actors_prefix = "/actors/v1/";
+/// No type has this name.
+inline constexpr std::string_view end_user_tokens_segment = "end-user-tokens";
 
 /// /actors/v1/{app}/{type}[/{key}[/{name}]], with each segment percent-decoded.
 struct actor_path {
@@ -25,12 +27,17 @@ struct actor_path {
   bool has_unused_key = false;  ///< a parameter `key` without the segment `-`
 
   [[nodiscard]] bool is_openapi() const { return segments == 2 && actor.type == "openapi.json"; }
+  [[nodiscard]] bool is_of_tokens() const {
+    return segments == 2 && actor.type == end_user_tokens_segment;
+  }
 };
 
 /// Nullopt unless the path has two to four segments after the prefix, none empty or malformed. The
 /// parameter `key` replaces the key segment `-`, because URL parsers remove the keys `.` and `..`.
 std::optional<actor_path> parse_actor_path(const request& r);
 
+/// Admits any account or end user, for a request whose permission is confirmed later.
+access_need need_of_any_caller(access_mode how);
 access_need need_of_call(bool is_query);
 
 /// `app` is null if the node has no app of that name.

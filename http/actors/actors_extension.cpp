@@ -8,6 +8,7 @@
 #include "http/actors/app_document.hpp"
 #include "http/actors/app_metrics.hpp"
 #include "http/actors/call_batch.hpp"
+#include "http/actors/token_issuing.hpp"
 #include "http/wire/request_notes.hpp"
 
 namespace troupe::http {
@@ -41,6 +42,10 @@ void serve_actor_request(const guard& door, const exchange_ptr& call, const app_
   if (app->definition().has_workers && !door.confirm(call, actor_need_of(r, path, app.get()))) {
     return;
   }
+  if (path.is_of_tokens()) {
+    if (r.method == "POST") return issue_end_user_token(call, app, door);
+    return call->respond(wrong_actor_method(r, "POST"));
+  }
   if (r.method == "POST") return call->respond(wrong_actor_method(r, "GET, HEAD"));
   if (path.is_openapi()) return serve_openapi_document(call, app);
   if (path.segments == 2) return list_actors(call, app, path);
@@ -53,7 +58,7 @@ access_need first_need_of(const app_source& apps, const request& r, const actor_
   const auto app = apps.find(path.app);
   // Which permission a request needs depends on the schema, and a node may have to fetch that of
   // a worker app. So it first admits any user, and confirms the permission later.
-  if (app && app->definition().has_workers) return {access_class::signed_in, mode_of(r.method)};
+  if (app && app->definition().has_workers) return need_of_any_caller(mode_of(r.method));
   return actor_need_of(r, path, app.get());
 }
 
@@ -66,7 +71,13 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   }
   const auto app = apps.find(path->app);
   if (!app) return respond_without_app(apps, call, path->app);
-  if (r.method == "POST") {
+  if (path->is_of_tokens() && !apps.has_level_4()) {
+    return call->respond(answer_of({error_code::refused,
+                                    "tokens for end users need feature level 4. Upgrade every "
+                                    "node, then run troupectl finish-upgrade",
+                                    {}}));
+  }
+  if (r.method == "POST" && !path->is_of_tokens()) {
     auto* const counted = dynamic_cast<counts_twice*>(call.get());
     if (counted != nullptr) counted->also_count_in(apps.tallies->of(app));
   }
@@ -83,7 +94,8 @@ void route_batched_call(const app_source& apps, const guard& door, const exchang
   const auto& r = call->request();
   const auto path = parse_actor_path(r);
   if (!path || path->segments != 4) return call->respond(no_actor_route(r));
-  if (door.is_enabled() && !door.confirm(call, first_need_of(apps, r, *path))) return;
+  const bool is_checked = door.is_enabled() || call->end_user();
+  if (is_checked && !door.confirm(call, first_need_of(apps, r, *path))) return;
   route_actor_request(apps, door, call, path);
 }
 
@@ -106,7 +118,7 @@ extension actors_extension(const app_source& apps) {
     }
     const auto source = std::make_shared<const app_source>(apps);
     routes.add("POST", std::string(actors_root), [source, &door](const auto& whole, const auto&) {
-      serve_batch(whole, source->offers_lanes(), [source, &door](const exchange_ptr& call) {
+      serve_batch(whole, source->has_level_4(), [source, &door](const exchange_ptr& call) {
         route_batched_call(*source, door, call);
       });
     });
@@ -118,6 +130,7 @@ extension actors_extension(const app_source& apps) {
     add_app_routes(routes, apps);
   };
   added.need_of = [apps](const request& r) -> std::optional<access_need> {
+    if (r.path == actors_root && r.method == "POST") return need_of_any_caller(access_mode::write);
     if (r.path == actors_root) return access_need{access_class::signed_in, mode_of(r.method)};
     const auto path = parse_actor_path(r);
     if (!path) return std::nullopt;

@@ -22,8 +22,8 @@ struct app_source {
   using check = std::function<void(const std::string& name, std::function<void(error)> done)>;
   check explain_missing;  ///< why `find` has returned null
   check check_start;      ///< why the app must not be started now, or code ok
-  /// False while the cluster may have a node without batches, where a retry in a lane would fail.
-  std::function<bool()> offers_lanes = [] { return true; };
+  /// False while the cluster may have a node that would reject a lane or an end user's token.
+  std::function<bool()> has_level_4 = [] { return true; };
   std::shared_ptr<app_tallies> tallies = std::make_shared<app_tallies>();
 };
 

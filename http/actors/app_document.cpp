@@ -7,6 +7,7 @@
 
 #include "durable/encoding/openapi.hpp"
 #include "durable/host/worker_host.hpp"
+#include "http/actors/token_issuing.hpp"
 
 namespace troupe::http {
 
@@ -47,7 +48,8 @@ void serve_openapi_document(const exchange_ptr& call, const app_ptr& app) {
       if (const auto parsed = durable::parse_registration(active->app, registration)) {
         described.json_schemas = parsed->json_schemas;
       }
-      call->respond(json_text_response(durable::openapi_document(*active, described)));
+      call->respond(json_text_response(
+          with_token_operation(durable::openapi_document(*active, described), active->app)));
     });
   };
   const auto workers = app->workers();

@@ -230,6 +230,7 @@ class line_exchange final : public batched_call,
       request_.headers.push_back(header);
     }
     set_user(batch_->whole().user());
+    set_end_user(batch_->whole().end_user());
     may_use_lane = batch_->offers_lanes();
   }
 

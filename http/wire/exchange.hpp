@@ -18,6 +18,7 @@ class write_trace;
 
 namespace troupe::http {
 
+struct end_user_claims;
 struct route_tally;
 
 /// Views into the exchange that holds the request.
@@ -98,9 +99,15 @@ class exchange {
   [[nodiscard]] const std::string& user() const { return user_; }
   /// Before the handler runs.
   void set_user(std::string name) { user_ = std::move(name); }
+  /// Null unless the request has the token of an end user, whose caller is then user().
+  [[nodiscard]] const std::shared_ptr<const end_user_claims>& end_user() const { return end_user_; }
+  void set_end_user(std::shared_ptr<const end_user_claims> claims) {
+    end_user_ = std::move(claims);
+  }
 
  private:
   std::string user_;
+  std::shared_ptr<const end_user_claims> end_user_;
   /// Ends with its last reader: a request that waits long does not hold its parameters twice.
   mutable std::weak_ptr<const parameters> form_;
 };

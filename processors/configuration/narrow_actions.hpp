@@ -18,9 +18,12 @@ constexpr std::string_view action_call_prefix = "call:";
 constexpr std::string_view action_watch = "watch";
 constexpr std::string_view action_list = "list";
 constexpr std::string_view action_states = "states";
+/// To issue tokens for end users, and so to call as any of them.
+constexpr std::string_view action_issue = "issue";
 
 /// For messages.
-constexpr std::string_view actor_actions_text = "r, w, rw, call:HANDLER, watch, list or states";
+constexpr std::string_view actor_actions_text =
+    "r, w, rw, call:HANDLER, watch, list, states or issue";
 
 constexpr bool is_broad_action(std::string_view action) {
   return action == "r" || action == "w" || action == "rw";
@@ -29,7 +32,8 @@ constexpr bool is_broad_action(std::string_view action) {
 constexpr bool is_narrow_action(std::string_view action) {
   constexpr std::size_t action_bytes_max = 128;
   if (!action.starts_with(action_call_prefix)) {
-    return action == action_watch || action == action_list || action == action_states;
+    return action == action_watch || action == action_list || action == action_states ||
+           action == action_issue;
   }
   const auto is_name_part = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||

@@ -105,7 +105,7 @@ def build_java(jars, folder, _calls):
 def calls_for(app, document):
     routes = {operation["operationId"]: {"path": path, "method": method}
               for path, methods in document["paths"].items()
-              for method, operation in methods.items()}
+              for method, operation in methods.items() if not path.endswith("/end-user-tokens")}
     calls = echo_apps.CALLS[app]
     assert {call.operation for call in calls} == set(routes), sorted(routes)
     return [{**call._asdict(), **routes[call.operation], "key": echo_apps.KEY,

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.server
+import json
 import re
 import threading
 import unittest
@@ -76,16 +77,20 @@ class FrontEndTest(unittest.TestCase):
             "return fetch(...arguments).then(async r => [r.status, await r.text()], () => null)",
             self.url + target, {"method": method, "headers": headers, **options})
 
-    def test_the_code_of_the_manual_signs_in_calls_and_watches(self):
+    def test_the_code_of_the_manual_calls_and_watches_as_an_end_user(self):
         page = (ROOT / "docs/how-to/web-front-end.md").read_text(encoding="utf-8")
         code = "".join(re.findall(r"(?s)```js\n(.*?)```", page))
         for old, new in (("https://api.example.com", self.url), ("shop/order/o-1", BOX[11:]),
                          ("/place", "/record"), ('item: "nut", count: 2', 'text: "nut"')):
             self.assertIn(old, code)
             code = code.replace(old, new)
+        permission = {"type": "box", "keys": ["ann"], "actions": ["call:record", "watch"]}
+        _, issued = self.fetch("POST", "/actors/v1/sample/end-user-tokens",
+                               body=json.dumps({"subject": "ann", "permissions": [permission]}))
         shown = self.browser.run(
-            "const username = 'ann', password = 'secret';"
-            "return new Promise((show, fail) => (async () => {" + code + "})().catch(fail))")
+            "const [accessToken] = arguments;"
+            "return new Promise((show, fail) => (async () => {" + code + "})().catch(fail))",
+            json.loads(issued)["token"])
         self.assertEqual((shown["text"], shown["highest"]), ("nut", HIGHEST))
 
     def test_a_stream_with_a_bearer_token_resumes_after_the_last_event_id(self):

@@ -94,6 +94,15 @@ class PermissionsCase(unittest.TestCase):
                             f"role={role}&resource=@actor:{resource}&action={action}")
         self.assertEqual(changed.status, 200, changed.body)
 
+    def issue(self, issuer, app, *actions, subject="ann", status=200, **members):
+        """The token, or else the error's message. By default it is for the keys with prefix a."""
+        lifetime = {"lifetime_ms": members.pop("lifetime_ms")} if "lifetime_ms" in members else {}
+        permission = {"type": TYPES[app], "actions": actions, **(members or {"prefix": "a"})}
+        issued = self.send(issuer, "POST", f"/actors/v1/{app}/end-user-tokens",
+                           {"subject": subject, "permissions": [permission], **lifetime})
+        self.assertEqual(issued.status, status, (actions, issued.body))
+        return issued.json()["token" if status == 200 else "message"]
+
     def in_batch(self, token, line):
         return json.loads(self.send(token, "POST", "/actors/v1", line).body.splitlines()[0])
 
@@ -136,12 +145,99 @@ class PermissionsTest(PermissionsCase):
                                        f"resource=@actor:shop:*&action={action}").status, 400)
 
 
+class EndUsersTest(PermissionsCase):
+    def add_backend(self, name, *actions):
+        tokens = self.add_user(name)
+        self.ctl("permission", "grant", name, "@actor:*:*/a*", *actions)
+        return tokens
+
+    def test_a_token_permits_only_its_routes_although_an_administrator_issued_it(self):
+        for app in TYPES:
+            for action, routes in permitted_by(app).items():
+                self.assertEqual(self.usable(self.issue(self.admin, app, action), app), routes,
+                                 (app, action))
+        token = self.issue(self.admin, "shop", "rw", prefix="", subject="nacos")
+        self.assertEqual(self.usable(token, "idle"), set())
+        for route in ("GET /actors/v1", f"GET {SHOP}/openapi.json", f"GET {IDLE}/openapi.json",
+                      f"POST {SHOP}/end-user-tokens", f"POST {IDLE}/end-user-tokens",
+                      "PUT /workers/v1/idle", "POST /workers/v1/idle/turns", "GET /admin/v1/apps",
+                      "POST /admin/v1/apps/shop/resume", "GET /admin/v1/me", "GET /kv/v1"):
+            self.assertEqual(self.send(token, *route.split()).status, 403, route)
+        self.assertEqual(self.send("", "GET", f"{SHOP}/order?accessToken={token}").status, 200)
+
+    def test_keys_and_prefixes_have_no_wildcards(self):
+        for place in ({"keys": ["a*", "*", "a"]}, {"prefix": "a*"}, {"keys": []}):
+            self.assertEqual(self.usable(self.issue(self.admin, "shop", "rw", **place), "shop"),
+                             set(), place)
+        self.assertEqual(self.usable(self.issue(self.admin, "shop", "r", keys=["a1"]), "shop"),
+                         {"query", "watch"})
+
+    def test_a_token_cannot_ask_for_more_than_its_issuer_has(self):
+        issuer, _ = self.add_backend("reader", "r")
+        self.assertIn("issue on @actor:shop:order/a*", self.issue(issuer, "shop", "r", status=403))
+        self.ctl("permission", "grant", "reader", "@actor:*:*", "issue", "call:pla*")
+        for action in ("r", "call:show", "watch", "list", "call:place", "call:plan*"):
+            self.issue(issuer, "shop", action)
+        self.issue(issuer, "idle", "states")
+        for action in ("w", "rw", "call:pay", "call:*", "call:later", "states"):
+            self.assertIn(action, self.issue(issuer, "shop", "watch", action, status=403))
+        for place in ({"prefix": ""}, {"keys": ["a1", "b1"]}):
+            self.issue(issuer, "shop", "watch", status=403, **place)
+        by_node = self.send("", "POST", f"{SHOP}/end-user-tokens", {
+            "subject": "a", "permissions": [{"type": "order", "prefix": "", "actions": ["r"]}]},
+            **{"Troupe-Server": "secret"})
+        self.assertEqual(by_node.status, 403)
+
+    def test_a_malformed_request_gets_no_token(self):
+        for action, members in (("issue", {}), ("call", {}), ("list", {"keys": ["a"]}),
+                                ("r", {"key": "a"}), ("r", {"keys": "a"}), ("r", {"type": "a"}),
+                                ("r", {"keys": [], "prefix": ""}), ("r", {"subject": ""}),
+                                ("r", {"type": "*", "prefix": ""}), ("r", {"subject": "a\n"}),
+                                ("r", {"lifetime_ms": 0}), ("r", {"lifetime_ms": 86_400_001})):
+            self.issue(self.admin, "shop", action, status=400, **members)
+        self.issue(self.admin, "shop", "r", keys=["k" * 100] * 40, status=413)
+        self.assertIn("end users", self.ctl("user", "add", "user:a", stdin=b"a\n", fails=True))
+
+    def test_a_token_ends_with_the_permissions_and_the_credential_of_its_issuer(self):
+        issuers = self.add_backend("backend", "rw", "issue")
+        tokens = [self.issue(issuer, "shop", "call:show") for issuer in issuers]
+
+        def statuses():
+            return [self.send(token, *ROUTES["shop"]["query"][:3]).status for token in tokens]
+
+        for action in ("rw", "issue"):
+            self.assertEqual(statuses(), [200, 200])
+            self.permit("DELETE", "backend", "*:*/a*", action)
+            self.assertEqual(statuses(), [403, 403])
+            self.permit("POST", "backend", "*:*/a*", action)
+        self.ctl("user", "password", "backend", stdin=b"another\n")
+        self.assertEqual(statuses(), [403, 200])
+        tokens[0] = self.issue(self.ctl("login", "backend", stdin=b"another\n"), "shop", "r")
+        self.ctl("token", "revoke", "backend", "one")
+        self.assertEqual(statuses(), [200, 403])
+        self.ctl("user", "delete", "backend")
+        self.add_backend("backend", "rw", "issue")
+        self.assertEqual(statuses(), [403, 403])
+
+    def test_idempotency_keys_and_lanes_belong_to_the_subject(self):
+        def token(subject):
+            return self.ctl("token", "issue", "shop", subject, "call:restock=stock/nut",
+                            "call:show,list=stock/n*", "--seconds", "3600")
+
+        restock = {"path": f"{SHOP}/stock/nut/restock", "message": {"count": 1}}
+        for sender in (self.admin, token("nacos"), token("nacos"), token("bob")):
+            for once in ({"idempotency_key": "k"}, {"lane": "l", "sequence": 1, "positions": [1]}):
+                self.assertEqual(self.in_batch(sender, restock | once)["status"], 200)
+        self.assertEqual(self.send(token("bob"), "POST", f"{SHOP}/stock/nut/show").json(), 6)
+
+
 class BelowLevel4Test(PermissionsCase):
     FLAGS = [*AUTH, "--level-max", "3"]
 
-    def test_nothing_is_granted_that_older_nodes_would_reject(self):
+    def test_nothing_is_granted_or_issued_that_older_nodes_would_reject(self):
         self.assertIn("feature level 4",
                       self.ctl("permission", "grant", "a", "@actor:*:*", "watch", fails=True))
+        self.assertIn("feature level 4", self.issue(self.admin, "shop", "r", status=422))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ const ADMINISTRATOR = "ROLE_ADMIN";
 
 /** @type {Record<string, import("../language.js").TextKey>} */
 const ACTIONS = { r: "permission.r", w: "permission.w", rw: "permission.rw" };
-const NARROW_ACTIONS = ["call", "watch", "list", "states"];
+const NARROW_ACTIONS = ["call", "watch", "list", "states", "issue"];
 /** @param {string} action */
 export const actionText = (action) => (action in ACTIONS ? t(ACTIONS[action]) : action);
 

@@ -156,6 +156,65 @@ outcome token_create(session& s, const account_arguments& arguments) {
   return report(s, *made, cell(made->at("token")));
 }
 
+struct issue_arguments {
+  std::string app;
+  std::string subject;
+  std::vector<std::string> permissions;
+  std::optional<std::uint32_t> seconds;
+};
+
+/// From "ACTION,…=TYPE/KEY", where a final '*' makes the key a prefix. Null if it is malformed.
+json end_user_permission_in(const std::string& text) {
+  const auto equals = text.find('=');
+  const auto slash = text.find('/', equals);
+  if (slash == std::string::npos) return nullptr;
+  json one = {{"type", text.substr(equals + 1, slash - equals - 1)},
+              {"actions", CLI::detail::split(text.substr(0, equals), ',')}};
+  const auto key = text.substr(slash + 1);
+  if (key.ends_with('*')) {
+    one["prefix"] = key.substr(0, key.size() - 1);
+  } else {
+    one["keys"] = json::array({key});
+  }
+  return one;
+}
+
+outcome token_issue(session& s, const issue_arguments& arguments) {
+  json body = {{"subject", arguments.subject}};
+  for (const auto& text : arguments.permissions) {
+    body["permissions"].push_back(end_user_permission_in(text));
+  }
+  if (arguments.seconds) body["lifetime_ms"] = std::uint64_t{*arguments.seconds} * 1'000;
+  // Replacing bytes that are not UTF-8 could name another user.
+  std::string text;
+  try {
+    text = body.dump();
+  } catch (const json::type_error&) {
+    return raft::unexpected<failure>({exit_usage, "the subject and the keys must be UTF-8"});
+  }
+  const auto target = "/actors/v1/" + http::percent_encode(arguments.app) + "/end-user-tokens";
+  const auto made = send_for_json(s, {"POST", target, text, {}, true});
+  if (!made) return raft::unexpected<failure>(made.error());
+  return report(s, *made, cell(made->at("token")));
+}
+
+void add_issue_command(CLI::App& tokens, command& selected) {
+  const auto [issue, given] =
+      add_command(tokens, "issue", "print a short-lived token for an end user of an app", selected,
+                  token_issue);
+  issue->add_option("app", given->app, "name of the app")->required();
+  issue->add_option("subject", given->subject, "handlers get the caller user:SUBJECT")->required();
+  issue
+      ->add_option("permission", given->permissions,
+                   "ACTION,...=TYPE/KEY, such as call:show,watch=order/o-1; a final * makes the\n"
+                   "key a prefix")
+      ->required()
+      ->check([](const std::string& text) {
+        return end_user_permission_in(text).is_null() ? text + " is not ACTION,...=TYPE/KEY" : "";
+      });
+  issue->add_option("--seconds", given->seconds, "its lifetime (default: 900)");
+}
+
 outcome token_revoke(session& s, const account_arguments& arguments) {
   const auto revoked = send_for_json(s, {"DELETE", token_target(arguments), {}, {}});
   if (!revoked) return raft::unexpected<failure>(revoked.error());
@@ -176,18 +235,21 @@ outcome token_list(session& s, const account_arguments& arguments) {
 }
 
 void add_token_commands(CLI::App& app, command& selected) {
-  auto* tokens = app.add_subcommand("token", "manage service tokens, which last until revoked");
+  auto* tokens = app.add_subcommand("token", "manage the tokens of services and end users");
   tokens->require_subcommand(1);
   const auto add_arguments = [](const auto& added) {
     const auto& [to, arguments] = added;
     to->add_option("user", arguments->user, "name of the user")->required();
     to->add_option("name", arguments->token_name, "name of the token")->required();
   };
-  add_arguments(add_command(*tokens, "create", "create a token for a user, and print it once",
+  add_arguments(add_command(*tokens, "create", "create a service token, and print it once",
                             selected, token_create));
-  const auto [list, listed] = add_command(*tokens, "list", "list tokens", selected, token_list);
+  const auto [list, listed] =
+      add_command(*tokens, "list", "list service tokens", selected, token_list);
   list->add_option("user", listed->user, "name of the user (default: all users)");
-  add_arguments(add_command(*tokens, "revoke", "end a token permanently", selected, token_revoke));
+  add_arguments(
+      add_command(*tokens, "revoke", "end a service token permanently", selected, token_revoke));
+  add_issue_command(*tokens, selected);
 }
 
 // ---- roles and permissions ---------------------------------------------------------------------
@@ -261,7 +323,7 @@ void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
                  "namespace:group:config/DATA-ID; * is a wildcard")
       ->required();
   app.add_option("action", arguments.actions,
-                 "r, w or rw; for actors also call:HANDLER, watch, list or states")
+                 "r, w or rw; for actors also call:HANDLER, watch, list, states or issue")
       ->required()
       ->transform(CLI::Validator(normalize_action, ""));
 }

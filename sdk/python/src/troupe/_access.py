@@ -4,7 +4,7 @@ import ipaddress
 import os
 import re
 import ssl
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TypedDict
 
 from yarl import URL
@@ -14,13 +14,15 @@ from ._saved_text import WatchedFile, decode, first_line, plain
 _DEFAULT_ENDPOINTS = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103"
 _ENDPOINT = re.compile(r"(?:(https?)://)?([^/@?#]+)(?:(/[^?#]*).*)?", re.IGNORECASE)
 _CONSOLE = re.compile(r"/(console(/.*)?|index\.html)$")
+# A function is called again when its token is rejected.
+Token = str | Callable[[], str | Awaitable[str]]
 
 
 class Access(TypedDict, total=False):
     """How to reach a cluster. Each default comes from a variable, such as TROUPE_ENDPOINTS."""
 
     endpoints: str | Sequence[str]
-    token: str
+    token: Token
     token_file: str | os.PathLike[str]
     user: str
     password: str
@@ -84,7 +86,7 @@ def _base_url(endpoint: str, default_scheme: str) -> str:
     return str(url).rstrip("/")
 
 
-def _checked_token(text: str) -> str:
+def checked_token(text: str) -> str:
     token = text.strip(" \t")
     if not re.fullmatch("[!-~]*", token):
         raise ValueError("a token must be one word of printable ASCII characters")
@@ -92,7 +94,7 @@ def _checked_token(text: str) -> str:
 
 
 def _token_in(content: bytes) -> str:
-    if token := _checked_token(first_line(content)):
+    if token := checked_token(first_line(content)):
         return token
     raise ValueError("the first line is empty")
 
@@ -116,8 +118,14 @@ class Credentials:
     """A token, an account or both. An option overrides the variables of the other kind too."""
 
     def __init__(self, access: Access) -> None:
+        given = access.get("token")
+        self.function = given if callable(given) else None
+        if self.function:
+            if access.get("token_file") or access.get("user"):
+                raise ValueError("give only one of a token function, a token file and a user")
+            access = {"token": "", "user": ""}
         token, path = _secret(access, "token", not access.get("user"))
-        self._token = _checked_token(plain(token))
+        self._token = checked_token(plain(token))
         self._token_file = WatchedFile(path, _token_in) if path else None
         has_token_option = bool(access.get("token") or access.get("token_file"))
         user = access.get("user", "" if has_token_option else os.environ.get("TROUPE_USER", ""))

@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextvars
+import copy
 import threading
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterator
@@ -12,9 +13,12 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 from typing_extensions import Self, Unpack
 
 from . import _forks
-from ._client import TIMEOUT, AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent, RunStatus
+from ._access import Token
+from ._client import (TIMEOUT, TOKEN_LIFETIME, AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent,
+                      RunStatus)
 from ._connection import Access
 from ._context import Context
+from ._tokens import IssuedToken, Permission
 from ._workflow_types import WorkflowType
 
 A = TypeVar("A")
@@ -148,6 +152,17 @@ class Client:
 
     def workflow(self, workflow: WorkflowType[P, R], key: str) -> "Run[P, R]":
         return Run(self, self._client.workflow(workflow, key))
+
+    def issue_token(self, subject: str, *permissions: Permission,
+                    lifetime: timedelta = TOKEN_LIFETIME) -> IssuedToken:
+        """For an end user of one app. This client needs these permissions and `issue`."""
+        return self._wait(self._client.issue_token(subject, *permissions, lifetime=lifetime))
+
+    def with_token(self, token: Token) -> Self:
+        """Another client of the same cluster, such as an end user's. Close it too."""
+        other = copy.copy(self)
+        other._client, other._running = self._client.with_token(token), _LoopThread()
+        return other
 
     def keys(self, actor: type | str | WorkflowType[..., Any], /, *, prefix: str = "",
              **indexed: object) -> Iterator[str]:

@@ -1,6 +1,7 @@
 """The client for asyncio: calls, lists and watches actors, and controls workflow runs."""
 
 import asyncio
+import copy
 import functools
 import itertools
 import math
@@ -13,12 +14,14 @@ from urllib.parse import quote, urlencode
 from pydantic_core import to_json
 from typing_extensions import Self, Unpack
 
+from ._access import Token
 from ._actors import ActorType, type_of
 from ._batches import Batches
 from ._calls import Address, Call, Caller, segment
 from ._connection import EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
+from ._tokens import IssuedToken, Permission
 from ._values import JSON, encode_untyped, from_time_ms, same, seconds
 from ._workflow_types import WorkflowType
 
@@ -26,6 +29,7 @@ A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 TIMEOUT = timedelta(seconds=10)
+TOKEN_LIFETIME = timedelta(minutes=15)
 # An attempt gets this long before another node is tried. That doubles for a slow query or link.
 _FIRST_ATTEMPT_SECONDS = 2.0
 # For an endpoint whose last response was no_leader. A proxy may choose the same node again.
@@ -130,6 +134,32 @@ class AsyncClient:
     def workflow(self, workflow: WorkflowType[P, R], key: str) -> "AsyncRun[P, R]":
         target = _Target(_path(workflow._app.name, workflow.name), workflow._runs)
         return AsyncRun(workflow, AsyncRef(self, target, checked_key(key), self._timeout))
+
+    async def issue_token(self, subject: str, *permissions: Permission,
+                          lifetime: timedelta = TOKEN_LIFETIME) -> IssuedToken:
+        """For an end user of one app. This client needs these permissions and `issue`."""
+        apps = {each._app for each in permissions}
+        if len(apps) != 1:
+            raise ValueError("a token needs at least one permission, and all in the same app")
+        path = _path(*apps, "end-user-tokens")
+        body = to_json({"subject": subject, "permissions": [each._members for each in permissions],
+                        "lifetime_ms": math.ceil(1000 * seconds(lifetime, "lifetime"))})
+
+        async def send(endpoint: str, allowed: float) -> Reply:
+            return await self._connection.request(
+                endpoint, "POST", f"{path}?timeout_ms={math.ceil(allowed * 1000)}", body,
+                allowed + NETWORK_SECONDS)
+
+        issued = (await self._request(send, self._timeout, is_query=True)).body
+        return IssuedToken(issued["token"], issued["caller"], from_time_ms(issued["expires_ms"]))
+
+    def with_token(self, token: Token) -> Self:
+        """Another client of the same cluster, such as an end user's. Close it too."""
+        if not token:
+            raise ValueError("with_token needs a token, or a function that returns one")
+        other = copy.copy(self)
+        other._use(self._connection.with_token(token), self._timeout)
+        return other
 
     async def keys(self, actor: type | str | WorkflowType[..., Any], /, *, prefix: str = "",
                    **indexed: object) -> AsyncGenerator[str, None]:
@@ -414,7 +444,9 @@ class AsyncRun(Generic[P, R]):
             await self._ref._events(cursor, max(min(wait, left), 0.001),
                                     max(self._ref._timeout, left))
         except Error as error:
-            if error.code != "cursor_expired":
+            if error.code == "forbidden":  # The status needs no permission to watch.
+                await asyncio.sleep(max(min(_SHORT_RUN_SECONDS, left), 0))
+            elif error.code != "cursor_expired":
                 raise
 
     async def _read(self, timeout_min: float = 0,

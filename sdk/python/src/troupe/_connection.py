@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import inspect
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple, TypeVar
 
@@ -11,9 +12,9 @@ from yarl import URL
 
 from . import _forks
 from ._access import Access as Access
-from ._access import Credentials, authority_path, endpoints_of, trusting
+from ._access import Credentials, Token, authority_path, checked_token, endpoints_of, trusting
 from ._errors import Error
-from ._saved_text import WatchedFile
+from ._saved_text import WatchedFile, plain
 from ._system import System
 
 
@@ -44,8 +45,9 @@ class Connection:
         path = authority_path(access)
         has_tls = any(each.startswith("https:") for each in self.endpoints)
         self._authority = WatchedFile(path, trusting) if path and has_tls else None
+        self._authority_path = path
         self._credentials = Credentials(access)
-        self._signed_in = ""  # the token from the last sign-in
+        self._signed_in = ""  # the token from the last sign-in, or from the user's function
         self._signing_in = asyncio.Lock()
         self._session: aiohttp.ClientSession | None = None
         _forks.watch(self)
@@ -58,6 +60,12 @@ class Connection:
         if self._session:
             await self._session.close()
             self._session = None
+
+    def with_token(self, token: Token) -> "Connection":
+        access: Access = {"endpoints": self.endpoints, "token": token, "user": ""}
+        if self._authority_path:
+            access["tls_authority"] = self._authority_path
+        return Connection(access)
 
     def avoid(self, endpoint: str) -> None:
         """Moves on to the next node, unless another request has already done so."""
@@ -84,22 +92,43 @@ class Connection:
         """Calls `send` with the token, and again if that is rejected and there is another."""
         credentials = self._credentials
         token = self._signed_in or credentials.token()
-        if token or not credentials.user:
+        renews = credentials.user or credentials.function
+        if token or not renews:
             try:
                 return await send(token)
             except Error as error:
                 if error.code != "forbidden":
                     raise
-                if not credentials.user and credentials.token(was_rejected=True) == token:
+                if not renews and credentials.token(was_rejected=True) == token:
                     raise
-        if credentials.user:
+        if renews:
             if progress:
                 progress(2 * _SIGN_IN_SECONDS, False)
             async with self._signing_in:
                 if self._signed_in in ("", token):
                     self._signed_in = ""  # If this fails, the given token has its turn again.
-                    self._signed_in = await self._sign_in(endpoint)
+                    self._signed_in = await (self._ask(credentials.function) if credentials.function
+                                             else self._sign_in(endpoint))
         return await send(self._signed_in or credentials.token())
+
+    async def _ask(self, function: Callable[[], str | Awaitable[str]]) -> str:
+        """A function that fails is called again in the next attempt."""
+        async def result() -> str:
+            token = await self._run_blocking(function)
+            return await token if inspect.isawaitable(token) else token
+
+        try:
+            token = await asyncio.wait_for(result(), 2 * _SIGN_IN_SECONDS)
+        except Exception as error:
+            if isinstance(error, Error) and not is_transient(error):
+                raise
+            raise Error("unreachable", f"the token function failed: {error!r}", True) from error
+        if not isinstance(token, str):
+            raise TypeError(f"the token function must return a str, not {type(token).__name__}")
+        return checked_token(plain(token))
+
+    async def _run_blocking(self, function: Callable[[], T]) -> T:
+        return await asyncio.to_thread(function)
 
     async def _sign_in(self, endpoint: str) -> str:
         passwords = self._credentials.passwords()

@@ -1,6 +1,8 @@
 // Calls the actors and workflows of one app, whichever language implements them.
 
-import { checkOptions, type Actor, type ActorDeclaration, type State } from "../actor.js";
+import {
+  checkOptions, type Actor, type ActorDeclaration, type Names, type State,
+} from "../actor.js";
 import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import type { Workflow, WorkflowDeclaration } from "../workflow.js";
 import type { Network } from "./network.js";
@@ -21,7 +23,32 @@ export interface ListOptions<D> extends RequestOptions {
   where?: [Indexed<D>] extends [never] ? never : Partial<Pick<State<D>, Indexed<D>>>;
 }
 
+export type Action<D> = "watch" | "list" | "states" | "r" | "w" | "rw" |
+  `call:${Names<D, "api" | "queries"> | `${string}*${string}`}`;
+
+/** Actions on the actors or runs that have one of these `keys`, or else this `prefix`. */
+export interface Permission<D extends ActorDeclaration> {
+  type: Actor<D>;
+  actions: readonly Action<D>[];
+  keys?: readonly string[];
+  /** "" covers all keys. */
+  prefix?: string;
+}
+
+export interface IssueOptions extends RequestOptions {
+  /** Default: 15 minutes. */
+  lifetimeMs?: number;
+}
+
+export interface IssuedToken {
+  token: string;
+  /** What handlers get as `c.caller`: "user:" and the subject. */
+  caller: string;
+  expires: Date;
+}
+
 export class Client {
+  readonly #options: ClientOptions;
   readonly #transport: Transport;
   readonly #base: string;
 
@@ -30,6 +57,7 @@ export class Client {
   constructor(app: string, options: ClientOptions, network: Network);
   constructor(readonly app: string, options: ClientOptions = {}, network?: Network) {
     checkOptions(options, [...CONNECTION_OPTIONS, "timeoutMs"], `the client of ${app}`);
+    this.#options = options;
     this.#transport = new Transport(options, options.timeoutMs ?? 10_000, network);
     this.#base = `/actors/v1/${encodeURIComponent(app)}`;
   }
@@ -41,6 +69,37 @@ export class Client {
 
   workflow<W extends WorkflowDeclaration>(type: Workflow<W>, key: string): WorkflowRef<W> {
     return new WorkflowRef<W>(this.#transport, this.#base, type, key);
+  }
+
+  /** For an end user of the app. This client needs these permissions and `issue`. */
+  async issueToken<Ds extends readonly ActorDeclaration[] | []>(
+    subject: string,
+    permissions: { readonly [I in keyof Ds]: Permission<Ds[I]> },
+    options?: IssueOptions,
+  ): Promise<IssuedToken>;
+  async issueToken(
+    subject: string, permissions: readonly Permission<ActorDeclaration>[],
+    options: IssueOptions = {},
+  ): Promise<IssuedToken> {
+    checkOptions(options, ["lifetimeMs", "timeoutMs", "signal"], "issueToken");
+    const { lifetimeMs, ...rest } = options;
+    const body = JSON.stringify({
+      subject,
+      permissions: permissions.map((one) => ({ ...one, type: one.type.name })),
+      lifetime_ms: lifetimeMs,
+    });
+    const path = `${this.#base}/end-user-tokens`;
+    const { json } = await this.#transport.send({ ...rest, path, query: {}, body });
+    const { token, caller, expires_ms } = json as IssuedToken & { expires_ms: number };
+    return { token, caller, expires: new Date(expires_ms) };
+  }
+
+  /** Another client of the same app, such as an end user's. */
+  withToken(token: NonNullable<ConnectionOptions["token"]>): Client {
+    if (!token) throw new TypeError("withToken needs a token, or a function that returns one");
+    const { endpoints, tlsAuthority, timeoutMs } = this.#options;
+    const options = { endpoints, tlsAuthority, timeoutMs, token };
+    return new Client(this.app, options, this.#transport.network);
   }
 
   /** Yields the keys of the stored actors or runs of a type. */

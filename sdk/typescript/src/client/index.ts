@@ -7,6 +7,9 @@ export { double, retired } from "../values/formats.js";
 export {
   workflow, type RunEvent, type Status, type Workflow, type WorkflowDeclaration,
 } from "../workflow.js";
-export { Client, type ClientOptions, type ListOptions } from "./client.js";
+export {
+  type Action, Client, type ClientOptions, type IssuedToken, type IssueOptions, type ListOptions,
+  type Permission,
+} from "./client.js";
 export type { ActorRef, CallOptions, Observed, WatchOptions, WorkflowRef } from "./ref.js";
 export type { RequestOptions } from "./transport.js";

@@ -36,6 +36,7 @@ interface Page {
 }
 
 const POLL_MS = 10_000;
+const STATUS_PAUSE_MS = 250;
 const CALL_OPTIONS = ["idempotencyKey", "traceparent", "timeoutMs", "signal"];
 
 /** As a header has it, with U+FFFD for an unpaired surrogate. */
@@ -271,7 +272,10 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
         if (!value.step) break;
       }
     } catch (error) {
-      if (!(error instanceof TroupeError && error.code === "cursor_expired")) throw error;
+      const code = error instanceof TroupeError ? error.code : "";
+      // The status needs no permission to watch.
+      if (code === "forbidden") await pause(this.network.clock, STATUS_PAUSE_MS, done.signal);
+      else if (code !== "cursor_expired") throw error;
     } finally {
       cancel();
       signal?.removeEventListener("abort", abort);

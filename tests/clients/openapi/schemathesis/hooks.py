@@ -9,6 +9,7 @@ NOT_EXPRESSIBLE = re.compile("|".join([
     r"^cursor: ",  # it must come from a response
     r"has \d+ bytes; it must have 1 to 256",  # maxLength counts characters
     r"\.\(key\)' must be an integer",  # the keys of a map
+    r"^(subject|permissions)[:.]",  # of a token: bytes, actions, and either keys or a prefix
     r"has more than one condition",  # a field's value, and `unset`
     r"from must be at least 1, and limit from 1 to 100",  # the handler `steps` checks these
 ]))

@@ -5,6 +5,7 @@ handlers run outside any event loop, so one that blocks on the simulation drives
 """
 
 import asyncio
+import contextlib
 import contextvars
 import functools
 import itertools
@@ -16,6 +17,7 @@ from collections import deque
 from collections.abc import Callable, Coroutine, Mapping
 from typing import Any, TypeVar
 
+from .._access import Token
 from .._connection import Connection, Progress, Reply, reply_of
 from .._errors import Error
 from .._live.loop import RunLoop
@@ -326,16 +328,33 @@ def _post(loop: asyncio.AbstractEventLoop, receive: Callable[[bytes], None], par
 
 
 class SimulatedConnection(Connection):
-    def __init__(self, world: World, host: Host) -> None:
+    def __init__(self, world: World, host: Host, token: Token = "") -> None:
         self._nodes = {f"http://node-{node}": node for node in range(1, world.nodes + 1)}
-        super().__init__({"endpoints": "http://node-1", "token": "", "user": ""})
+        super().__init__({"endpoints": "http://node-1", "token": token, "user": ""})
         self.endpoints = list(self._nodes)
         self.endpoint = world.random.choice(self.endpoints)
         self.system = System(lambda: world.now_ms / 1000, world.random.uniform,
                              lambda count: world.random.randbytes(count).hex(), host.new_loop,
                              lambda: world.time_ms / 1000)
         self._world = world
-        self._client = host.name
+        self._host = host
+
+    def with_token(self, token: Token) -> Connection:
+        return SimulatedConnection(self._world, self._host, token)
+
+    async def _run_blocking(self, function: Callable[[], T]) -> T:
+        """As a job, so that it may block on the simulation."""
+        outcome: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+
+        def job() -> None:
+            with contextlib.suppress(asyncio.InvalidStateError):
+                try:
+                    outcome.set_result(function())
+                except Exception as error:
+                    outcome.set_exception(error)
+
+        self._host.jobs.append(job)
+        return await outcome
 
     async def _send(self, endpoint: str, method: str, path: str, body: bytes | None,
                     seconds: float, token: str, extra: Mapping[str, str] | None,
@@ -343,10 +362,13 @@ class SimulatedConnection(Connection):
                     receive: Callable[[bytes], None] | None = None) -> Reply:
         if progress:
             progress(seconds, False)
+        headers = {"Content-Type": "application/json", **(extra or {})}
+        if token:
+            headers["Authorization"] = f"Bearer {token}"
         event = await self._world.request(
-            {"node": self._nodes[endpoint], "client": self._client, "method": method,
-             "target": path, "headers": {"Content-Type": "application/json", **(extra or {})},
-             "body": (body or b"").decode()}, None if progress or receive else seconds, receive)
+            {"node": self._nodes[endpoint], "client": self._host.name, "method": method,
+             "target": path, "headers": headers, "body": (body or b"").decode()},
+            None if progress or receive else seconds, receive)
         if receive and event.get("status") == 200:
             receive(event["body"].encode())
             return Reply(None, event["headers"])

@@ -1,0 +1,102 @@
+"""Tokens for end users, against a scripted node and in the simulation."""
+
+import os
+from datetime import timedelta
+
+import pytest
+from aiohttp import web
+
+import troupe
+from test_exchanges import error, node, run
+
+app = troupe.App("shop")
+
+
+@app.actor
+class Order:
+    Event = str
+
+    @troupe.api
+    def place(self, c: troupe.Context) -> str:
+        c.publish(c.caller)
+        return c.caller
+
+    @troupe.api
+    def refund(self, c: troupe.Context) -> None:
+        pass
+
+    @troupe.query
+    def show(self, c: troupe.Context) -> str:
+        return c.caller
+
+
+@app.workflow
+async def plan(w: troupe.Workflow) -> str:
+    await w.sleep(timedelta(minutes=1))
+    return "ended"
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_token_function_is_called_again_after_it_fails_or_its_token_is_rejected(is_async):
+    outcomes = [OSError("the backend is down"), "old", "new\n"]
+
+    def token():
+        if isinstance(outcome := outcomes.pop(0), Exception):
+            raise outcome
+        return outcome
+
+    async def async_token():
+        return token()
+
+    async def respond(request):
+        is_new = request.headers["Authorization"] == "Bearer new"
+        return web.json_response("done") if is_new else error(403, "forbidden")
+
+    async def scenario():
+        async with node(respond) as endpoints, troupe.AsyncClient(
+                endpoints=endpoints[1], token=async_token if is_async else token) as client:
+            return [await client.ref("a/T", "k").call("add") for _ in range(2)]
+
+    assert run(scenario()) == ["done", "done"]
+
+
+def test_a_permission_has_either_a_list_of_keys_or_a_prefix():
+    for place in ({}, {"keys": "o-1"}, {"keys": [], "prefix": ""}):
+        with pytest.raises(TypeError, match="either"):
+            troupe.Permission(Order, "watch", **place)
+
+
+@pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+def test_an_end_user_has_a_caller_only_its_permissions_and_a_lasting_watch(troupe_simulation):
+    sim = troupe_simulation(app)
+    issued = []
+
+    def token():
+        issued.append(sim.client.issue_token(
+            "ann", troupe.Permission(Order, Order.place, "call:show", "watch", keys=["o-1"]),
+            troupe.Permission(plan, "call:status", prefix="ann/")))
+        return issued[-1].token
+
+    ann = sim.client.with_token(token)
+    order = ann.ref(Order, "o-1")
+    shown = order.read(Order.show)
+    events = order.watch(shown.cursor)
+    assert [shown.value, order.call(Order.place), next(events).value] == [issued[0].caller] * 3
+    assert issued[0].caller == "user:ann"
+
+    first = sim.client.with_token(issued[0].token)
+    for forbidden in (lambda: first.ref(Order, "o-1").call(Order.refund),
+                      lambda: next(first.ref(Order, "o-2").watch()),
+                      first.workflow(plan, "ann/1").start):
+        with pytest.raises(troupe.Error, match="forbidden"):
+            forbidden()
+    sim.client.workflow(plan, "ann/1").start()
+    with pytest.raises(TimeoutError):
+        first.workflow(plan, "ann/1").result(timedelta(seconds=0.5))
+    assert first.workflow(plan, "ann/1").result() == "ended"
+
+    sim.advance(timedelta(minutes=15))
+    with pytest.raises(troupe.Error, match="token expired"):
+        first.ref(Order, "o-1").call(Order.show)
+    sim.client.ref(Order, "o-1").call(Order.place)
+    assert (next(events).value, len(issued)) == ("", 2)
