@@ -10,6 +10,8 @@
 namespace troupe::http {
 
 class guard;
+class paced_response;
+class streamed_response;
 
 /// What a call in a batch has besides a request.
 class batched_call : public exchange {
@@ -17,6 +19,8 @@ class batched_call : public exchange {
   std::optional<call_lane> lane;
   bool may_use_lane = false;
   bool is_proposed = false;  ///< set by call_actor(): the call may have changed something
+  paced_response* pacing = nullptr;    ///< of a watch
+  streamed_response* pages = nullptr;  ///< of a watch that has more than one result
 };
 
 /// POST /actors/v1/{app}/{type}/{key}/{name}. Makes one attempt: the client retries. It confirms

@@ -18,7 +18,7 @@ struct line_member {
   bool is_string;
 };
 
-constexpr std::array<line_member, 9> line_members{{
+constexpr std::array<line_member, 12> line_members{{
     {"path", &call_line::path, true},
     {"message", &call_line::message, false},
     {"timeout_ms", &call_line::timeout_ms, false},
@@ -28,6 +28,9 @@ constexpr std::array<line_member, 9> line_members{{
     {"prefer", &call_line::prefer, true},
     {"idempotency_key", &call_line::idempotency_key, true},
     {"traceparent", &call_line::traceparent, true},
+    {"watch", &call_line::watch, true},
+    {"cursor", &call_line::cursor, true},
+    {"wait_ms", &call_line::wait_ms, false},
 }};
 
 /// A response header, and the text before its value in a result. No value needs escaping.
@@ -129,6 +132,14 @@ or_refusal<call_line> parse_call_line(std::string_view line) {
   } while (in.take(','));
   if (!in.take('}') || !in.has_ended()) return malformed();
   if (!call.path) return malformed_part("path: is missing");
+  if (call.watch && call.watch != "poll" && call.watch != "stream") {
+    return malformed_part("watch: is neither poll nor stream");
+  }
+  if (call.watch && (call.message || call.idempotency_key || call.lane)) {
+    return malformed_part("watch: cannot go with a message, an idempotency key or a lane");
+  }
+  if (call.cursor && !call.watch) return malformed_part("cursor: is only for a watch");
+  if (call.wait_ms && call.watch != "poll") return malformed_part("wait_ms: is only for a poll");
   return call;
 }
 

@@ -22,11 +22,14 @@ struct call_line {
   member idempotency_key;
   member traceparent;
   member lane;
+  member watch;
+  member cursor;
   // JSON text, which is not validated yet.
   member message;
   member timeout_ms;
   member sequence;
   member positions;
+  member wait_ms;
 
   std::forward_list<std::string> unescaped;
 };

@@ -31,6 +31,8 @@ constexpr std::size_t shared_head_bytes_max = 16U << 10U;
 constexpr std::size_t short_head_bytes_max = 2U << 10U;
 /// A result up to this size is kept even beyond the client memory budget, as any error must be.
 constexpr std::size_t short_result_bytes_max = 1'024;
+/// What a stream keeps, besides its request and its waiting poll.
+constexpr std::size_t stream_state_bytes = 2U << 10U;
 /// How often a write waits for work that is already queued, and that may add results to it.
 constexpr unsigned write_deferrals_max = 4;
 /// A longer stream reports its duration, from which a client can tell that a proxy has buffered it.
@@ -61,6 +63,7 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
                 std::function<void(const exchange_ptr&)> run)
       : whole_(std::move(whole)),
         stream_(dynamic_cast<streamed_response*>(whole_.get())),
+        paced_(dynamic_cast<paced_response*>(whole_.get())),
         lines_(std::move(lines)),
         offers_lanes_(offers_lanes),
         run_(std::move(run)),
@@ -68,13 +71,14 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
     if (auto* const counted = dynamic_cast<counts_twice*>(whole_.get())) {
       tally_ = counted->take_tally();
     }
-    if (const auto* const paced = dynamic_cast<paced_response*>(whole_.get())) {
-      budget_ = paced->budget();
-    }
+    if (paced_ != nullptr) budget_ = paced_->budget();
     unsent_memory_ = actors::memory_claim(budget_);
+    streams_memory_ = actors::memory_claim(budget_);
   }
 
   [[nodiscard]] exchange& whole() const { return *whole_; }
+  /// Null without a connection.
+  [[nodiscard]] paced_response* paced() const { return stream_ == nullptr ? nullptr : paced_; }
   [[nodiscard]] route_tally* tally() const { return tally_; }
   [[nodiscard]] clock::time_point begun() const { return begun_; }
   [[nodiscard]] bool offers_lanes() const { return offers_lanes_; }
@@ -96,18 +100,30 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
   /// From any thread. False if the result is too large for the client memory budget.
   bool add_result(std::size_t index, const response& result) {
     std::unique_lock lock(mutex_);
-    if (budget_ != nullptr && result.body.size() > short_result_bytes_max) {
-      // Even a result that exceeds a small budget must be sent at some time.
-      const auto bytes =
-          std::min<std::uint64_t>(result.body.size(), budget_->claim_bytes_max() / 2);
-      if (!unsent_memory_.grow_to(unsent_.size() + bytes)) return false;
-    }
+    if (!claim_result(result.body.size())) return false;
     append_result_line(unsent_, index, result);
     ++results_;
     const bool needs_turn = queue_.expired();
     lock.unlock();
     if (needs_turn) post({}, {});
     return true;
+  }
+
+  /// For a page, whose watch waits if it does not fit.
+  bool reserve(std::size_t bytes) {
+    const std::lock_guard lock(mutex_);
+    return claim_result(bytes);
+  }
+
+  /// On the strand: a result that is not the line's last. If the connection closes, `written` is
+  /// destroyed without being called.
+  void add_page(std::size_t index, const response& page, std::function<void()> written) {
+    std::unique_lock lock(mutex_);
+    append_result_line(unsent_, index, page);
+    unsent_memory_.hold(unsent_.size());
+    lock.unlock();
+    if (!is_writing_) return write({std::move(written)});
+    if (const auto waiting = next_write_.lock()) waiting->push_back(std::move(written));
   }
 
   /// On the strand.
@@ -126,6 +142,29 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
  private:
   using work_queue = std::deque<std::pair<std::shared_ptr<line_exchange>, std::function<void()>>>;
 
+  using continuations = std::vector<std::function<void()>>;
+
+  /// With the mutex.
+  bool claim_result(std::size_t bytes) {
+    if (budget_ == nullptr || bytes <= short_result_bytes_max) return true;
+    // Even a result that exceeds a small budget must be sent at some time.
+    return unsent_memory_.grow_to(unsent_.size() +
+                                  std::min<std::uint64_t>(bytes, budget_->claim_bytes_max() / 2));
+  }
+
+  /// The first line shows a client that no proxy holds the response back. False if the stream does
+  /// not fit the client memory budget.
+  bool begin_stream(const request& r) {
+    if (!std::exchange(has_streams_, true)) {
+      std::unique_lock lock(mutex_);
+      unsent_.append("{}\n");
+      lock.unlock();
+      post({}, {});
+    }
+    return streams_memory_.grow_to(streams_memory_.bytes() + stream_state_bytes +
+                                   shared_head_bytes(r));
+  }
+
   void start_large_call(const std::shared_ptr<line_exchange>& call, std::string_view line);
   void start_call(const std::shared_ptr<line_exchange>& call, or_refusal<call_line> line);
   or_refusal<std::optional<call_lane>> read_lane(const call_line& line, std::size_t index);
@@ -135,7 +174,7 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
     whole_->post([self = shared_from_this(), queue = std::move(queue)] { self->take_turn(queue); });
   }
 
-  void write() {
+  void write(continuations written = {}) {
     std::unique_lock lock(mutex_);
     const bool is_last = results_ == lines_.size();
     if (is_writing_ || unsent_.empty() || (!is_last && stream_ == nullptr)) {
@@ -148,10 +187,14 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
     if (is_last) return whole_->respond(batch_part(std::move(lines.append(trailer()))));
     if (!first_write_) first_write_ = clock::now();
     is_writing_ = true;
-    stream_->write_chunk(batch_part(std::move(lines)), [self = shared_from_this()] {
-      self->is_writing_ = false;
-      self->write();
-    });
+    const auto waiting = std::make_shared<continuations>();
+    next_write_ = waiting;
+    stream_->write_chunk(batch_part(std::move(lines)),
+                         [self = shared_from_this(), written = std::move(written), waiting] {
+                           self->is_writing_ = false;
+                           self->write(std::move(*waiting));
+                           for (const auto& one : written) one();
+                         });
   }
 
   /// Only a real server has a tally. A simulation's bytes must not depend on real time.
@@ -164,6 +207,7 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
 
   const exchange_ptr whole_;
   streamed_response* const stream_;
+  paced_response* const paced_;
   const std::vector<std::string_view> lines_;
   const bool offers_lanes_;
   const std::function<void(const exchange_ptr&)> run_;
@@ -177,6 +221,10 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
   std::vector<std::function<void()>> gone_;
   bool is_gone_ = false;
   bool is_writing_ = false;
+  /// Of the unsent pages. The write in progress owns them, so that they end with the connection.
+  std::weak_ptr<continuations> next_write_;
+  bool has_streams_ = false;
+  actors::memory_claim streams_memory_;
   unsigned deferrals_ = 0;
   std::optional<clock::time_point> first_write_;
 
@@ -205,11 +253,15 @@ class line_exchange final : public batched_call,
   void fill(call_line line) {
     line_ = std::move(line);
     const auto& whole = batch_->whole().request();
-    if (line_.timeout_ms) {
-      query_.append("timeout_ms=").append(percent_encode(*line_.timeout_ms));
-      if (!whole.query.empty()) query_.append("&").append(whole.query);
-    }
-    request_ = {.method = whole.method,
+    const auto add_parameter = [this](std::string_view name, const call_line::member& value) {
+      if (!value) return;
+      query_.append(query_.empty() ? "" : "&").append(name).append(percent_encode(*value));
+    };
+    add_parameter("timeout_ms=", line_.timeout_ms);
+    add_parameter("cursor=", line_.cursor);
+    add_parameter("wait_ms=", line_.wait_ms);
+    if (!query_.empty() && !whole.query.empty()) query_.append("&").append(whole.query);
+    request_ = {.method = line_.watch ? std::string_view("GET") : whole.method,
                 .path = line_.path.value_or(""),
                 .query = query_.empty() ? whole.query : query_,
                 .headers = {},
@@ -227,11 +279,16 @@ class line_exchange final : public batched_call,
     for (const auto& header : whole.headers) {
       // Two of these would cancel each other.
       if (line_.traceparent && equal_ignoring_case(header.first, "traceparent")) continue;
+      // It would override the cursor.
+      if (line_.watch && equal_ignoring_case(header.first, "Last-Event-ID")) continue;
       request_.headers.push_back(header);
     }
     set_user(batch_->whole().user());
     set_end_user(batch_->whole().end_user());
     may_use_lane = batch_->offers_lanes();
+    if (!line_.watch || batch_->paced() == nullptr) return;
+    pacing = &watch_;
+    if (line_.watch == "stream") pages = &watch_;
   }
 
   [[nodiscard]] const http::request& request() const override { return request_; }
@@ -281,6 +338,44 @@ class line_exchange final : public batched_call,
   }
 
  private:
+  /// The batch's connection, as a watch sees it.
+  class watch_output final : public paced_response, public streamed_response {
+   public:
+    explicit watch_output(line_exchange& line) : line_(line) {}
+
+    bool reserve(std::size_t bytes) override { return line_.batch_->reserve(bytes); }
+    turn_queue& turns() override { return line_.batch_->paced()->turns(); }
+    void post_after(std::chrono::milliseconds pause, std::function<void()> work) override {
+      line_.batch_->paced()->post_after(pause, [line = line_.shared_from_this(),
+                                                work = std::move(work)] { line->contain(work); });
+    }
+    void write_part(response part, std::function<void()> next) override {
+      line_.send_page(part, std::move(next));
+    }
+    void write_chunk(response part, std::function<void()> next) override {
+      line_.send_page(part, std::move(next));
+    }
+
+   private:
+    line_exchange& line_;
+  };
+
+  void send_page(const response& page, std::function<void()> next) {
+    count(page.status);
+    batch_->add_page(index_, page, [self = shared_from_this(), next = std::move(next)] {
+      if (!self->batch_->paced()->is_stopping()) return self->contain(next);
+      self->respond(answer_of({error_code::shutting_down, "the node is stopping", {}}));
+    });
+  }
+
+  /// A stream is counted when it starts.
+  void count(unsigned status) {
+    if (std::exchange(is_counted_, true)) return;
+    for (auto* const tally : {batch_->tally(), app_tally_.get()}) {
+      if (tally != nullptr) tally->add(outcome_of_status(status), batch_->begun());
+    }
+  }
+
   void send(response result) {
     if (trace_.has_begun()) {
       result.headers.emplace_back("Server-Timing",
@@ -297,9 +392,7 @@ class line_exchange final : public batched_call,
     }
     // These two are steps of the protocol, and no outcome of a call.
     if (result.status == stale_position_status || result.status == no_lane_status) return;
-    for (auto* const tally : {batch_->tally(), app_tally_.get()}) {
-      if (tally != nullptr) tally->add(outcome_of_status(result.status), batch_->begun());
-    }
+    count(result.status);
   }
 
   const std::shared_ptr<running_batch> batch_;
@@ -310,6 +403,8 @@ class line_exchange final : public batched_call,
   std::atomic<bool> has_responded_{false};
   std::shared_ptr<route_tally> app_tally_;
   request_trace trace_;
+  watch_output watch_{*this};
+  bool is_counted_ = false;
 };
 
 void running_batch::start_calls() {
@@ -345,7 +440,8 @@ void running_batch::start_call(const std::shared_ptr<line_exchange>& call,
   if (!line) return call->respond(line.error());
   const auto size_of = [](const call_line::member& text) { return text.value_or("").size(); };
   if (size_of(line->path) + size_of(line->prefer) + size_of(line->idempotency_key) +
-          size_of(line->traceparent) + size_of(line->timeout_ms) >
+          size_of(line->traceparent) + size_of(line->timeout_ms) + size_of(line->cursor) +
+          size_of(line->wait_ms) >
       call_head_bytes_max) {
     return call->respond(answer_of(431, "too_large",
                                    "the members besides the message exceed " +
@@ -355,6 +451,10 @@ void running_batch::start_call(const std::shared_ptr<line_exchange>& call,
   if (!lane) return call->respond(lane.error());
   call->lane = *std::move(lane);
   call->fill(std::move(*line));
+  if (call->pages != nullptr && !begin_stream(call->request())) {
+    return call->respond(answer_of(
+        {error_code::overloaded, "the client memory budget is exhausted; try again", {}}));
+  }
   run_(call);
 }
 

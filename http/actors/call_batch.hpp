@@ -2,7 +2,8 @@
 // complete (docs/specification/batches.md). Each call is an exchange of its own, so it takes the
 // same path as a single request. Independent of what a call does.
 //
-// Limits: batch_calls_max. Unsent results count in the client memory budget.
+// Limits: batch_calls_max. Unsent results and streams count in the client memory budget. A stream
+// reads its next page only once the last one is written.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +15,8 @@ namespace troupe::http {
 
 inline constexpr std::size_t batch_calls_max = 1'024;
 
-/// POST /actors/v1. `run` gets each call on the connection's strand, as a POST with the batch's
-/// user, headers and parameters. It must check the user's permission.
+/// POST /actors/v1. `run` gets each call on the connection's strand, with the batch's user,
+/// headers and parameters: as a POST, or a watch as a GET. It must check the user's permission.
 void serve_batch(const exchange_ptr& whole, bool offers_lanes,
                  std::function<void(const exchange_ptr&)> run);
 

@@ -5,6 +5,7 @@
 #include "actors/links/backoff.hpp"
 #include "durable/encoding/json.hpp"
 #include "http/access/guard.hpp"
+#include "http/actors/actor_calls.hpp"
 #include "http/actors/event_page.hpp"
 #include "http/wire/paced_response.hpp"
 #include "http/wire/server_sent_events.hpp"
@@ -17,6 +18,8 @@ namespace {
 constexpr std::uint32_t poll_wait_ms_default = 30'000;
 /// An idle stream writes this often, which keeps proxies from closing it and detects a lost client.
 constexpr std::uint32_t stream_wait_ms = 15'000;
+/// In a batch, the SDKs also detect a frozen node by it.
+constexpr std::uint32_t batched_stream_wait_ms = 10'000;
 /// hosted_app ends a wait this long before the timeout.
 constexpr std::chrono::seconds poll_margin{1};
 /// Every watcher may hold a reply of this size at the same time, outside the memory budget.
@@ -71,7 +74,7 @@ or_refusal<event_poll> read_poll(const request& r, event_feed feed) {
 /// Until it has one it keeps only its cursor, and then it reads the events again.
 class event_watcher : public std::enable_shared_from_this<event_watcher> {
  public:
-  /// `paced` and `stream` are the same object as `call`. `stream` is null for a long poll.
+  /// `paced` and `stream` live as long as `call`. `stream` is null for a long poll.
   event_watcher(exchange_ptr call, paced_response& paced, streamed_response* stream,
                 event_poll poll, const guard& door)
       : call_(std::move(call)),
@@ -197,7 +200,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   }
 
   [[nodiscard]] response response_for(const event_page& page) const {
-    return stream_ != nullptr ? as_stream_part(page) : as_long_poll(page);
+    return stream_ != nullptr && !is_batched_ ? as_stream_part(page) : as_long_poll(page);
   }
 
   void write_unsent(const durable::event_cursor& next) {
@@ -207,10 +210,10 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
 
   void write(response out, const durable::event_cursor& next) {
     turn_ = nullptr;
-    if (stream_ == nullptr) return call_->respond(std::move(out));
+    if (stream_ == nullptr || out.status != 200) return call_->respond(std::move(out));
     pauses_.reset();
     poll_.query.after = next;
-    poll_.query.wait_ms = stream_wait_ms;
+    poll_.query.wait_ms = is_batched_ ? batched_stream_wait_ms : stream_wait_ms;
     stream_->write_part(std::move(out), [self = shared_from_this()] {
       self->is_gone_ ? self->give_up() : self->poll();
     });
@@ -221,6 +224,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   streamed_response* const stream_;
   event_poll poll_;
   const guard& door_;
+  const bool is_batched_ = dynamic_cast<batched_call*>(call_.get()) != nullptr;
   /// Of a long poll.
   const clock::time_point wait_end_ = clock::now() + std::chrono::milliseconds(poll_.query.wait_ms);
   bool is_rejected_ = false;  ///< a new long poll beyond the limit on watches
@@ -237,6 +241,13 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
 void serve_events(const exchange_ptr& call, event_feed feed, const guard& door) {
   auto poll = read_poll(call->request(), std::move(feed));
   if (!poll) return call->respond(poll.error());
+  if (auto* const line = dynamic_cast<batched_call*>(call.get())) {
+    if (line->pacing == nullptr) {
+      return call->respond(invalid_argument("watch: needs a connection"));
+    }
+    return std::make_shared<event_watcher>(call, *line->pacing, line->pages, *std::move(poll), door)
+        ->start();
+  }
   if (auto* const paced = dynamic_cast<paced_response*>(call.get())) {
     auto* const stream = asks_for_event_stream(call->request())
                              ? dynamic_cast<streamed_response*>(call.get())

@@ -1,6 +1,6 @@
-// event_feed: a shard's events as a long poll or as server-sent events. A stream is a loop of
-// polls, so it holds at most one poll's events. Load delays a watch, but does not fail it.
-// Independent of whose events they are.
+// event_feed: a shard's events as a long poll, as server-sent events or as results of a batch. A
+// stream is a loop of polls, so it holds at most one poll's events. Load delays a watch, but does
+// not fail it. Independent of whose events they are.
 #pragma once
 
 #include <functional>

@@ -26,6 +26,8 @@ class paced_response {
   [[nodiscard]] virtual bool reserve(std::size_t bytes) = 0;
   /// For a handler that keeps claims of its own. Null if there is no limit.
   [[nodiscard]] virtual actors::memory_budget* budget() const { return nullptr; }
+  /// True once the server wants all responses to end.
+  [[nodiscard]] virtual bool is_stopping() const { return false; }
   /// Like exchange::post(), after a pause.
   virtual void post_after(std::chrono::milliseconds pause, std::function<void()> work) = 0;
   /// The server's queue for responses that wait instead of failing. Only the holder of a turn may

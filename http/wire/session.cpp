@@ -390,6 +390,8 @@ class session::call final : public exchange,
     return session_->shared_->options.client_memory.get();
   }
 
+  [[nodiscard]] bool is_stopping() const override { return session_->shared_->is_draining(); }
+
   bool reserve(std::size_t bytes) override {
     // Even a body that exceeds a small budget must be sent at some time.
     const auto& budget = session_->shared_->options.client_memory;

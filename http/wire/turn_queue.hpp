@@ -1,7 +1,7 @@
 // turn_queue: lets a few holders work at once, and the others in the order in which they asked.
 // Independent of the work. Thread-safe and non-blocking.
 //
-//   bound   none of its own: each waiter is a connection, and holds no data while it waits
+//   bound   none of its own: each waiter is a watch, and holds no data while it waits
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
 """Many calls in one request, and lanes over HTTP, against examples/shop and a worker app."""
 
+import contextlib
 import http.client
 import json
 import socket
@@ -69,6 +70,7 @@ class BatchesTest(unittest.TestCase):
                              (alone.status, alone.json(), alone.headers.get("Troupe-Cursor")))
 
         large = {"path": f"{SHOP}/order/o/place", "message": {"item": "x" * 100_000, "count": 0}}
+        events = f"{SHOP}/order/o/events"
         wrong = [("", 400), ("{", 400), ("{}", 400), ("[1]", 400), ('{"path":"\\', 400),
                  ('{"path":"/a","path":"/a"}', 400), ({"path": 1}, 400), (large, 422),
                  (json.dumps(restock("b")) + "x", 400), (json.dumps(restock("b"))[:-2], 400),
@@ -78,6 +80,11 @@ class BatchesTest(unittest.TestCase):
                  (restock("b", lane="l", sequence=1, positions=0), 400),
                  (restock("b", lane="l", sequence=1, positions=[-1]), 400),
                  (restock("b", lane="l", sequence=1, positions=[], idempotency_key="k"), 400),
+                 (restock("b", watch="poll"), 400), (restock("b", cursor="0-0-0"), 400),
+                 ({"path": events, "watch": True}, 400), ({"path": events, "watch": "a"}, 400),
+                 ({"path": events, "watch": "stream", "wait_ms": 1}, 400),
+                 ({"path": events, "watch": "stream", "cursor": "&"}, 400),
+                 ({"path": f"{SHOP}/stock/b/show", "watch": "poll"}, 405),
                  ({"path": "/kv/v1/k"}, 404), ({"path": f"{SHOP}/stock/b"}, 404),
                  ({"path": "/actors/v1/none/stock/b/show"}, 404)]
         self.assertEqual(self.statuses(restock("b"), *(call for call, _ in wrong), restock("b")),
@@ -127,7 +134,15 @@ class BatchesTest(unittest.TestCase):
                     for _ in range(2))
         send("1.1", new, slow(50), "wrong").read()
         streams = [send("1.1", new, slow(500), "wrong"), send("1.0", old, slow(500), "wrong")]
+        watching = self.enterContext(contextlib.closing(http.client.HTTPConnection(
+            self.node.http_address, timeout=PATIENCE_S)))
+        watching.request("POST", "/actors/v1" + TIMEOUT,
+                         body_of({"path": f"{SHOP}/order/o/events", "watch": "stream"}))
+        pages = watching.getresponse()
+        self.assertEqual(pages.readline(), b"{}\n")
+        self.assertEqual(json.loads(pages.readline())["status"], 200)
         self.node.terminate()
+        self.assertIn(b'"code":"shutting_down"', pages.read())
         for stream in streams:
             self.assertEqual(json.loads(stream.read().splitlines()[0])["index"], 0)
 

@@ -1,5 +1,6 @@
 """Which action and which kind of token permits which route, for a C++ app and a worker app."""
 
+import http.client
 import json
 import unittest
 
@@ -106,15 +107,27 @@ class PermissionsCase(unittest.TestCase):
     def in_batch(self, token, line):
         return json.loads(self.send(token, "POST", "/actors/v1", line).body.splitlines()[0])
 
+    def open_stream(self, token, *paths):
+        """Returns a function that reads the next result."""
+        connection = http.client.HTTPConnection(self.node.http_address, timeout=PATIENCE_S)
+        self.addCleanup(connection.close)
+        connection.request("POST", f"/actors/v1?timeout_ms={PATIENCE_S * 1000}", "\n".join(
+            json.dumps({"path": path + "/events", "watch": "stream"}) for path in paths),
+            {"Authorization": "Bearer " + token})
+        response = connection.getresponse()
+        self.assertEqual(response.readline(), b"{}\n")
+        return lambda: json.loads(response.readline())
+
     def usable(self, token, app):
         """The names of the routes that permit the token, alone and in a batch."""
         names = set()
         for name, (method, path, body, permitted) in ROUTES[app].items():
             status = self.send(token, method, path, body).status
             self.assertIn(status, (permitted, 403), name)
-            if method == "POST":
-                self.assertEqual(self.in_batch(token, {"path": path, "message": body})["status"],
-                                 status, name)
+            line = {"path": path} | ({"message": body} if method == "POST" else {"watch": "poll"})
+            is_batched = method == "POST" or name == "watch"
+            self.assertEqual(self.in_batch(token, line)["status"], status if is_batched else 404,
+                             name)
             if status == permitted:
                 names.add(name)
         return names
@@ -218,6 +231,23 @@ class EndUsersTest(PermissionsCase):
         self.ctl("user", "delete", "backend")
         self.add_backend("backend", "rw", "issue")
         self.assertEqual(statuses(), [403, 403])
+
+    def test_a_stream_loses_only_the_watches_that_are_denied(self):
+        issuer, _ = self.add_backend("watcher", "issue")
+        for key in ("a2", "a3"):
+            self.permit("POST", "watcher", f"shop:order/{key}", "watch")
+        token = self.issue(issuer, "shop", "watch", keys=["a2", "a3"])
+        read = self.open_stream(token, *(f"{SHOP}/order/{key}" for key in ("a1", "a2", "a3")))
+        self.assertEqual(sorted((result["index"], result["status"])
+                                for result in (read(), read(), read())),
+                         [(0, 403), (1, 200), (2, 200)])
+        self.permit("DELETE", "watcher", "shop:order/a2", "watch")
+        for key, outcome in (("a2", (1, 403)), ("a3", (2, 200))):
+            self.send(self.admin, "POST", f"{SHOP}/order/{key}/place", {"item": "a", "count": 1})
+            # An idle watch also gets empty pages.
+            result = next(each for each in (read() for _ in range(20))
+                          if each["body"].get("events") != [])
+            self.assertEqual((result["index"], result["status"]), outcome)
 
     def test_idempotency_keys_and_lanes_belong_to_the_subject(self):
         def token(subject):

@@ -12,10 +12,8 @@ from test_exchanges import error, node, run
 app = troupe.App("shop")
 
 
-@app.actor
+@app.actor(event=str)
 class Order:
-    Event = str
-
     @troupe.api
     def place(self, c: troupe.Context) -> str:
         c.publish(c.caller)

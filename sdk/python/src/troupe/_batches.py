@@ -114,7 +114,7 @@ class _Batch:
         self._futures: list[asyncio.Future[Result]] = []  # By line.
         self._ended = 0  # All futures before this one are done.
         self._task: asyncio.Task[None] | None = None
-        self._incomplete: list[bytes] = []
+        self._received = Lines()
         self._first_result: float | None = None  # Its time.
 
     def start(self, group: object) -> None:
@@ -205,13 +205,8 @@ class _Batch:
             owner.note_failure(endpoint)
 
     def _receive(self, data: bytes) -> None:
-        lines, end, rest = data.rpartition(b"\n")
-        if not end:
-            self._incomplete.append(rest)
-            return
-        lines, self._incomplete = b"".join([*self._incomplete, lines]), [rest]
         futures, now = self._futures, self._owner.connection.system.monotonic()
-        for result in _parse(lines):
+        for result in parse_lines(self._received.add(data)):
             try:
                 future = futures[result["index"]]
             except (LookupError, TypeError):
@@ -229,14 +224,30 @@ class _Batch:
             self._owner.note_buffering(self._endpoint)
 
 
-def _parse(lines: bytes) -> list[Any]:
+class Lines:
+    """Splits a response that arrives in parts."""
+
+    def __init__(self) -> None:
+        self._incomplete: list[bytes] = []
+
+    def add(self, data: bytes) -> bytes:
+        """Returns the lines that are complete now, without the last line ending."""
+        lines, end, rest = data.rpartition(b"\n")
+        if not end:
+            self._incomplete.append(rest)
+            return b""
+        lines, self._incomplete = b"".join([*self._incomplete, lines]), [rest]
+        return lines
+
+
+def parse_lines(lines: bytes) -> list[Any]:
     """Leaves out a line that is not JSON."""
     try:
         parsed: list[Any] = from_json(b"[%b]" % lines.replace(b"\n", b","))
         return parsed
     except ValueError:
         each = lines.split(b"\n")
-        return [result for line in each for result in _parse(line)] if len(each) > 1 else []
+        return [one for line in each for one in parse_lines(line)] if len(each) > 1 else []
 
 
 def _rejects_route(error: Error) -> bool:

@@ -1,6 +1,7 @@
 """The client for asyncio: calls, lists and watches actors, and controls workflow runs."""
 
 import asyncio
+import contextlib
 import copy
 import functools
 import itertools
@@ -21,8 +22,10 @@ from ._calls import Address, Call, Caller, segment
 from ._connection import EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
+from ._streams import Streams
 from ._tokens import IssuedToken, Permission
 from ._values import JSON, encode_untyped, from_time_ms, same, seconds
+from ._watches import Attempt, Watch
 from ._workflow_types import WorkflowType
 
 A = TypeVar("A")
@@ -108,6 +111,7 @@ class AsyncClient:
     def _use(self, connection: Connection, timeout: float) -> None:
         self._connection = connection
         self._caller = Caller(Batches(connection))
+        self._streams = Streams(connection)
         self._timeout = timeout
         self._holds_status = True  # Until a node has ignored `Prefer: wait`.
 
@@ -118,6 +122,7 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
+        await self._streams.close()
         await self._caller.batches.close()
         await self._connection.close()
 
@@ -194,24 +199,24 @@ class AsyncClient:
             else:
                 query[f"where.{name}"] = to_json(value).decode()
         while True:
-            page = (await self._get(target.path, query, self._timeout, target.headers)).body
+            page = (await self._request(self._get(target.path, query, target.headers),
+                                        self._timeout, is_query=True)).body
             yield page
             if page["next"] is None:
                 return
             query["from"] = page["next"]
 
-    async def _get(self, path: str, query: dict[str, Any], timeout: float, headers: dict[str, str],
-                   wait: float = 0) -> Reply:
+    def _get(self, path: str, query: dict[str, Any], headers: dict[str, str],
+             wait: float = 0) -> Attempt:
         async def send(endpoint: str, allowed: float) -> Reply:
             parameters = urlencode({**query, "timeout_ms": math.ceil(allowed * 1000)},
                                    doseq=True, quote_via=quote)
             return await self._connection.request(endpoint, "GET", f"{path}?{parameters}", None,
                                                   allowed + NETWORK_SECONDS + wait, headers)
 
-        return await self._request(send, timeout, is_query=True)
+        return send
 
-    async def _request(self, send: Callable[[str, float], Awaitable[Reply]], timeout: float,
-                       is_query: bool) -> Reply:
+    async def _request(self, send: Attempt, timeout: float, is_query: bool) -> Reply:
         """`send` makes one attempt at an endpoint, with a timeout."""
         system = self._connection.system
         first = system.monotonic()
@@ -312,17 +317,24 @@ class AsyncRef(Generic[A]):
     async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[Any], None]:
         """Every event after `cursor`, or from now on. Waits through failovers and outages."""
         decode = self._target.declared.event.decode if self._target.declared else same
-        while True:
-            page = await self._events(cursor, _WATCH_SECONDS, math.inf)
-            for event in page["events"]:
-                yield Observed(decode(event["value"]), event["cursor"])
-            cursor = page["cursor"]
+        with contextlib.closing(self._watch(cursor)) as watch:
+            while True:
+                for event in await watch.next():
+                    yield Observed(decode(event["value"]), event["cursor"])
 
-    async def _events(self, cursor: str | None, wait: float, timeout: float) -> Any:
+    def _watch(self, cursor: str | None) -> Watch:
+        client = self._client
+        members = {"path": f"{self._target.path}/{segment(self.key)}/events"}
+        if prefer := self._target.headers.get("Prefer"):
+            members["prefer"] = prefer
+        return Watch(client._caller.batches, client._streams, members, cursor,
+                     lambda send: client._request(send, math.inf, is_query=True),
+                     lambda after: self._poll(after, _WATCH_SECONDS))
+
+    def _poll(self, cursor: str | None, wait: float) -> Attempt:
         query = {"key": self.key, "wait_ms": math.ceil(wait * 1000),
                  **({} if cursor is None else {"cursor": cursor})}
-        return (await self._client._get(f"{self._target.path}/-/events", query, timeout,
-                                        self._target.headers, wait)).body
+        return self._client._get(f"{self._target.path}/-/events", query, self._target.headers, wait)
 
     async def _call(self, method: Any, args: tuple[Any, ...], kwargs: dict[str, Any],
                     waits: bool = True) -> Observed[Any]:
@@ -429,20 +441,18 @@ class AsyncRun(Generic[P, R]):
 
     async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[RunEvent], None]:
         """Every event after `cursor`; by default since this object's `start`, or from now on."""
-        cursor = cursor or self._start_cursor or None
-        while True:
-            page = await self._ref._events(cursor, _WATCH_SECONDS, math.inf)
-            for event in page["events"]:
-                value = event["value"]
-                yield Observed(RunEvent(value.get("phase", ""), value.get("error", ""),
-                                        value.get("step", 0), value.get("attempt", 0),
-                                        value.get("data")), event["cursor"])
-            cursor = page["cursor"]
+        with contextlib.closing(self._ref._watch(cursor or self._start_cursor or None)) as watch:
+            while True:
+                for event in await watch.next():
+                    value = event["value"]
+                    yield Observed(RunEvent(value.get("phase", ""), value.get("error", ""),
+                                            value.get("step", 0), value.get("attempt", 0),
+                                            value.get("data")), event["cursor"])
 
     async def _wait_for_event(self, cursor: str, wait: float, left: float) -> None:
         try:
-            await self._ref._events(cursor, max(min(wait, left), 0.001),
-                                    max(self._ref._timeout, left))
+            await self._ref._client._request(self._ref._poll(cursor, max(min(wait, left), 0.001)),
+                                             max(self._ref._timeout, left), is_query=True)
         except Error as error:
             if error.code == "forbidden":  # The status needs no permission to watch.
                 await asyncio.sleep(max(min(_SHORT_RUN_SECONDS, left), 0))

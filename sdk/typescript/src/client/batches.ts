@@ -129,7 +129,7 @@ class Batch {
   #size = 0;
   #waiting = 0;
   #isSent = false;
-  #incomplete = "";
+  readonly #received = new Lines();
   #firstResultMs: number | undefined;
 
   constructor(
@@ -238,11 +238,8 @@ class Batch {
   }
 
   #receive(text: string): void {
-    const lines = text.split("\n");
-    lines[0] = this.#incomplete + (lines[0] ?? "");
-    this.#incomplete = lines.pop() ?? "";
     const nowMs = this.#network.clock.now();
-    for (const line of lines) {
+    for (const line of this.#received.add(text)) {
       const result = parseLine(line);
       if (typeof result.index === "number") {
         this.#firstResultMs ??= nowMs;
@@ -255,8 +252,21 @@ class Batch {
   }
 }
 
+/** Splits a response that arrives in parts. */
+export class Lines {
+  #incomplete = "";
+
+  /** Returns the lines that are complete now. */
+  add(text: string): string[] {
+    const lines = text.split("\n");
+    lines[0] = this.#incomplete + (lines[0] ?? "");
+    this.#incomplete = lines.pop() ?? "";
+    return lines;
+  }
+}
+
 /** Empty if it is not a JSON object. */
-function parseLine(line: string): Partial<Result> & { streamed_ms?: number } {
+export function parseLine(line: string): Partial<Result> & { streamed_ms?: number } {
   try {
     return (parseJson(line) as Result | null) ?? {};
   } catch {

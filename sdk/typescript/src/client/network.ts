@@ -33,6 +33,8 @@ export interface Channel {
 export interface Network {
   readonly clock: Clock;
   readonly fetch: Fetch;
+  /** A browser opens only six HTTP/1.1 connections to a host. */
+  readonly hasFewConnections?: boolean;
   random(): number;
   newKey(): string;
   /** In milliseconds. Unlike the clock, it advances while the machine sleeps. */
@@ -95,6 +97,7 @@ export function realNetwork(authority: string | undefined): Network {
   return {
     clock: realClock,
     fetch,
+    hasFewConnections: "location" in globalThis,
     random: () => Math.random(),
     newKey,
     timeOfDay: () => Date.now(),

@@ -30,11 +30,6 @@ export interface Observed<T> {
   cursor: string;
 }
 
-interface Page {
-  cursor: string;
-  events: Observed<unknown>[];
-}
-
 const POLL_MS = 10_000;
 const STATUS_PAUSE_MS = 250;
 const CALL_OPTIONS = ["idempotencyKey", "traceparent", "timeoutMs", "signal"];
@@ -97,19 +92,30 @@ export class ActorRef<D extends ActorDeclaration> {
   /** Yields every event in order, also across failovers, or throws `cursor_expired`. */
   async *watch({ cursor, signal }: WatchOptions = {}): AsyncGenerator<Observed<EventOut<D>>, void> {
     const goal = { what: `an event of ${this.type.name}/${this.key}`, deadline: Infinity };
-    for (;;) {
-      let page: Page;
-      try {
-        page = await this.network.wait(() => this.#nextEvents(cursor, signal), goal);
-      } catch (error) {
-        if (signal?.aborted) return;
-        throw error;
+    const watch = this.#transport.watch({
+      path: `${this.#path}/events`,
+      query: { ...this.#query, wait_ms: String(POLL_MS) },
+      headers: this.type.event.headers,
+      waitMs: POLL_MS,
+      timeoutMs: Infinity,
+      signal,
+    }, `${this.#callPath}/events`, cursor);
+    try {
+      for (;;) {
+        let events: Observed<unknown>[];
+        try {
+          events = await this.network.wait(() => watch.next(), goal);
+        } catch (error) {
+          if (signal?.aborted) return;
+          throw error;
+        }
+        for (const event of events) {
+          if (signal?.aborted) return;
+          yield { value: this.type.decodeEvent(event.value) as EventOut<D>, cursor: event.cursor };
+        }
       }
-      for (const event of page.events) {
-        if (signal?.aborted) return;
-        yield { value: this.type.decodeEvent(event.value) as EventOut<D>, cursor: event.cursor };
-      }
-      cursor = page.cursor;
+    } finally {
+      watch.close();
     }
   }
 
@@ -168,23 +174,6 @@ export class ActorRef<D extends ActorDeclaration> {
     if (seconds > 0) headers.Prefer = [`wait=${seconds}`, headers.Prefer ?? []].flat().join(", ");
     const { json, ...rest } = await this.#post(name, {}, options, headers, 1000 * seconds);
     return { value: result.decode(json), ...rest };
-  }
-
-  async #nextEvents(cursor: string | undefined, signal: AbortSignal | undefined): Promise<Page> {
-    for (;;) {
-      const query = { ...this.#query, wait_ms: String(POLL_MS) };
-      const reply = await this.#transport.send({
-        path: `${this.#path}/events`,
-        query: cursor === undefined ? query : { ...query, cursor },
-        headers: this.type.event.headers,
-        waitMs: POLL_MS,
-        timeoutMs: Infinity,
-        signal,
-      });
-      const page = reply.json as Page;
-      if (page.events.length > 0) return page;
-      cursor = page.cursor;
-    }
   }
 
   #post(
@@ -246,8 +235,10 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
 
   async #result(goal: Goal, timeoutMs: number, signal?: AbortSignal): Promise<OutcomeOut<W>> {
     const [{ clock }, { deadline }] = [this.network, goal];
+    // A held query takes a connection, while a watch shares one.
+    let holds = !this.network.hasFewConnections;
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - clock.now()) {
-      const seconds = Math.floor(Math.min(leftMs, POLL_MS) / 1000);
+      const seconds = holds ? Math.floor(Math.min(leftMs, POLL_MS) / 1000) : 0;
       const { value, cursor, hasWaited } =
         await this.hold("status", seconds, { timeoutMs: leftMs, signal });
       const status = value as Status<W>;
@@ -256,12 +247,14 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
       if (status.phase === "completed") return status.result as OutcomeOut<W>;
       if (status.phase === "failed") throw new TroupeError("refused", status.error);
       if (hasWaited) continue;
-      await this.#nextPhase(cursor, Math.min(deadline - clock.now(), 6 * POLL_MS), signal);
+      const waitMs = Math.min(deadline - clock.now(), 6 * POLL_MS);
+      if (!await this.#nextPhase(cursor, waitMs, signal)) holds = true;
     }
     throw this.timedOut("did not end", timeoutMs);
   }
 
-  async #nextPhase(cursor: string, waitMs: number, signal?: AbortSignal): Promise<void> {
+  /** False without the permission to watch, which the status does not need. */
+  async #nextPhase(cursor: string, waitMs: number, signal?: AbortSignal): Promise<boolean> {
     const done = new AbortController();
     const abort = (): void => done.abort();
     const cancel = this.network.clock.after(waitMs, abort);
@@ -271,11 +264,13 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
       for await (const { value } of this.watch({ cursor, signal: done.signal })) {
         if (!value.step) break;
       }
+      return true;
     } catch (error) {
       const code = error instanceof TroupeError ? error.code : "";
-      // The status needs no permission to watch.
-      if (code === "forbidden") await pause(this.network.clock, STATUS_PAUSE_MS, done.signal);
-      else if (code !== "cursor_expired") throw error;
+      if (code === "cursor_expired") return true;
+      if (code !== "forbidden") throw error;
+      await pause(this.network.clock, STATUS_PAUSE_MS, done.signal);
+      return false;
     } finally {
       cancel();
       signal?.removeEventListener("abort", abort);

@@ -8,6 +8,8 @@ import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import { Call, Caller, type CallRequest } from "./call.js";
 import { type Network, NETWORK_ALLOWANCE_MS, realNetwork, wasNotSent } from "./network.js";
+import type { Page } from "./streams.js";
+import { Watch, Watcher } from "./watch.js";
 
 export interface RequestOptions {
   /** How long to try. The default is the client's. */
@@ -49,6 +51,7 @@ export class Transport {
   readonly #endpoints: string[];
   readonly #credentials: Credentials;
   readonly #caller: Caller;
+  readonly #watcher: Watcher;
   #current = 0;
 
   constructor(
@@ -59,6 +62,7 @@ export class Transport {
     this.#endpoints = endpointsOf(options);
     this.#credentials = new Credentials(options);
     this.#caller = new Caller(network);
+    this.#watcher = new Watcher(network, this.#caller.batches);
   }
 
   send(request: Request): Promise<Reply> {
@@ -78,7 +82,18 @@ export class Transport {
     });
   }
 
-  async #retry(request: Request, call?: Call): Promise<Reply> {
+  /** `alone` is a poll of the watch's own route, without a cursor. `path` always has the key. */
+  watch(alone: Request, path: string, first: string | undefined): Watch {
+    return new Watch(this.#watcher, {
+      path, prefer: alone.headers?.Prefer, cursor: first, signal: alone.signal,
+      poll: async (cursor, attempts) => {
+        const query = cursor === undefined ? alone.query : { ...alone.query, cursor };
+        return (await this.#retry({ ...alone, query }, attempts)).json as Page;
+      },
+    });
+  }
+
+  async #retry(request: Request, call?: Call | Watch): Promise<Reply> {
     const { network, network: { clock } } = this;
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be above 0, not ${timeoutMs}`);
