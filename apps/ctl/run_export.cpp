@@ -25,23 +25,23 @@ std::string take_next_page(std::string& page) {
 }
 
 /// Such text survives a shell that re-encodes what it redirects, as PowerShell does.
-std::string json_in_ascii(std::string_view json) {
+std::string json_in_ascii(std::string_view text) {
   std::string out;
-  out.reserve(json.size());
+  out.reserve(text.size());
   const auto escape = [&](std::uint32_t unit) {
     out += "\\u";
     for (const auto shift : {12U, 8U, 4U, 0U}) out += "0123456789abcdef"[(unit >> shift) & 15U];
   };
-  for (std::size_t at = 0; at < json.size();) {
-    std::uint32_t code = static_cast<unsigned char>(json[at++]);
+  for (std::size_t at = 0; at < text.size();) {
+    std::uint32_t code = static_cast<unsigned char>(text[at++]);
     if (code < 0x7f) {
       out += static_cast<char>(code);
       continue;
     }
     auto more = code >= 0xf0 ? 3U : code >= 0xe0 ? 2U : code >= 0xc0 ? 1U : 0U;
     if (more > 0) code &= 0x3fU >> more;
-    for (; more > 0 && at < json.size(); --more) {
-      code = (code << 6U) | (static_cast<unsigned char>(json[at++]) & 0x3fU);
+    for (; more > 0 && at < text.size(); --more) {
+      code = (code << 6U) | (static_cast<unsigned char>(text[at++]) & 0x3fU);
     }
     if (code > 0xffff) escape(0xd800 + ((code - 0x10000) >> 10U));
     escape(code > 0xffff ? 0xdc00 + (code & 0x3ffU) : code);

@@ -89,7 +89,7 @@ TABLES = {
             Versus(peer, f"{peer}, 1 in flight") for peer in ("Restate", "Temporal")), P50)],
     "workers": [
         *worker("TypeScript"), *worker("Python"), *runs("TypeScript"), *runs("Python"),
-        Row("Python workflow runs from the SDK's client", "worker_workflows", r"Python, \d+ clients",
+        Row("Python runs from the SDK's client", "worker_workflows", r"Python, \d+ clients",
             (Versus("Temporal", r"Temporal, \d+ clients"),))],
     "shards": [
         *(Row(f"native calls, {count} shards", "shards", f"calls, {count} shards",

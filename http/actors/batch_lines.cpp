@@ -95,12 +95,12 @@ class line_scanner {
   std::size_t at_ = 0;
 };
 
-call_line::member string_content(std::string_view json, call_line& owner) {
-  if (json.size() < 2 || json.front() != '"' || json.back() != '"') return std::nullopt;
-  const auto inside = json.substr(1, json.size() - 2);
+call_line::member string_content(std::string_view text, call_line& owner) {
+  if (text.size() < 2 || text.front() != '"' || text.back() != '"') return std::nullopt;
+  const auto inside = text.substr(1, text.size() - 2);
   const auto is_special = [](char c) { return c == '\\' || c == '"'; };
   if (std::ranges::none_of(inside, is_special)) return inside;
-  const auto parsed = nlohmann::json::parse(json, nullptr, false);
+  const auto parsed = nlohmann::json::parse(text, nullptr, false);
   if (!parsed.is_string()) return std::nullopt;
   return owner.unescaped.emplace_front(parsed.get<std::string>());
 }

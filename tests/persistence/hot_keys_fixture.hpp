@@ -1,3 +1,5 @@
+// hot_keys_fixture: hot keys for tests, by the first characters of their names. Independent of
+// any store.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +9,6 @@
 
 namespace troupe::persistence {
 
-/// The keys that begin with one of these characters.
 inline hot_keys hot_keys_of(std::string_view first_bytes, std::uint64_t bytes_max) {
   hot_keys keys{.bytes_max = bytes_max};
   for (const char first : first_bytes) keys.first_bytes.set(static_cast<unsigned char>(first));
