@@ -62,11 +62,14 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
     auto owner = shards_->find(app_, std::get<call_command>(command_).actor);
     const bool is_recounted =
         std::exchange(to_.shard_count, owner.shard_count) != owner.shard_count;
+    // The earlier group may have been the actor's shard until a restore changed the count.
+    if (is_recounted && has_lane() && has_lost_attempt_ && id().position != 0) {
+      may_have_run_before_restore_ = true;
+    }
     to_.separator = owner.separator;
     // A wrong assumption can lead to the right shard.
     if (owner.shard.name() == to_.shard.name()) return attempt();
-    // The other group may have been the actor's shard until a restore changed the count.
-    if (is_recounted && has_lane() && has_lost_attempt_ && id().position != 0) {
+    if (may_have_run_before_restore_) {
       return give_up("an attempt was lost, and the app's shard count has changed since");
     }
     to_ = std::move(owner);
@@ -115,6 +118,8 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   shard_command command_;
   reading_callback done_;
   bool has_lost_attempt_ = false;
+  /// Lasts, because the separator may be corrected only after the count.
+  bool may_have_run_before_restore_ = false;
 };
 
 struct pending_query {

@@ -1,6 +1,7 @@
 // troupe::ref against a shard whose every response the test chooses, in virtual time.
 #include <deque>
 
+#include "durable/ownership.hpp"
 #include "examples/shop/shop.hpp"
 #include "tests/durable/typed/samples.hpp"
 
@@ -162,6 +163,28 @@ TEST_CASE_METHOD(fixture, "a new shard count changes a call's ID only if it chan
   CHECK(sent_call().id == lost);
   respond("paid");
   CHECK(result_of(called));
+}
+
+TEST_CASE_METHOD(fixture, "a lost call does not follow a separator to a shard of a new count") {
+  using troupe::durable::shard_of;
+  std::string key = "o/1";
+  while (shard_of("order", key, 4) != 0 || shard_of("order", key, 4, "/") != 1) key.insert(0, "o");
+  const troupe::ref<order> moved{std::make_shared<app_client>(troupe::group("shop", shard), shard),
+                                 key};
+  const auto tell_count = [this](const std::string& count) {
+    fail(error_code::unknown_group);
+    complete(troupe::response{troupe::raft::bytes(count), {}, {}});
+  };
+  auto called = moved.call(pay{});
+  tell_count("2");
+  reply(call_reply{.is_stale = true, .position = 49});
+  fail(error_code::outcome_unknown);  // it may have run, because shard 0 of 2 owns the actor
+  tell_count("4");
+  schema described;
+  described.actors["order"].shard_separator = "/";
+  complete(troupe::raft::unexpected(check_owner(described, {"order", key}, {0, 4})));
+  CHECK(shard->requests.empty());
+  CHECK(result_of(called).error().code == error_code::outcome_unknown);
 }
 
 TEST_CASE_METHOD(fixture, "an overloaded shard is not called again") {
