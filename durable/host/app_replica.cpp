@@ -11,6 +11,7 @@
 #include "durable/host/app_counting.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/ownership.hpp"
+#include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/storage/hot_kinds.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/types/type_options.hpp"
@@ -206,9 +207,7 @@ void app_replica::log_warnings(const commit_summary& summary) {
   const auto& paused = summary.paused.front();
   actors::log_warning(
       "app {}: actor {}/{} is paused until {}; if this lasts, run: troupectl doctor", group_name(),
-      paused.actor.type, paused.actor.key,
-      paused.pause == pause_reason::own_sends ? "fewer of its messages and effects are waiting"
-                                              : "the shard holds less work");
+      paused.actor.type, paused.actor.key, end_of_pause(paused));
 }
 
 void app_replica::attempted(const effect_attempt& effect, const attempt_result& outcome) {
@@ -286,6 +285,9 @@ shard_report app_replica::report() {
   }
   if (r.problem.empty() && r.status.schema_version < app()->version) {
     r.problem = level_problem(app()->schema, replica.agreement.level);
+    inspect_work([&](const leader_work& work) {
+      if (r.problem.empty()) r.problem = work.schema_problem();
+    });
   }
   if (r.problem.empty() && r.clock.time_ms == 0) {
     r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";

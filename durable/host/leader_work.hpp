@@ -40,6 +40,7 @@ class leader_work {
   /// Returns the cluster time at which to call it again, unless an input comes first.
   std::uint64_t run(const shard_status& status, std::uint32_t active_version, std::uint64_t now_ms);
   [[nodiscard]] const effect_schedule& effects() const { return driver_.effects(); }
+  [[nodiscard]] const std::string& schema_problem() const { return driver_.schema_problem(); }
 
  private:
   /// Bounded by the driver's requests and attempts in flight.

@@ -222,7 +222,10 @@ reply shard::apply(const command& entry, state_batch& batch) {
     const auto* stored = applied_->hash == 0 ? nullptr : applied_->active.get();
     auto declared = check_declared(*declare, entry, *app_, stored, applied_->earlier != nullptr);
     if (!declared) return failed_reply(std::move(declared).error());
-    problem = stored == nullptr ? error{} : check_new_separators(batch, *stored, *declared);
+    // In an only shard, no actor is misplaced.
+    if (stored != nullptr && place_.count > 1) {
+      problem = check_new_separators(batch, *stored, *declared);
+    }
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     const auto conflict = conflict_with(*declared, declare->place);
     if (conflict.code != error_code::ok) {

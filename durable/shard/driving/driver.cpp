@@ -47,6 +47,14 @@ void driver::completed(std::uint64_t request_id, const result& outcome) {
   const auto request = requests_.extract(request_id);
   if (!request) return;
   if (!outcome && request.mapped() == purpose::row_type) proposed_row_type_ = nullptr;
+  if (request.mapped() == purpose::declare) {
+    if (outcome) {
+      schema_problem_.clear();
+    } else if (outcome.error().code == error_code::refused) {
+      schema_problem_ = "the schema of version " + std::to_string(app_->version) +
+                        " cannot be stored: " + outcome.error().message;
+    }
+  }
   if (!outcome) return pause_.completed(false);
   const auto status = decode_reply<shard_status>(outcome->data.view());
   pause_.completed(status.has_value());

@@ -49,6 +49,8 @@ class driver {
   /// Call it after any inputs. `now_ms` is the time that a stamp would get now; not 0.
   [[nodiscard]] driver_output take_output(std::uint64_t now_ms);
   [[nodiscard]] const effect_schedule& effects() const { return effects_; }
+  /// Why the shard has rejected this program's schema; empty if it has not.
+  [[nodiscard]] const std::string& schema_problem() const { return schema_problem_; }
 
  private:
   enum class purpose : std::uint8_t { status, declare, deliver, tick, row_type };
@@ -62,6 +64,7 @@ class driver {
   std::optional<shard_status> status_;
   std::uint32_t active_version_ = 1;
   codec::group_level level_ = codec::newest_group_level;
+  std::string schema_problem_;
   std::uint64_t last_request_id_ = 0;
   std::map<std::uint64_t, purpose> requests_;
   request_pause pause_;

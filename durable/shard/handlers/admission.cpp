@@ -1,5 +1,6 @@
 #include "durable/shard/handlers/admission.hpp"
 
+#include <algorithm>
 #include <string>
 
 #include "durable/protocol_fields.hpp"
@@ -162,6 +163,15 @@ pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_i
   const bool is_full = work_bytes(w.record.status) > w.limits.work_bytes_hard;
   return is_full && sent + run.effect_bytes() + response > taken ? pause_reason::shard_full
                                                                  : pause_reason::none;
+}
+
+std::string_view end_of_pause(const backlog& paused, const shard_limits& limits) {
+  if (paused.pause == pause_reason::shard_full) return "the shard holds less work";
+  if (std::max(paused.message_bytes, paused.response_bytes) > limits.message_bytes_hard ||
+      paused.effect_bytes > limits.effect_bytes_hard) {
+    return "fewer of its messages and effects are waiting";
+  }
+  return "the shard has stored the schema of a new type to which it sends";
 }
 
 error admit_at_level_2(const shard_write& w, const handler_run& run, const work_item& item,

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "durable/shard/handlers/handler_run.hpp"
 
@@ -22,6 +23,8 @@ namespace troupe::durable {
 [[nodiscard]] pause_reason reason_to_wait(shard_write& w, const handler_run& run,
                                           const work_item& item, std::uint64_t response_bytes,
                                           bool is_in_inbox);
+/// What ends a pause for such a reason, as the rest of a sentence after "until".
+[[nodiscard]] std::string_view end_of_pause(const backlog& paused, const shard_limits& limits = {});
 
 /// Level 2 has no inboxes, and its limits apply to the shard's queues: one for effects, and one for
 /// the messages to each shard. A handler that adds to a full one fails. Error: too_large.

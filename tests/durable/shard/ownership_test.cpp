@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "durable/shard/driving/driver.hpp"
+#include "durable/shard/handlers/admission.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 #include "troupe/actor.hpp"
 
@@ -141,6 +142,10 @@ TEST_CASE("a message to a new type with a separator waits until both shards have
   from.call(stocking({target.key, true}));
   from.drain();
   CHECK(from.status().outgoing.count + from.status().actors + from.dead_letters().size() == 0);
+  auto paused = from.read<paused_reply>(paused_query{1}).actors.at(0);
+  CHECK_THAT(std::string(end_of_pause(paused)), Catch::Contains("schema"));
+  paused.message_bytes = shard_limits{}.message_bytes_hard + 1;
+  CHECK_THAT(std::string(end_of_pause(paused)), Catch::Contains("fewer of its messages"));
 
   REQUIRE(declare(from, depots(2)).success);
   from.drain();
@@ -158,7 +163,23 @@ TEST_CASE("a type whose actors an earlier program has stored cannot get a separa
   REQUIRE(s.status().actors == 1);
   s.restart(depots(2));
   s.version = 2;
-  CHECK_THAT(declare(s, depots(2)).error, Catch::Contains("stored without its shard separator"));
+  driver leader(depots(2), {.origin = 7});
+  leader.set_active_version(2);
+  leader.observe(s.status());
+  const auto proposal = leader.take_output(start_ms).requests.at(0);
+  const auto rejected = s.apply_bytes(proposal.bytes);
+  leader.completed(proposal.id, raft::unexpected(error{rejected.code, rejected.error, {}}));
+  CHECK_THAT(leader.schema_problem(), Catch::Contains("stored without its shard separator"));
+}
+
+TEST_CASE("an only shard accepts a separator for actors that an earlier program has stored") {
+  test_shard s({}, depots(1, 1));
+  s.restart(with_separator(depots(2, 1), ""));
+  s.call(stocking({"k/1"}));
+  REQUIRE(s.status().actors == 1);
+  s.restart(depots(2, 1));
+  s.version = 2;
+  CHECK(declare(s, depots(2, 1)).success);
 }
 
 TEST_CASE("a schema with a separator is neither proposed nor stored below level 4") {
