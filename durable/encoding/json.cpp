@@ -282,8 +282,13 @@ struct json_too_large {};
 /// Builds text instead of a tree, and counts each byte when it is first written.
 class json_exporter {
  public:
-  json_exporter(const schema& active, std::size_t bytes_max, json_form form, bool is_worker)
-      : active_(active), bytes_left_(bytes_max), form_(form), is_worker_(is_worker) {}
+  json_exporter(const schema& active, std::size_t bytes_max, json_form form, bool is_worker,
+                retired_fields shown)
+      : active_(active),
+        bytes_left_(bytes_max),
+        form_(form),
+        is_worker_(is_worker),
+        shown_(shown) {}
 
   std::string text_of(const schema_type& type, value_reader& in, const value_path& at) {
     // Defaults add levels below the stored ones.
@@ -389,7 +394,7 @@ class json_exporter {
     for (auto left = in.map(at); left > 0; --left) {
       const auto name = in.text(at.field("(name)"));
       const auto field = fields.find(name);
-      if (field == fields.end() || field->second.is_retired) {
+      if (field == fields.end() || (field->second.is_retired && shown_ == retired_fields::none)) {
         in.skip(at.field(name));
       } else {
         members[name] = text_of(field->second.type, in, at.field(name));
@@ -441,6 +446,7 @@ class json_exporter {
   std::size_t bytes_left_;
   json_form form_;
   bool is_worker_;
+  retired_fields shown_;
 };
 
 /// `tree` returns the JSON value, and may throw bad_value.
@@ -460,10 +466,11 @@ raft::expected<std::string, error> import_json(const schema& active, const schem
 
 raft::expected<std::string, error> export_json(const schema& active, const schema_type& type,
                                                std::string_view bytes, std::size_t bytes_max,
-                                               json_form form, bool is_worker) {
+                                               json_form form, bool is_worker,
+                                               retired_fields shown) {
   try {
     value_reader in(bytes);
-    auto text = json_exporter(active, bytes_max, form, is_worker).text_of(type, in, {});
+    auto text = json_exporter(active, bytes_max, form, is_worker, shown).text_of(type, in, {});
     in.finish();
     return text;
   } catch (const json_too_large&) {
@@ -493,7 +500,7 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
                                                  std::string_view bytes, std::size_t bytes_max,
                                                  json_form form) {
-  return export_json(active, type, bytes, bytes_max, form, false);
+  return export_json(active, type, bytes, bytes_max, form, false, retired_fields::none);
 }
 
 raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
@@ -503,9 +510,10 @@ raft::expected<std::string, error> value_from_worker(const schema& active, const
 }
 
 raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,
-                                                    std::string_view bytes, fidelity detail) {
-  return export_json(active, type, bytes, json_output_bytes_max, {int64_form::number, detail},
-                     true);
+                                                    std::string_view bytes, fidelity detail,
+                                                    retired_fields shown) {
+  return export_json(active, type, bytes, json_output_bytes_max, {int64_form::number, detail}, true,
+                     shown);
 }
 
 }  // namespace troupe::durable

@@ -2,6 +2,7 @@
 // It is that of json.hpp, but loses nothing: NaN, infinity and integers beyond 2^53 are strings.
 #pragma once
 
+#include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
@@ -14,9 +15,14 @@ namespace troupe::durable {
 raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
                                                      const nlohmann::json& value,
                                                      fidelity detail = fidelity::plain);
+
+/// `stored`: those that have a value in the bytes.
+enum class retired_fields : std::uint8_t { none, stored };
+
 /// Like value_to_json().
 raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,
                                                     std::string_view bytes,
-                                                    fidelity detail = fidelity::plain);
+                                                    fidelity detail = fidelity::plain,
+                                                    retired_fields shown = retired_fields::none);
 
 }  // namespace troupe::durable

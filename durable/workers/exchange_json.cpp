@@ -1,5 +1,6 @@
 #include "durable/workers/exchange_json.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include "codec/base64.hpp"
@@ -272,6 +273,12 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
   out += '}';
 }
 
+bool has_retired_fields(const schema& active) {
+  return std::ranges::any_of(active.structs, [](const auto& one) {
+    return std::ranges::any_of(one.second, [](const auto& f) { return f.second.is_retired; });
+  });
+}
+
 /// Ends the turn before a later item that has no JSON form, or that would make it too long.
 void append_turn(std::string& out, const registration& app, const turn& read, fidelity detail) {
   const auto& actor = read.basis.actor;
@@ -295,6 +302,11 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
   }
   add.value("state", (*type)->state, read.state.empty() ? encoded_defaults : read.state);
   add.number("state_version", read.state_version);
+  // Not in `state`, which a worker may send back as it is.
+  if (!read.state.empty() && read.state_version != app.schema.version &&
+      has_retired_fields(app.schema)) {
+    add.value("state_with_retired", (*type)->state, read.state, retired_fields::stored);
+  }
   add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
   add.json("items", "[");
   for (const auto& item : read.items) {

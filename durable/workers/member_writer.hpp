@@ -42,8 +42,9 @@ class member_writer {
     text(second, second_value);
     out_ += '}';
   }
-  void value(std::string_view name, const schema_type& type, std::string_view bytes) {
-    const auto converted = value_for_worker(active_, type, bytes, detail_);
+  void value(std::string_view name, const schema_type& type, std::string_view bytes,
+             retired_fields shown = retired_fields::none) {
+    const auto converted = value_for_worker(active_, type, bytes, detail_, shown);
     if (!converted) {
       throw bad_member{
           {converted.error().code, std::string(name) + ": " + converted.error().message, {}}};

@@ -1,5 +1,7 @@
 """Version 2 of the customer in crm_v1.py, which replaces one address by a list."""
 
+from typing import Annotated
+
 import troupe
 
 app = troupe.App("crm", version=2)
@@ -8,7 +10,7 @@ app = troupe.App("crm", version=2)
 @app.actor
 class Customer:
     emails: list[str] = []  # the last one is current
-    email: str = ""  # only for migrate
+    email: Annotated[str, troupe.Retired] = ""
 
     def migrate(self, c: troupe.Context, version: int) -> None:
         if version < 2 and self.email:

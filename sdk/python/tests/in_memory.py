@@ -10,11 +10,11 @@ from troupe._turn import Turn
 ZEROS = {"string": "", "int64": 0, "uint32": 0, "bool": False, "json": None}
 
 
-def run_turn(app, kind, state, items, *, key="k", state_version=0, now_ms=0):
+def run_turn(app, kind, state, items, *, key="k", state_version=0, now_ms=0, **more):
     """Returns the results."""
     common = {"kind": "call", "params": {}, "attempt": 1, "time_ms": now_ms}
     turn = Turn(app, {"id": "t", "type": kind, "key": key, "state": state, "now_ms": now_ms,
-                      "state_version": state_version, "timeout_ms": 30_000,
+                      "state_version": state_version, "timeout_ms": 30_000, **more,
                       "items": [common | item for item in items]})
     turn._deadline = float("inf")
     while not turn.is_done:

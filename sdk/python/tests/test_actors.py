@@ -273,6 +273,38 @@ def test_a_model_checks_its_constraints_and_migrates_again_after_a_failed_item()
     assert (first["state"], second["state"]) == ({"cents": 99}, {"cents": 98})
 
 
+@dataclasses.dataclass
+class Street:
+    name: str = ""
+    number: Annotated[int, troupe.Retired] = 7
+
+
+@pytest.mark.parametrize("base", [object, pydantic.BaseModel])
+def test_only_migrate_sees_retired_fields_and_fails_without_their_values(base):
+    app = troupe.App("a", version=2)
+
+    @app.actor
+    class Person(base):
+        streets: list[Street] = []
+        note: str = ""
+        town: Annotated[str, troupe.Retired] = ""
+
+        def migrate(self, c, version):
+            self.note = f"{self.town} {[each.number for each in self.streets]}"
+
+        @troupe.api
+        def show(self, c) -> str:
+            return f"{self.note}, {self.town}{self.streets[0].number}"
+
+    state = {"streets": [{"name": "a"}, {"name": "b"}], "note": ""}
+    whole = {"streets": [{"name": "a", "number": 1}, {"name": "b"}], "note": "", "town": "Ulm"}
+    result, = run_turn(app, "Person", state, [{"name": "show"}], state_version=1,
+                       state_with_retired=whole)
+    assert result == {"value": "Ulm [1, 7], 7", "state": state | {"note": "Ulm [1, 7]"}}
+    result, = run_turn(app, "Person", state, [{"name": "show"}], state_version=1)
+    assert "uses the retired field town" in result["error"]
+
+
 class Login(pydantic.BaseModel):
     password: Annotated[str, pydantic.Field(min_length=1),
                         pydantic.AfterValidator(lambda text: f"h({text})")]

@@ -97,6 +97,24 @@ std::string tags_after(const char* changed) {
 
 }  // namespace
 
+TEST_CASE("a turn has the values of retired fields until its actor is migrated") {
+  worker_shard s;
+  s.call(s.call_of("a", "x"));
+  s.finish(s.turn_of("a"), R"([{"value":"","state":{"lines":["old"]}}])");
+  auto described = described_app(2);
+  described["actors"]["Log"]["fields"]["lines"]["retired"] = true;
+  s.app = registered(described);
+  REQUIRE(s.apply(declare_command{s.app->encoded_schema}).success);
+
+  s.call(s.call_of("a", "x"));
+  const auto turn = s.turn_of("a");
+  CHECK(turn["state"] == json::parse(R"({"note":""})"));
+  CHECK(turn["state_with_retired"] == json::parse(R"({"lines":["old"],"note":""})"));
+  s.finish(turn, R"([{"value":"","state":{"note":"old"}}])");
+  s.call(s.call_of("a", "x"));
+  CHECK_FALSE(s.turn_of("a").contains("state_with_retired"));
+}
+
 TEST_CASE("an earlier version keeps the fields and the version of an actor, and does not migrate") {
   upgraded_shard s;
   s.handle("a", {{"state", {{"lines", {"new"}}, {"note", "kept"}}}});

@@ -175,6 +175,14 @@ class ActorType:
     def _validated_state(self) -> Record:
         return self._state_in(self._known.validating)
 
+    @cached_property
+    def _state_with_retired(self) -> dict[bool, Record]:
+        """By whether their values are known. Empty if the state has no retired field."""
+        read = self._state_in(known := Types(retired="read"))
+        if not known.has_retired:
+            return {}
+        return {True: read, False: self._state_in(Types(retired="unknown"))}
+
     def _state_in(self, known: Types) -> Record:
         try:
             fields = [each._replace(default=ZERO) if each.default is REQUIRED else each
@@ -223,6 +231,22 @@ class ActorType:
 
     def load(self, state: dict[str, Any]) -> Any:
         return self._construct(self.state.decode(state))
+
+    def load_migrated(self, turn: dict[str, Any], context: object) -> Any:
+        """Only `migrate` sees retired fields, so no handler depends on being the first."""
+        assert self.migrate
+        state = turn.get("state_with_retired", turn["state"])
+        record = self._state_with_retired.get("state_with_retired" in turn)
+        old = self._construct(record.decode(record.with_defaults(state)) if record
+                              else self.state.decode(state))
+        self.migrate(old, context, turn["state_version"])
+        if not record:
+            return old
+        actor = self.load(self.save(old))
+        for name, value in getattr(old, "__dict__", {}).items():
+            if name.startswith("_"):
+                vars(actor)[name] = value
+        return actor
 
     def save(self, actor: Any) -> dict[str, Any]:
         state = self.state.encode_attributes(actor)

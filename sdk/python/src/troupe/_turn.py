@@ -148,11 +148,11 @@ class Turn:
         context = self._context = Context(self._app, self._type, self._turn, item)
         self._function = None
         try:
+            if self._actor is None:
+                self._actor = (self._type.load_migrated(self._turn, context)
+                               if self._is_outdated and self._type.migrate
+                               else self._type.load(self._state))
             actor = self._actor
-            if actor is None:
-                actor = self._actor = self._type.load(self._state)
-                if self._is_outdated and self._type.migrate:
-                    self._type.migrate(actor, context, self._turn["state_version"])
             if item["kind"] == "response":
                 self._result = VOID
                 self._function, response = self._response(item)

@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
-from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
+from typing import Annotated, Any, ClassVar, Literal, NamedTuple, NoReturn, get_args, get_origin
 from uuid import UUID
 
 import pydantic
@@ -41,7 +41,21 @@ is_replaying = ContextVar("troupe.is_replaying", default=False)
 
 
 class Retired:
-    """`old: Annotated[int, Retired] = 0` marks a field or parameter that is no longer used."""
+    """`old: Annotated[int, Retired] = 0` marks a field or parameter that is no longer stored.
+    `migrate` can still read the field."""
+
+
+class _UnknownRetiredValue:
+    """Takes the place of a value that the node has not sent, and fails any use."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def _fail(self, *_: object) -> NoReturn:
+        raise RuntimeError(f"migrate uses the retired field {self._name}, but a node of an earlier "
+                           "release sends no retired fields; upgrade every node")
+
+    __getattr__ = __bool__ = __eq__ = __hash__ = __iter__ = __len__ = __repr__ = _fail
 
 
 class Exact:
@@ -490,7 +504,12 @@ class Record:
         if get_origin(field.hint) is Annotated and Retired in get_args(field.hint):
             if "required" in described:
                 raise DefinitionError("a retired field needs a default")
-            described["retired"] = True
+            described["retired"] = known.has_retired = True
+            if known.retired != "dropped":
+                self._defaults[field.name] = (described["default"] if "default" in described
+                                              else known.zero(codec.type))
+                self._decoders.append((field.name, codec.decode if known.retired == "read"
+                                       else lambda _: _UnknownRetiredValue(field.name)))
         else:
             self._encoders.append((field.name, codec.encode))
             self._decoders.append((field.name, codec.decode))
@@ -546,11 +565,15 @@ class Types:
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
                  is_registered: bool = True, has_exact_forms: bool = True,
                  mark_unset: _unset.Marker = _unset.omit_defaults,
-                 is_message: bool = False, is_strict: bool = False) -> None:
+                 is_message: bool = False, is_strict: bool = False,
+                 retired: Literal["dropped", "read", "unknown"] = "dropped") -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
         `is_registered`: the types are part of an app's schema, with their constant defaults.
-        `is_strict`: decoding fails where it would drop a field or change a value."""
+        `is_strict`: decoding fails where it would drop a field or change a value.
+        `retired`: what decoding does with retired fields."""
         self.is_registered = is_registered
+        self.retired = retired
+        self.has_retired = False
         self.structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
         self._validates = validates
@@ -630,10 +653,10 @@ class Types:
 
     def zeros(self, record: Record) -> dict[str, Any]:
         """The encoded fields as the server supplies them if none was ever set."""
-        return record.with_defaults({name: self._zero(field["type"]) for name, field
+        return record.with_defaults({name: self.zero(field["type"]) for name, field
                                      in record.schema.items() if "default" not in field})
 
-    def _zero(self, described: Any) -> Any:
+    def zero(self, described: Any) -> Any:
         match described:
             case {"struct": name}:
                 return self.zeros(next(record for cls, record in self.structs.items()

@@ -5,6 +5,7 @@ import { InvalidValue, messageOf } from "../errors.js";
 import { FormatBuilder, type Purpose, type WireFields } from "./formats.js";
 import { inside, isPlainObject, parseJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
+import { copyRetired, hidingRetired, type RetiredValues, withRetired } from "./retired.js";
 import type { Format, WireType } from "./scalars.js";
 import { droppedField, hasCodecs, withDefaults } from "./schemas.js";
 
@@ -38,6 +39,7 @@ export class Codec {
   readonly jsonSchema: object | undefined;
   /** A field in it keeps null and absent apart. */
   readonly hasNullish: boolean;
+  readonly hasRetired: boolean;
   /** A default in it is not constant. */
   readonly generates: boolean;
   /** For a client's request whose response has this type. */
@@ -70,6 +72,8 @@ export class Codec {
     this.#hasUntyped = builder.hasUntyped;
     this.jsonSchema = this.#format.jsonSchema;
     this.hasNullish = builder.hasNullish;
+    this.hasRetired =
+      builder.structs.some(([, fields]) => Object.values(fields).some((one) => one.retired));
     this.headers = builder.hasNullish || builder.hasDoubles ? { Prefer: "exact-json" } : {};
     this.#schema = schema;
     this.generates = builder.generates;
@@ -138,6 +142,16 @@ export class Codec {
     return this.#hasCodecs ? this.decode(json) : this.#readInput(json);
   }
 
+  /** `read` that also shows retired fields. */
+  readWithRetired(json: unknown, values: RetiredValues): unknown {
+    if (!this.hasRetired) return this.read(json);
+    const input = withRetired(values, () => this.#readInput(json));
+    if (!this.#hasCodecs) return input;
+    const output = this.#check(input, this.#parse);
+    copyRetired(input, output);
+    return output;
+  }
+
   /** `encode` without validation, for a value from `read`. */
   write(value: unknown): string {
     const input = this.#toInput(value);
@@ -184,7 +198,8 @@ export class Codec {
 
   #check(value: unknown, convert: (value: unknown) => unknown): unknown {
     try {
-      return hasProtoKey(value) ? keepingProtoKey(value, convert) : convert(value);
+      const run = this.hasRetired ? (one: unknown) => hidingRetired(() => convert(one)) : convert;
+      return hasProtoKey(value) ? keepingProtoKey(value, run) : run(value);
     } catch (error) {
       throw inside(this.path, error);
     }

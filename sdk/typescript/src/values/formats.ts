@@ -3,6 +3,7 @@
 import * as z from "zod";
 import { InvalidValue } from "../errors.js";
 import { deeper, inside, isPlainObject, parseJson, writeArray, writeMembers } from "./json.js";
+import { addRetired } from "./retired.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
 import {
@@ -27,11 +28,16 @@ export const NAME = /^[A-Za-z_]\w{0,63}$/;
 const retiredSchemas = new WeakMap<Schema, Schema>();
 const doubles = new WeakSet<object>();
 
-/** Marks a field that a new version no longer uses. Fields cannot be removed. */
-export function retired(former: z.ZodType): z.ZodOptional<z.ZodUndefined> {
+/**
+ * Marks a field that a new version no longer stores. Fields cannot be removed. `migrate` can still
+ * read its value.
+ */
+export function retired<S extends z.ZodType>(
+  former: S,
+): z.ZodOptional<z.ZodType<z.output<S>, undefined>> {
   const marker = z.undefined().optional();
   retiredSchemas.set(marker, former);
-  return marker;
+  return marker as unknown as z.ZodOptional<z.ZodType<z.output<S>, undefined>>;
 }
 
 /** A number that may also be NaN or infinite, which `z.number()` rejects. */
@@ -122,8 +128,24 @@ interface Member {
   isNullish?: boolean;
 }
 
+/** Takes undefined for a field that has no stored value. */
+type RetiredReader = (json: unknown) => unknown;
+
+function retiredReader(member: Member, former: Schema, path: string): RetiredReader {
+  return (json) => {
+    if (json === undefined && member.isNullish) return undefined;
+    const { format } = member;
+    const stored = json === undefined ? parseJson(member.default ?? format.zero()) : json;
+    const input = format.read(stored);
+    return hasCodecs(former, path) ? z.parse(former, input) : input;
+  };
+}
+
 /** With `known`, reading rejects a value in any other field. */
-function structOf(name: string, members: readonly Member[], known?: object): Format {
+function structOf(
+  name: string, members: readonly Member[], retired: ReadonlyMap<string, RetiredReader>,
+  known?: object,
+): Format {
   return {
     type: { struct: name },
     zero: () =>
@@ -143,6 +165,7 @@ function structOf(name: string, members: readonly Member[], known?: object): For
         const member = readMember(name, format, given);
         if (member !== undefined) value[name] = member;
       }
+      for (const [name, read] of retired) addRetired(value, name, () => read(json[name]));
       return value;
     },
     write: (value, depth) => {
@@ -295,7 +318,8 @@ export class FormatBuilder {
     const name = z.globalRegistry.get(schema)?.id ?? structName(path);
     const members: Member[] = [];
     const fields: WireFields = {};
-    const plain = structOf(name, members, this.purpose === "strict" ? shape : undefined);
+    const retired = new Map<string, RetiredReader>();
+    const plain = structOf(name, members, retired, this.purpose === "strict" ? shape : undefined);
     const struct = this.purpose === "essence" ? essenceOf(plain, members) : plain;
     const defaults: (() => void)[] = [];
     this.#open.set(schema, struct);
@@ -307,7 +331,8 @@ export class FormatBuilder {
       const former = retiredSchemas.get(declared);
       const place = `${path}.${key}`;
       const member: Member = { name: key, format: this.build(former ?? declared, place) };
-      if (!former) members.push(member);
+      if (former) retired.set(key, retiredReader(member, former, place));
+      else members.push(member);
       defaults.push(() => {
         const { format } = member;
         settleDefault(member, former ?? declared, place, this.purpose);

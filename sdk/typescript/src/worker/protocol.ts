@@ -20,6 +20,7 @@ export interface Turn {
   type: string;
   key: string;
   state: unknown;
+  state_with_retired?: unknown;
   state_version: number;
   now_ms: number;
   items: Item[];

@@ -6,6 +6,7 @@ import type { Actor } from "../actor.js";
 import type { Clock } from "../clock.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
 import { countValues, parseJson, shorten } from "../values/json.js";
+import type { RetiredValues } from "../values/retired.js";
 import type { WorkflowCode } from "../workflow/code.js";
 import { ItemContext, type Logger, type Response, type TurnScope } from "./context.js";
 import { describe } from "./location.js";
@@ -151,8 +152,24 @@ export class TurnRun implements TurnScope {
     // are batched, and a failed one leaves nothing behind.
     c.state = codec.read(this.#saved === undefined ? this.turn.state : parseJson(this.#saved));
     this.#saved ??= codec.write(c.state);
-    const migrated = this.#mustMigrate && this.#code.migrate?.(c, this.turn.state_version);
-    return isThenable(migrated) ? migrated.then(() => this.#invoke(c)) : this.#invoke(c);
+    return this.#mustMigrate && this.#code.migrate ? this.#migrate(c) : this.#invoke(c);
+  }
+
+  /** Only `migrate` sees retired fields, so no handler depends on being the first. */
+  #migrate(c: ItemContext): unknown {
+    const { state_with_retired: whole, state_version: from } = this.turn;
+    const codec = this.type.state;
+    const retired: RetiredValues = { are: whole === undefined ? "unknown" : "shown" };
+    if (codec.hasRetired) {
+      const json = whole === undefined ? parseJson(this.#saved ?? "") : structuredClone(whole);
+      c.state = codec.readWithRetired(json, retired);
+    }
+    const proceed = (): unknown => {
+      retired.are = "hidden";
+      return this.#invoke(c);
+    };
+    const migrated = this.#code.migrate?.(c, from);
+    return isThenable(migrated) ? migrated.then(proceed) : proceed();
   }
 
   #invoke(c: ItemContext): unknown {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { actor, App, Reject, Retry, type Context } from "troupe";
+import { actor, App, Reject, Retry, type Context, retired } from "troupe";
 import * as z from "zod";
 import { item, Turns } from "./turns.js";
 
@@ -116,3 +116,35 @@ test("a migration can repair a state that breaks a new rule", async () => {
   assert.deepEqual(await new Turns(app).run("Cart", "a", [item("call", "touch")], stored),
     [{ value: null, state: { lines: [{ count: 1 }] } }]);
 });
+
+for (const hasCodec of [false, true]) {
+  test(`only migrate sees retired fields, ${hasCodec ? "with" : "without"} a codec`, async () => {
+    const text = hasCodec
+      ? z.codec(z.string(), z.string(), { decode: (one) => one, encode: (one) => one })
+      : z.string();
+    const Street = z.object({ name: z.string(), number: retired(z.int().default(7)) });
+    const Person = actor("Person", {
+      state: z.object({ streets: z.array(Street), note: text, town: retired(text) }),
+      event: Street,
+      api: { show: { result: z.string() } },
+    });
+    const app = new App("a", { version: 2 }).actor(Person, {
+      show: (c) => `${c.state.note}, ${c.state.town}`,
+    }, {
+      migrate(c) {
+        c.state.note = `${c.state.town} ${c.state.streets.map((one) => one.number).join()}`;
+        c.publish(c.state.streets[0]!);
+      },
+    });
+    const state = { streets: [{ name: "a" }, { name: "b" }], note: "" };
+    const whole = { streets: [{ name: "a", number: 1 }, { name: "b" }], note: "", town: "Ulm" };
+    const run = (more: object) => new Turns(app)
+      .run("Person", "k", [item("call", "show")], { state, state_version: 1, ...more });
+    assert.deepEqual(await run({ state_with_retired: whole }), [{
+      value: "Ulm 1,7, undefined",
+      state: { ...state, note: "Ulm 1,7" },
+      actions: [{ do: "publish", event: { name: "a" } }],
+    }]);
+    assert.match((await run({}))[0]?.error ?? "", /uses the retired field town/);
+  });
+}

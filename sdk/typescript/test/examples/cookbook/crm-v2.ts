@@ -1,10 +1,10 @@
 // Version 2 of the customer in crm-v1.ts, which replaces one address by a list.
 
-import { actor, App } from "troupe";
+import { actor, App, retired } from "troupe";
 import * as z from "zod";
 
 export const Customer = actor("Customer", {
-  state: z.object({ emails: z.array(z.string()), email: z.string() }),
+  state: z.object({ emails: z.array(z.string()), email: retired(z.string()) }),
   api: { setEmail: { params: z.object({ address: z.string() }) } },
   queries: { history: { result: z.array(z.string()) } },
 });
