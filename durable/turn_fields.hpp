@@ -44,11 +44,30 @@ void fields(auto& f, codec::is<turn> auto& m) {
   f("is_alone", m.is_alone);
 }
 
-inline constexpr codec::as::list as_turn_list{read_turns_max, "turn", codec::as::tuple{19}};
+/// The rule for a turn. Only one with a stamp has a last element, which needs level 4.
+struct as_turn {
+  static constexpr std::size_t elements = 19;
+
+  static void write(codec::field_writer& w, const turn& value) {
+    w.array(elements + (value.tables_stamp != 0 ? 1 : 0));
+    fields(w, value);
+    if (value.tables_stamp != 0) w.integer(value.tables_stamp);
+  }
+  static void read(codec::field_reader& r, std::string_view field, turn& value) {
+    const auto count = r.array(field, elements + 1);
+    r.require(count >= elements, "turn: has too few elements");
+    fields(r, value);
+    if (count <= elements) return;
+    value.tables_stamp = r.integer("tables_stamp");
+    r.require(value.tables_stamp != 0, "tables_stamp: must be left out if it is 0");
+  }
+};
+
+inline constexpr codec::as::list as_turn_list{read_turns_max, "turn", as_turn{}};
 
 void fields(auto& f, codec::is<worker_action> auto& m) {
   constexpr codec::as::at_most as_time{action_ms_max};
-  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(action_kind::destroy)});
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(action_kind::clear_table)});
   f("to", m.to);
   f("name", m.name);
   f("payload", m.payload, codec::as::binary{});

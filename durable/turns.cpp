@@ -34,22 +34,56 @@ void fields(auto& f, codec::is<wanted_journal> auto& m) {
   f("from", m.from, codec::as::binary{});
 }
 
+void fields(auto& f, codec::is<table_read> auto& m) {
+  constexpr codec::as::binary as_key{};
+  f("actor", m.actor);
+  f("stamp", m.stamp, codec::as::optional{codec::as::at_most{UINT64_MAX}});
+  f("table", m.table);
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(table_read_kind::scan_reverse)});
+  f("keys", m.keys, codec::as::list{table_page_rows_max, "key", as_key});
+  f("from", m.from, as_key);
+  f("before", m.before, as_key);
+  f("limit", m.limit, codec::as::at_most{table_page_rows_max});
+  f.require(m.kind != table_read_kind::get || m.keys.size() == 1, "keys: a get has one");
+}
+
+void fields(auto& f, codec::is<found_row> auto& m) {
+  f("key", m.key, codec::as::binary{});
+  f("value", m.value, codec::as::binary{});
+}
+
+void fields(auto& f, codec::is<found_rows> auto& m) {
+  f("failure", m.failure, as_error{});
+  f("count", m.count);
+  f("rows", m.rows, codec::as::list{table_page_rows_max, "row", codec::as::tuple{2}});
+  f("has_more", m.has_more);
+}
+
+void fields(auto& f, codec::is<found_tables> auto& m) {
+  f("reads", m.reads, codec::as::list{table_reads_max, "read", codec::as::tuple{5}});
+}
+
 void fields(auto& f, codec::is<turn_search> auto& m) {
   f("wanted", m.wanted, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
   f("query", m.query, codec::as::optional{codec::as::tuple{5}});
   f("list_from", m.list_from, codec::as::optional{codec::as::binary{}});
-  if (!final_part(f, m.bytes_max != 0 || m.is_for_runs() || m.journal)) return;
+  const bool has_last_parts = m.journal || !m.tables.empty();
+  if (!final_part(f, m.bytes_max != 0 || m.is_for_runs() || has_last_parts)) return;
   f("bytes_max", m.bytes_max);
-  if (!final_part(f, m.is_for_runs() || m.journal)) {
+  if (!final_part(f, m.is_for_runs() || has_last_parts)) {
     return f.require(m.bytes_max != 0, "bytes_max: must be left out if it is 0");
   }
   f("runs", m.runs, codec::as::list{read_turns_max, "run", codec::as::tuple{3}});
   f("queue", m.queue, codec::as::optional{codec::as::at_most{UINT64_MAX - 1}});
-  if (!final_part(f, m.journal.has_value())) {
+  if (!final_part(f, has_last_parts)) {
     return f.require(m.is_for_runs(), "runs: must be left out if there are none");
   }
   f("journal", m.journal, codec::as::optional{codec::as::tuple{3}});
-  f.require(m.journal.has_value(), "journal: must be left out if there is none");
+  if (!final_part(f, !m.tables.empty())) {
+    return f.require(m.journal.has_value(), "journal: must be left out if there is none");
+  }
+  f("tables", m.tables, codec::as::list{table_reads_max, "read", codec::as::tuple{9}});
+  f.require(!m.tables.empty(), "tables: must be left out if it is empty");
 }
 
 void fields(auto& f, codec::is<held_work> auto& m) {
@@ -143,6 +177,7 @@ raft::expected<Message, error> decode_turns(std::string_view bytes) {
 }
 
 template std::string encode_turns(const found_turns&);
+template std::string encode_turns(const found_tables&);
 template std::string encode_turns(const run_page&);
 template std::string encode_turns(const run_append&);
 template raft::expected<run_page, error> decode_turns(std::string_view);
@@ -150,5 +185,6 @@ template raft::expected<run_append, error> decode_turns(std::string_view);
 template raft::expected<finished_turns, error> decode_turns(std::string_view);
 template raft::expected<turn_search, error> decode_turns(std::string_view);
 template raft::expected<found_turns, error> decode_turns(std::string_view);
+template raft::expected<found_tables, error> decode_turns(std::string_view);
 
 }  // namespace troupe::durable

@@ -11,6 +11,7 @@
 
 #include "durable/protocol.hpp"
 #include "durable/run_turns.hpp"
+#include "durable/table_reads.hpp"
 
 namespace troupe::durable {
 
@@ -35,8 +36,8 @@ struct turn_basis {
   std::uint64_t revision = 0;
   std::uint32_t version = 0;  ///< of the schema
   event_cursor cursor{};
-  /// Of the state and the items' keys. After a rollback, the numbers above can recur with other
-  /// contents, and a cursor shows that only if events were lost.
+  /// Of the state, the tables' stamp and the items' keys. After a rollback, the numbers above can
+  /// recur with other contents, and a cursor shows that only if events were lost.
   std::uint64_t digest = 0;
 
   [[nodiscard]] bool is_of_run() const { return first == first_item_of_run; }
@@ -66,6 +67,8 @@ struct turn {
   std::uint64_t now_ms = 0;
   std::uint64_t position = 0;  ///< shard_status::position
   std::vector<turn_item> items{};
+  /// Identifies the contents of the actor's tables, in any history; 0 if it has never had a row.
+  std::uint64_t tables_stamp = 0;
 
   // Set by the dispatcher that hands it out.
   std::uint64_t node = 0;
@@ -85,13 +88,16 @@ enum class action_kind : std::uint8_t {
   cancel_timer = 3,
   publish = 4,
   destroy = 5,
+  put_row = 6,
+  erase_row = 7,
+  clear_table = 8,
 };
 
 /// Fields that its kind does not use are empty.
 struct worker_action {
   action_kind kind = action_kind::send;
-  actor_address to{};
-  std::string name{};  ///< of the handler
+  actor_address to{};  ///< for a row, only its key
+  std::string name{};  ///< of the handler or table
   std::string payload{};
   std::string label{};  ///< a timer's name, or a request's tag
   /// A send's delay, a request's timeout, or the time until a timer is due.
@@ -148,7 +154,7 @@ struct wanted_journal {
   std::string from{};  ///< journal_page::next; empty for the first page
 };
 
-/// The contents of a turns_query. It asks for one of five things.
+/// The contents of a turns_query. It asks for one of six things.
 struct turn_search {
   std::vector<wanted_turn> wanted{};
   std::optional<actor_query> query{};      ///< a turn for this query
@@ -158,6 +164,7 @@ struct turn_search {
   std::optional<run_queue> queue{};  ///< `list_from` is for the runs in it
   /// Also in a C++ app. The reply is a journal_page; see shard/handlers/journal_pages.hpp.
   std::optional<wanted_journal> journal{};
+  std::vector<table_read> tables{};  ///< the reply is found_tables
 
   [[nodiscard]] bool is_for_runs() const { return queue || !runs.empty(); }
 };
@@ -184,8 +191,8 @@ struct found_turns {
 turn_done_command command_of(const finished_turns& done);
 turns_query query_of(const turn_search& search);
 
-/// For finished_turns, turn_search, found_turns, run_page and run_append. Decoding accepts any
-/// bytes. Error: invalid_argument.
+/// For finished_turns, turn_search, found_turns, found_tables, run_page and run_append. Decoding
+/// accepts any bytes. Error: invalid_argument.
 template <class Message>
 std::string encode_turns(const Message& message);
 template <class Message>

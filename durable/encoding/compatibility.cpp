@@ -60,6 +60,9 @@ class schema_comparison {
     if (base.event.kind != type_kind::nothing) {
       compare_type("the event of " + actor, base.event, extended.event);
     }
+    const auto table = "table " + actor + ".";
+    each(table, base.tables, extended.tables,
+         [&](const auto& name, const auto& a, const auto& b) { compare_type(table + name, a, b); });
     const auto prefix = "handler " + actor + ".";
     each(prefix, base.handlers, extended.handlers,
          [&](const auto& name, const schema_handler& a, const schema_handler& b) {

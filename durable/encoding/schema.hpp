@@ -61,8 +61,10 @@ struct schema_actor {
   std::uint64_t expiry_ms = 0;         ///< an actor is deleted after this idle time; 0: never
   bool is_workflow = false;
   std::string shard_separator{};  ///< see shard_of(); empty if the type has none
+  /// Only a worker declares them. Each is a map, whose keys are strings or int64.
+  by_name<schema_type> tables{};
   TROUPE_FIELDS(schema_actor, state, event, handlers, indexes, expiry_ms, is_workflow,
-                shard_separator)
+                shard_separator, tables)
 };
 
 /// A message that an actor receives when the app starts.
@@ -100,6 +102,7 @@ std::string encode_schema(const schema& described);
 raft::expected<schema, error> decode_schema(std::string_view bytes);
 
 inline constexpr std::size_t actor_indexes_max = 4;
+inline constexpr std::size_t actor_tables_max = 64;
 inline constexpr std::size_t shard_separator_bytes_max = 16;
 
 /// Checks the names, types, defaults and options of a schema from any source. The functions that

@@ -186,6 +186,22 @@ void check_actor_indexes(const schema& in, const std::string& name, const schema
   }
 }
 
+void check_actor_tables(const std::string& name, const schema_actor& actor) {
+  if (actor.tables.size() > actor_tables_max) {
+    fail_schema("actor type " + name,
+                "has more than " + std::to_string(actor_tables_max) + " tables");
+  }
+  for (const auto& [table, type] : actor.tables) {
+    const auto what = labelled("table", table) + " of " + name;
+    require_wire_name(what, table);
+    if (actor.is_workflow) fail_schema(what, "belongs to a workflow; only actors have tables");
+    const bool has_valid_key = std::ranges::all_of(type.key, [](const schema_type& key) {
+      return key.kind == type_kind::signed_integer && key.bits == 64;
+    });
+    if (type.kind != type_kind::map || !has_valid_key) fail_schema(what, "has an invalid type");
+  }
+}
+
 void check_actors(const schema& in) {
   for (const auto& [name, actor] : in.actors) {
     require_wire_name(labelled("actor type", name), name);
@@ -196,6 +212,7 @@ void check_actors(const schema& in) {
       if (!is_plain_text(message, 8192)) fail_schema(what, "has an invalid name");
     }
     check_actor_indexes(in, name, actor);
+    check_actor_tables(name, actor);
     check_period("the expiry of " + name, actor.expiry_ms, 0);
     const auto& separator = actor.shard_separator;
     if (!separator.empty() && !is_plain_text(separator, shard_separator_bytes_max)) {
@@ -239,6 +256,9 @@ void for_each_type(const schema& in,
   for (const auto& [name, actor] : in.actors) {
     each("the state of " + printable(name), actor.state);
     each("the event of " + printable(name), actor.event);
+    for (const auto& [table, type] : actor.tables) {
+      each("table " + printable(name) + "." + printable(table), type);
+    }
     for (const auto& [message, handler] : actor.handlers) {
       const auto what = "handler " + printable(name) + "." + printable(message);
       each("the message of " + what, handler.message);

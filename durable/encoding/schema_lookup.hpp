@@ -25,8 +25,8 @@ std::string list_names(const by_name<T>& entries, const Predicate& is_shown) {
   return names.empty() ? "none" : names;
 }
 
-/// Calls `each` for the type of every field, state, event, message, request and result, with a text
-/// such as "field order.phase".
+/// Calls `each` for the type of every field, state, event, table, message, request and result, with
+/// a text such as "field order.phase".
 void for_each_type(const schema& in,
                    const std::function<void(const std::string&, const schema_type&)>& each);
 

@@ -6,6 +6,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/ownership.hpp"
+#include "durable/shard/types/result_check.hpp"
 #include "durable/shard/types/worker_versions.hpp"
 #include "durable/workers/engine_choice.hpp"
 
@@ -92,7 +93,9 @@ void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
 void worker_host::compare(const std::shared_ptr<enrolment>& e) {
   versions([self = shared_from_this(), e](const raft::expected<versions_reply, error>& all) {
     if (!all) return self->retry(e, all.error(), [self, e] { self->compare(e); });
-    const auto too_new = check_separators_at(e->app->schema, self->node_.facts->nodes->agreed());
+    const auto level = self->node_.facts->nodes->agreed();
+    auto too_new = check_separators_at(e->app->schema, level);
+    if (too_new.code == error_code::ok) too_new = check_tables_at(e->app->schema, level);
     if (too_new.code != error_code::ok) return self->conclude(*e, too_new);
     if (e->app->has_live_runs &&
         !may_have_live_runs(e->app->schema.version, *all, self->has_level_4())) {

@@ -18,6 +18,7 @@ namespace {
 constexpr std::string_view workers_part = "#workers ";
 constexpr std::chrono::milliseconds take_timeout{take_wait_ms + 1'000};
 constexpr std::chrono::seconds result_timeout{5};
+constexpr int query_repeats_max = 8;
 
 std::uint64_t ms_of(std::chrono::steady_clock::time_point time) {
   return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::milliseconds{1});
@@ -204,13 +205,35 @@ completion worker_host::hold_reply(std::uint32_t shard,
 
 void worker_host::query(std::uint32_t shard, actor_query sent, const query_options& options,
                         completion done) {
+  read_query(shard, raft::bytes(encode(query_of({.query = std::move(sent)}))), options,
+             query_repeats_max, std::move(done));
+}
+
+void worker_host::read_query(std::uint32_t shard, const raft::bytes& request,
+                             const query_options& options, int repeats_max, completion done) {
   const auto deadline = deadline_after(std::chrono::steady_clock::now(), options.timeout);
-  auto hold = [self = shared_from_this(), deadline, done = std::move(done)](result r) mutable {
+  auto hold = [self = shared_from_this(), shard, request, level = options.consistency, repeats_max,
+               deadline, done = std::move(done)](result r) mutable {
     if (!r) return done(std::move(r));
     auto found = decode_turns<found_turns>(r->data.view());
     if (!found) return done(raft::unexpected(found.error()));
     if (!found->reply.empty()) {
       return done(response{raft::bytes(std::move((*found).reply)), r->index, r->term});
+    }
+    if (found->turns.at(0).tables_stamp != 0) {
+      done = [self, shard, request, level, repeats_max, deadline,
+              last = std::move(done)](result outcome) {
+        if (outcome || outcome.error().code != error_code::term_mismatch) {
+          return last(std::move(outcome));
+        }
+        const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
+            deadline - std::chrono::steady_clock::now());
+        if (repeats_max > 0 && left.count() > 0) {
+          return self->read_query(shard, request, {left, level}, repeats_max - 1, last);
+        }
+        last(raft::unexpected(
+            error{error_code::unreachable, "the query could not read its actor's tables", {}}));
+      };
     }
     self->update([&](std::uint64_t /*now_ms*/) {
       if (self->is_stopped_) return;
@@ -220,8 +243,7 @@ void worker_host::query(std::uint32_t shard, actor_query sent, const query_optio
     });
     if (done) done(host_is_stopping());
   };
-  node_.query(group_of(shard), raft::bytes(encode(query_of({.query = std::move(sent)}))), options,
-              std::move(hold));
+  node_.query(group_of(shard), request, options, std::move(hold));
 }
 
 // ---- the loop ----------------------------------------------------------------------------------

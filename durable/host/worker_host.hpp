@@ -100,6 +100,9 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   [[nodiscard]] std::shared_ptr<worker_presence> presence_of(const std::string& worker);
   /// Returns a function to call if the worker no longer waits.
   std::function<void()> exchange(worker_exchange request, exchange_callback done);
+  /// `done` gets one result for each read, in order.
+  void read_tables(const schema& of, std::vector<table_read> reads,
+                   std::function<void(std::vector<found_rows>)> done) const;
 
   // For operators.
 
@@ -133,6 +136,7 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   friend class worker_presence;
   struct enrolment;
   class pending_activation;
+  struct pending_reads;
   struct held_query {
     response read;
     completion done;
@@ -145,6 +149,11 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
 
   void take(take_request request, take_callback done);
   void ask(std::uint64_t node, take_request request, take_callback done);
+
+  /// `request` is for the query's turn. It is read again if the worker finds its tables stale.
+  void read_query(std::uint32_t shard, const raft::bytes& request, const query_options& options,
+                  int repeats_max, completion done);
+  void read_shard(pending_reads reads, consistency level) const;
 
   void share_registrations();
   void compare(const std::shared_ptr<enrolment>& e);

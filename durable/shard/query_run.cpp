@@ -4,6 +4,7 @@
 
 #include "durable/shard/handlers/journal_pages.hpp"
 #include "durable/shard/handlers/turn_reads.hpp"
+#include "durable/shard/handlers/worker_tables.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channel_check.hpp"
 #include "durable/shard/queues/channels.hpp"
@@ -36,6 +37,7 @@ class query_run {
     }
     if (!scope_.mode.has_workers) return reply::refused("the app has no workers");
     if (!search) return failed_reply(search.error());
+    if (!search->tables.empty()) return reply::ok(encode_turns(read_tables(scope_, *search)));
     if (search->query && scope_.shard.status.schema_version == 0) {
       return failed_reply(error_code::no_leader, "no worker has stored the app's schema yet");
     }

@@ -13,6 +13,8 @@
 #include "durable/shard/storage/record_cache.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/storage/schema_conflict.hpp"
+#include "durable/shard/types/result_check.hpp"
+#include "durable/shard/types/table_history.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/shard/types/worker_versions.hpp"
 #include "durable/workflow/live_schema.hpp"
@@ -116,6 +118,7 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     }
   }
   auto conflict = check_separators_at(*declared, entry.level);
+  if (conflict.code == error_code::ok) conflict = check_tables_at(*declared, entry.level);
   if (conflict.code == error_code::ok && stored != nullptr) {
     conflict = check_compatible(*stored, *declared);
   }
@@ -172,6 +175,7 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
       limits_(limits),
       place_{index, app_->shard_count},
       group_(codec::shard_group_name(app_->name, index, app_->shard_count)),
+      history_(std::make_unique<table_history>(limits.history_bytes_max / app_->shard_count)),
       memory_(std::make_shared<entry_memory>(limits, app_->shard_count)),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
@@ -197,6 +201,7 @@ reply shard::apply(const command& entry, state_batch& batch) {
   shard_write w{batch, limits_, memory->record.before(entry.index, batch)};
   w.unrecorded = &memory->unrecorded;
   w.decoded = &memory->decoded;
+  w.history = history_.get();
   w.handler_clock = handler_clock_;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   w.mode = shard_mode::of(std::max(w.record.status.level, entry.level), app_->has_workers,
@@ -291,6 +296,7 @@ reply shard::query(std::string_view request, const state_view& view) const {
   const auto mode = shard_mode::of(record.status.level, app_->has_workers, current->has_live_runs);
   run_scope scope{*app_, *current->active, view, record, limits_, mode};
   scope.earlier = current->earlier.get();
+  scope.history = history_.get();
   return run_query(scope, *current->active, *sent);
 }
 
@@ -299,7 +305,7 @@ bool shard::query_may_scan(std::string_view request) const {
   if (what == operation::read_turns) {
     const auto sent = decode_query(request);
     const auto search = decode_turns<turn_search>(sent ? std::get<turns_query>(*sent).search : "");
-    return search && (search->list_from || search->journal);
+    return search && (search->list_from || search->journal || !search->tables.empty());
   }
   return what == operation::list_actors || what == operation::inspect ||
          what == operation::list_dead_letters || what == operation::list_channels ||

@@ -19,6 +19,7 @@
 namespace troupe::durable {
 
 struct shard_record;
+class table_history;
 
 /// A subclass may add the leadership hooks, which this class does not use.
 class shard : public processor {
@@ -84,6 +85,7 @@ class shard : public processor {
   const shard_limits limits_;
   const shard_place place_;
   const std::string group_;
+  const std::unique_ptr<table_history> history_;
   std::function<std::uint64_t()> query_clock_;
   std::uint64_t (*handler_clock_)() = nullptr;
   std::shared_ptr<entry_memory> memory_;

@@ -151,7 +151,12 @@ void dispatcher::note(take_request& request, take_reply& reply, std::uint64_t no
   for (auto& [id, given] : request.results) {
     const auto at = leased_.find(id);
     if (at == leased_.end() || !at->second.query) continue;
-    end_query(*at->second.query, reply_to_query(at->second.query->read, std::move(given)));
+    const auto& query = *at->second.query;
+    if (given.how == result_kind::retry) {
+      end_query(query, no_result(error_code::term_mismatch, "its tables could not be read"));
+    } else {
+      end_query(query, reply_to_query(query.read, std::move(given)));
+    }
     finish(id, now_ms);
   }
   for (const auto id : request.returned) {

@@ -10,11 +10,13 @@
 #include "durable/encoding/worker_json.hpp"
 #include "durable/shard/queues/schedule.hpp"
 #include "durable/shard/storage/limits.hpp"
+#include "durable/shard/storage/rows.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/turn_fields.hpp"
 #include "durable/workers/json_object.hpp"
 #include "durable/workers/member_writer.hpp"
 #include "durable/workers/run_json.hpp"
+#include "durable/workers/table_json.hpp"
 
 namespace troupe::durable {
 
@@ -75,7 +77,7 @@ class result_reader {
     }
     if (in.find("retry_ms") != nullptr) {
       in.allow({"retry_ms"});
-      if (id_.is_query) in.fail("retry_ms", "is not for a query");
+      if (id_.is_query && type_.tables.empty()) in.fail("retry_ms", "is not for a query");
       return {.how = result_kind::retry, .retry_ms = in.number("retry_ms", 0, retry_ms_max, 0)};
     }
     in.allow({"value", "state", "actions", "reject", "error", "retry_ms"});
@@ -165,12 +167,40 @@ class result_reader {
     } else if (verb == "destroy") {
       in.allow({"do"});
       out.kind = action_kind::destroy;
+    } else if (verb == "put" || verb == "erase" || verb == "clear") {
+      out = row_action_in(in, verb);
     } else {
-      in.fail("do", "must be send, request, set_timer, cancel_timer, publish or destroy");
+      in.fail("do",
+              "must be send, request, set_timer, cancel_timer, publish, destroy, put, erase or "
+              "clear");
     }
     // The shard checks it again, but cannot tell the worker.
     if (auto why = check_action(active_, id_.basis.actor.type, out); why.code != error_code::ok) {
       in.fail({}, why.message, why.code);
+    }
+    return out;
+  }
+
+  [[nodiscard]] worker_action row_action_in(const json_object& in, const std::string& verb) const {
+    worker_action out{.kind = action_kind::clear_table, .name = in.text("table")};
+    const auto& table = checked(find_table(active_, id_.basis.actor.type, out.name));
+    if (verb == "clear") {
+      in.allow({"do", "table"});
+      return out;
+    }
+    out.to.key = row_key_in(in, "row", table);
+    if (verb == "erase") {
+      in.allow({"do", "table", "row"});
+      out.kind = action_kind::erase_row;
+      return out;
+    }
+    in.allow({"do", "table", "row", "value"});
+    out.kind = action_kind::put_row;
+    try {
+      out.payload = in.value("value", active_, table.element.front(), detail_);
+    } catch (bad_member& bad) {
+      bad.why.message.insert(0, "a row of " + out.name + ": ");
+      throw;
     }
     return out;
   }
@@ -307,6 +337,7 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
       has_retired_fields(app.schema)) {
     add.value("state_with_retired", (*type)->state, read.state, retired_fields::stored);
   }
+  if (read.tables_stamp != 0) add.text("stamp", hex_of_number(read.tables_stamp));
   add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
   add.json("items", "[");
   for (const auto& item : read.items) {

@@ -125,6 +125,16 @@ class schema_reader {
     return given == nullptr ? schema_type{} : type_in(*given, name, in);
   }
 
+  [[nodiscard]] schema_type table_in(const json_object& in) const {
+    in.allow({"key", "value"});
+    if (in.find("value") == nullptr) in.fail("value", "is missing");
+    schema_type table{.kind = type_kind::map, .element = {type_or_void(in, "value")}};
+    if (in.find("key") == nullptr || in.text("key") == "string") return table;
+    if (in.text("key") != "int64") in.fail("key", "must be string or int64");
+    table.key.push_back(plain_types().at("int64"));
+    return table;
+  }
+
   /// Its fields get zeros; see read_defaults().
   schema_type add_struct(const std::string& name, const json_object& fields) {
     if (!sources_.emplace(name, &fields.members()).second) {
@@ -169,7 +179,7 @@ class schema_reader {
 
   void add_actor(const std::string& name, const json_object& in) {
     in.allow({"fields", "handlers", "event", "indexes", "expiry_ms", "is_workflow", "timeout_ms",
-              "shard_separator"});
+              "shard_separator", "tables"});
     auto& actor = schema_.actors[name];
     actor.state = add_struct(name, in.object("fields"));
     for (const auto& [field, described] : schema_.structs.at(name)) {
@@ -185,6 +195,10 @@ class schema_reader {
     if (in.find("shard_separator") != nullptr) {
       actor.shard_separator = in.text("shard_separator");
       if (actor.shard_separator.empty()) in.fail("shard_separator", "is empty");
+    }
+    const auto tables = in.object("tables");
+    for (const auto& [table, value] : tables.members()) {
+      actor.tables[table] = table_in({value, table, &tables});
     }
     const auto timeout_ms = in.number("timeout_ms", 100, day_ms, handler_timeout_ms_default);
     if (timeout_ms != handler_timeout_ms_default) into_.timeouts.push_back({name, timeout_ms});

@@ -7,6 +7,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workers/exchange_json.hpp"
+#include "durable/workers/table_json.hpp"
 #include "http/actors/app_request.hpp"
 
 namespace troupe::http {
@@ -251,23 +252,23 @@ void not_registered(const exchange_ptr& call) {
   call->respond(answer_of(409, "not_registered", "no node knows the registration; repeat the PUT"));
 }
 
-void exchange_turns(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on,
-                    bool may_fetch);
+using worker_route = void (*)(const exchange_ptr& call, const std::string& name,
+                              const worker_apps_ptr& on, bool may_fetch);
 
 /// So a worker can register through one node of a proxy, and continue through any other.
 void fetch_registration(const exchange_ptr& call, const std::string& name,
                         const worker_apps_ptr& on, const host_ptr& host,
-                        const durable::parsed_exchange& parsed) {
-  if (durable::instance_named(parsed.registration) == 0) return not_registered(call);
-  const auto resume = [call, name, on](const auto& /*app*/, const auto& outcome) {
+                        const std::string& known_as, const std::string& worker,
+                        worker_route again) {
+  if (durable::instance_named(known_as) == 0) return not_registered(call);
+  const auto resume = [call, name, on, again](const auto& /*app*/, const auto& outcome) {
     const auto& why = outcome.failure;
     if (is_retriable(why.code)) return call->respond(answer_of(why));
     // The worker's own PUT gets the reason.
     if (why.code != troupe::error_code::ok) return not_registered(call);
-    call->post([call, name, on] { exchange_turns(call, name, on, false); });
+    call->post([call, name, on, again] { again(call, name, on, false); });
   };
-  host->fetch(parsed.registration, [call, name, on, resume, known_as = parsed.registration,
-                                    worker = parsed.request.worker](std::string body) {
+  host->fetch(known_as, [call, name, on, resume, known_as, worker](std::string body) {
     if (body.empty()) return not_registered(call);
     post_aside(call, [call, name, on, resume, known_as, worker, body = std::move(body)] {
       on->enroll(name, body, {call->user(), worker}, known_as, resume);
@@ -286,7 +287,9 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
         fidelity_of(call->request(), *host));
     if (!parsed) return call->respond(answer_of(parsed.error()));
     if (!parsed->request.app) {
-      return may_fetch ? fetch_registration(call, name, on, host, *parsed) : not_registered(call);
+      if (!may_fetch) return not_registered(call);
+      return fetch_registration(call, name, on, host, parsed->registration, parsed->request.worker,
+                                exchange_turns);
     }
     if (is_inline) return begin_exchange(call, host, *std::move(parsed));
     call->post([call, host, large = *std::move(parsed)]() mutable {
@@ -294,6 +297,43 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
     });
   };
   is_inline ? work() : post_aside(call, work);
+}
+
+// ---- tables ------------------------------------------------------------------------------------
+
+bool is_small(const std::vector<durable::found_rows>& found) {
+  std::size_t bytes = 0;
+  for (const auto& read : found) {
+    for (const auto& row : read.rows) bytes += sizeof(row) + row.key.size() + row.value.size();
+  }
+  return bytes <= inline_json_bytes_max;
+}
+
+void read_rows(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on,
+               bool may_fetch) {
+  const auto host = host_of(on->apps, name);
+  if (!host) return not_registered(call);
+  const auto work = [call, name, on, host, may_fetch] {
+    auto parsed = durable::parse_reads(call->request().body,
+                                       [&](const std::string& key) { return host->find(key); });
+    if (!parsed) return call->respond(answer_of(parsed.error()));
+    if (!parsed->app) {
+      if (!may_fetch) return not_registered(call);
+      return fetch_registration(call, name, on, host, parsed->registration, parsed->worker,
+                                read_rows);
+    }
+    const auto asked = std::make_shared<const durable::parsed_reads>(*std::move(parsed));
+    const auto detail = fidelity_of(call->request(), *host);
+    host->read_tables(asked->app->schema, asked->reads, [call, asked, detail](auto found) {
+      const bool is_inline = is_small(found);
+      auto write = [call, asked, detail, results = std::move(found)] {
+        auto json = durable::write_reads(asked->app->schema, asked->reads, results, detail);
+        respond_within_budget(call, json_text_response(std::move(json)), false);
+      };
+      is_inline ? call->post(std::move(write)) : post_aside(call, std::move(write));
+    });
+  };
+  call->request().body.size() <= inline_json_bytes_max ? work() : post_aside(call, work);
 }
 
 }  // namespace
@@ -309,6 +349,10 @@ extension workers_extension(const app_source& apps, const app_registrar& registr
     routes.add("POST", "/workers/v1/{app}/turns",
                [on](const exchange_ptr& call, const std::string& name) {
                  exchange_turns(call, name, on, true);
+               });
+    routes.add("POST", "/workers/v1/{app}/rows",
+               [on](const exchange_ptr& call, const std::string& name) {
+                 read_rows(call, name, on, true);
                });
   };
   added.need_of = [](const request& r) -> std::optional<access_need> {

@@ -26,6 +26,7 @@ set(fuzz_target_sources
   ${root}/durable/workers/exchange_json.cpp
   ${root}/durable/workers/json_object.cpp
   ${root}/durable/workers/registration.cpp
+  ${root}/durable/workers/table_json.cpp
   ${root}/durable/workers/takes.cpp
   ${root}/durable/testing/explore/plan.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp

@@ -10,6 +10,7 @@ import unittest
 import minimal_worker
 from actor_operations_test import wait_for_level_3
 from cluster import Cluster
+from scripted_worker import ScriptedWorker
 from waiting import PATIENCE_S, wait_until
 
 
@@ -157,6 +158,35 @@ class WorkersTest(unittest.TestCase):
         wait_until(lambda: self.listed()["inbox_items"] == 1, "the call")
         self.start_worker(2)
         self.assertEqual(waiting.result(), {"count": 0, "label": ""})
+
+    def test_any_node_reads_the_rows_of_a_turn(self):
+        described = {"actors": {"Log": {"tables": {"lines": {"key": "int64", "value": "string"}},
+                                        "handlers": {"add": {"kind": "api"}}}}}
+        wait_until(lambda: self.register(described).status == 200, "feature level 4")
+        with ScriptedWorker(self.cluster.running()[0], self.app, "w", described) as worker:
+            for row in 10, 9:
+                called = self.pool.submit(self.value, "Log/a/add")
+                worker.item("a")
+                stamp = worker.turns["a"].get("stamp")
+                worker.finish("a", actions=[
+                    {"do": "put", "table": "lines", "row": row, "value": "<b>"}])
+                called.result()
+
+        def read(node, **members):
+            scan = {"do": "scan", "type": "Log", "key": "a", "stamp": stamp, "table": "lines"}
+            body = {"worker": "w", "registration": worker.registration, "reads": [scan | members]}
+            return self.request("POST", f"/workers/v1/{self.app}/rows", body, node=node)
+
+        def result(node, **members):
+            def responded():
+                found = read(node, **members).json().get("results", [{"again": True}])[0]
+                return "again" not in found and found
+            return wait_until(responded, "a replica")
+
+        for node in self.cluster.running():
+            self.assertEqual(result(node), {"count": 1, "rows": [[10, "<b>"]], "more": False})
+        self.assertEqual(result(node, stamp="2"), {"stale": True})
+        self.assertEqual(read(node, table="other").status, 400)
 
     def test_bad_input_changes_nothing(self):
         self.assertEqual(self.register("{").status, 400)

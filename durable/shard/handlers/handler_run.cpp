@@ -158,6 +158,7 @@ void handler_run::commit_destruction(shard_write& w) {
 
 void handler_run::commit_rows_and_timers(shard_write& w) {
   if (rows_.has_changes() && record_.tables_id == 0) record_.tables_id = w.take_id();
+  if (is_of_worker_ && rows_.has_changes()) stamp_tables(w);
   tables_.commit(w, record_.tables_id);
   rows_.commit(w, record_.tables_id);
   for (const auto& [name, change] : timers_) {

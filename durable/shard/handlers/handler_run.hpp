@@ -33,6 +33,7 @@ struct run_scope {
   decoded_actors* decoded = nullptr;
   /// Null unless a worker app has gone back; see worker_versions.hpp.
   const schema* earlier = nullptr;
+  const table_history* history = nullptr;  ///< only in a query
 
   /// The schema of the handlers that run.
   [[nodiscard]] const schema& running() const { return earlier != nullptr ? *earlier : active; }
@@ -159,6 +160,9 @@ class handler_run final : public live_backend {
   void change_timer(std::string_view name, std::optional<work_item> next);
   void change_row(std::string_view table, std::string_view key, std::optional<std::string> value);
   void commit_rows_and_timers(shard_write& w);
+  // For a worker's tables, in worker_results.cpp.
+  void put_worker_row(const worker_action& action);
+  void stamp_tables(shard_write& w);
 
   const run_scope& scope_;
   const actor_address& actor_;
@@ -181,6 +185,7 @@ class handler_run final : public live_backend {
   std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
   bool is_destroyed_ = false;
   bool stays_destroyed_ = false;
+  bool is_of_worker_ = false;
   std::vector<work_item> messages_;  ///< a delayed one has its due time
   std::vector<work_item> deadlines_;
   std::vector<work_item> effects_;

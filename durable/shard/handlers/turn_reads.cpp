@@ -5,6 +5,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
+#include "durable/shard/handlers/worker_tables.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
@@ -21,6 +22,7 @@ turn turn_without_items(const run_scope& scope, const actor_address& actor) {
   auto record = load_actor(scope.view, scope.shard, actor);
   const auto& status = scope.shard.status;
   const auto version = scope.running().version;
+  const auto tables_stamp = tables_stamp_of(scope, actor.type, record);
   return {.basis = {.actor = actor,
                     .revision = record.revision,
                     .version = version,
@@ -28,7 +30,8 @@ turn turn_without_items(const run_scope& scope, const actor_address& actor) {
           .state = std::move(record.state),
           .state_version = std::min(record.version, version),  // nothing migrates backwards
           .now_ms = status.now_ms,
-          .position = status.position};
+          .position = status.position,
+          .tables_stamp = tables_stamp};
 }
 
 turn_item item_for_worker(const state_view& view, work_item item) {
@@ -77,7 +80,8 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
   out.basis.items = static_cast<std::uint32_t>(out.items.size());
   std::string keys;
   for (const auto& item : out.items) keys += item.key;
-  out.basis.digest = digest_of(out.state, scope.mode.has_level_4 ? keys : out.items.back().key);
+  out.basis.digest =
+      digest_of(out.state, out.tables_stamp, scope.mode.has_level_4 ? keys : out.items.back().key);
   return out;
 }
 
@@ -130,8 +134,8 @@ found_turns actors_with_work(const run_scope& scope, const std::string& from) {
 
 }  // namespace
 
-std::uint64_t digest_of(std::string_view state, std::string_view keys) {
-  return codec::checksum64(state, keys);
+std::uint64_t digest_of(std::string_view state, std::uint64_t tables_stamp, std::string_view keys) {
+  return codec::checksum64(state, keys) ^ tables_stamp;
 }
 
 raft::expected<found_turns, error> read_turns(const run_scope& scope, const turn_search& search) {

@@ -9,11 +9,13 @@
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/handlers/turn_reads.hpp"
 #include "durable/shard/handlers/work_run.hpp"
+#include "durable/shard/handlers/worker_tables.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/event_log.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/held_items.hpp"
 #include "durable/shard/types/result_check.hpp"
+#include "durable/shard/types/table_history.hpp"
 
 namespace troupe::durable {
 
@@ -25,6 +27,7 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
     return {given.how == result_kind::rejected ? how::rejected : how::failed,
             as_final(given.failure)};
   }
+  is_of_worker_ = true;
   const bool keeps_state = given.state.empty() && record_.revision != 0;
   version_ = keeps_state ? record_.version : worker_version;
   auto state = keeps_state ? record_.state : given.state;
@@ -85,7 +88,30 @@ void handler_run::perform(const worker_action& action) {
       return publish(action.payload);
     case action_kind::destroy:
       return destroy();
+    case action_kind::put_row:
+      return put_worker_row(action);
+    case action_kind::erase_row:
+      return erase_row(action.name, action.to.key);
+    case action_kind::clear_table:
+      return clear_rows(action.name);
   }
+}
+
+void handler_run::put_worker_row(const worker_action& action) {
+  const auto& key = action.to.key;
+  const auto stored = scope_.earlier != nullptr ? get_row(action.name, key) : std::nullopt;
+  if (!stored) return put_row(action.name, key, action.payload);
+  const auto& table = scope_.earlier->actors.at(actor_.type).tables.at(action.name);
+  auto row = keep_unknown_fields(*scope_.earlier, table.element.front(), *stored, action.payload);
+  const auto why = check_value_size("the row, with the fields of later versions,", row.size());
+  if (why.code != error_code::ok) throw handler_failure(why.code, why.message);
+  put_row(action.name, key, std::move(row));
+}
+
+void handler_run::stamp_tables(shard_write& w) {
+  const auto stamp = hash('t', 0) | 1U;
+  w.history->add(load_tables_stamp(w.batch, record_.tables_id), stamp, rows_.replaced());
+  store_tables_stamp(w, record_.tables_id, stamp);
 }
 
 // ---- calls -------------------------------------------------------------------------------------
@@ -139,14 +165,15 @@ std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
       scope_.earlier != nullptr ? find_next_item(w_.batch, running, own, record.state).offset : 0U;
   if (!offset || (*offset > 0 && basis.items > 1)) return std::nullopt;
   const auto last_key = item_in_inbox(w_.batch, own, *offset + basis.items - 1).effect_key;
+  const auto stamp = tables_stamp_of(scope_, basis.actor.type, record);
   // A turn of one item, or one that was read at level 3.
-  if (digest_of(record.state, last_key) == basis.digest) return offset;
+  if (digest_of(record.state, stamp, last_key) == basis.digest) return offset;
   if (!w_.mode.has_level_4) return std::nullopt;
   std::string keys;
   for (std::uint32_t i = 0; i + 1 < basis.items; ++i) {
     keys += item_in_inbox(w_.batch, own, i).effect_key;
   }
-  return digest_of(record.state, keys + last_key) == basis.digest ? offset : std::nullopt;
+  return digest_of(record.state, stamp, keys + last_key) == basis.digest ? offset : std::nullopt;
 }
 
 void work_run::finish_turn(const finished_turn& done) {

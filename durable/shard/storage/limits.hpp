@@ -54,6 +54,8 @@ struct shard_limits {
   /// Memory for the objects of recently used large actors, divided among an app's shards. Unlike
   /// the other limits, it may differ between replicas.
   std::uint64_t decoded_bytes_max = 64 * mib;
+  /// Likewise, for the table rows that workers have recently replaced.
+  std::uint64_t history_bytes_max = 32 * mib;
 };
 
 }  // namespace troupe::durable

@@ -16,6 +16,7 @@
 namespace troupe::durable {
 
 class decoded_actors;
+class table_history;
 class unrecorded_row_types;
 
 /// Returns `next_id` and advances it, so that no two shards issue the same ID; see shard_of_id().
@@ -47,6 +48,7 @@ struct shard_write {
   const schema* earlier = nullptr;  ///< likewise
   const schema* active = nullptr;   ///< null in the key-value store
   const schema* program = nullptr;  ///< this node's, which may be ahead of `active`
+  table_history* history = nullptr;  ///< this replica's
 
   [[nodiscard]] bool has_level_3() const { return mode.has_level_3; }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }

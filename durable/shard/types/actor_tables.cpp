@@ -14,6 +14,14 @@ void fields(auto& f, codec::is<table_record> auto& m) {
   f("uncounted_from", m.uncounted_from, codec::as::optional{codec::as::binary{}});
 }
 
+struct stamp_record {
+  std::uint64_t stamp = 0;
+};
+
+void fields(auto& f, codec::is<stamp_record> auto& m) {
+  f("stamp", m.stamp);
+}
+
 namespace {
 
 /// Each write to a table from level 2 counts this many of its rows.
@@ -37,6 +45,15 @@ std::string table_prefix(std::uint64_t tables_id, std::string_view table,
 }
 
 }  // namespace
+
+std::uint64_t load_tables_stamp(const state_view& view, std::uint64_t tables_id) {
+  const auto row = tables_id == 0 ? std::nullopt : view.get(table_record_key(tables_id, {}));
+  return row ? decode_row<stamp_record>(*row).stamp : 0;
+}
+
+void store_tables_stamp(shard_write& w, std::uint64_t tables_id, std::uint64_t stamp) {
+  w.batch.put(table_record_key(tables_id, {}), encode_fields(stamp_record{stamp}));
+}
 
 actor_tables::open_table& actor_tables::open(std::string_view table) {
   if (const auto found = tables_.find(table); found != tables_.end()) return found->second;
@@ -150,6 +167,20 @@ void actor_tables::change(std::string_view table, std::string_view key,
 bool actor_tables::has_changes() const {
   return std::ranges::any_of(
       tables_, [](const auto& one) { return one.second.is_cleared || !one.second.rows.empty(); });
+}
+
+replaced_rows actor_tables::replaced() const {
+  replaced_rows old;
+  for (const auto& [table, t] : tables_) {
+    if (t.is_cleared) {
+      old.cleared.push_back(table);
+      continue;
+    }
+    for (const auto& [key, row] : t.rows) {
+      old.rows.push_back({table, key, row.is_stored ? view_.get(t.prefix + key) : std::nullopt});
+    }
+  }
+  return old;
 }
 
 void actor_tables::commit(shard_write& w, std::uint64_t tables_id) {

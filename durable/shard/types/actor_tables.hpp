@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "durable/app_definition.hpp"
 #include "durable/shard/storage/shard_write.hpp"
@@ -22,6 +23,22 @@ struct table_record {
   /// In a table from level 2: the rows from this key on are not in `count` yet.
   std::optional<std::string> uncounted_from{};
 };
+
+/// What one handler has replaced.
+struct replaced_rows {
+  struct row {
+    std::string table{};
+    std::string key{};
+    std::optional<std::string> value{};  ///< nullopt if there was no such row
+  };
+  std::vector<row> rows{};
+  std::vector<std::string> cleared{};  ///< tables, whose earlier rows are not listed
+};
+
+/// A worker's handler gives the tables that it changes a new *stamp*, which no other contents have
+/// in any history. It is 0 before the first.
+std::uint64_t load_tables_stamp(const state_view& view, std::uint64_t tables_id);
+void store_tables_stamp(shard_write& w, std::uint64_t tables_id, std::uint64_t stamp);
 
 class actor_tables {
  public:
@@ -44,6 +61,8 @@ class actor_tables {
   void change(std::string_view table, std::string_view key, std::optional<std::string> value);
 
   [[nodiscard]] bool has_changes() const;
+  /// Before commit(). Needs level 3.
+  [[nodiscard]] replaced_rows replaced() const;
   void commit(shard_write& w, std::uint64_t tables_id);
 
  private:

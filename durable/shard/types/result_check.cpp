@@ -24,6 +24,21 @@ error check_message(const schema& active, std::string_view type, const worker_ac
   return check_named("params", active, (*handler)->message, action.payload);
 }
 
+error check_row_action(const schema& active, std::string_view type, const worker_action& action) {
+  const auto table = find_table(active, type, action.name);
+  if (!table) return table.error();
+  if (action.kind == action_kind::clear_table) return {};
+  const auto bytes = action.to.key.size();
+  if ((*table)->key.empty() ? bytes > row_key_bytes_max : bytes != sizeof(std::int64_t)) {
+    return {error_code::invalid_argument,
+            "a key of table " + action.name + " has " + std::to_string(bytes) +
+                " bytes; the limit is " + std::to_string(row_key_bytes_max),
+            {}};
+  }
+  if (action.kind == action_kind::erase_row) return {};
+  return check_named("a row of " + action.name, active, (*table)->element.front(), action.payload);
+}
+
 error first_of(const error& first, const error& second) {
   return first.code == error_code::ok ? second : first;
 }
@@ -42,6 +57,31 @@ raft::expected<const schema_handler*, error> find_handler(const schema& active,
             "handler '" + printable(name) + "' is unknown; those of " + std::string(type) +
                 " are: " + list_names(handlers, [](const schema_handler&) { return true; }),
             {}});
+}
+
+raft::expected<const schema_type*, error> find_table(const schema& active, std::string_view type,
+                                                     std::string_view name) {
+  const auto actor = find_actor(active, type);
+  if (!actor) return raft::unexpected(actor.error());
+  const auto& tables = (*actor)->tables;
+  if (const auto found = tables.find(name); found != tables.end()) return &found->second;
+  return raft::unexpected(
+      error{error_code::invalid_argument,
+            "table '" + printable(name) + "' is unknown; those of " + std::string(type) +
+                " are: " + list_names(tables, [](const schema_type&) { return true; }),
+            {}});
+}
+
+error check_tables_at(const schema& described, codec::group_level level) {
+  if (level >= codec::group_level::level_4) return {};
+  for (const auto& [name, type] : described.actors) {
+    if (type.tables.empty()) continue;
+    return {error_code::refused,
+            "the tables of " + name +
+                " need feature level 4. Upgrade every node, then run troupectl finish-upgrade",
+            {}};
+  }
+  return {};
 }
 
 std::string schedule_of(const worker_action& timer) {
@@ -71,6 +111,10 @@ error check_action(const schema& active, std::string_view type, const worker_act
       }
       return check_named("event", active, (*actor)->event, action.payload);
     }
+    case action_kind::put_row:
+    case action_kind::erase_row:
+    case action_kind::clear_table:
+      return check_row_action(active, type, action);
     case action_kind::destroy:
       break;
   }

@@ -15,6 +15,12 @@ raft::expected<const schema_handler*, error> find_handler(const schema& active,
                                                           std::string_view type,
                                                           std::string_view name);
 
+/// The table's type, which is a map. Error: invalid_argument, which lists the known ones.
+raft::expected<const schema_type*, error> find_table(const schema& active, std::string_view type,
+                                                     std::string_view name);
+/// Error: refused, if the schema has a table and the level is below 4.
+[[nodiscard]] error check_tables_at(const schema& described, codec::group_level level);
+
 /// For next_due_ms(); empty unless the timer repeats.
 std::string schedule_of(const worker_action& timer);
 

@@ -11,11 +11,19 @@ export interface MessageDeclaration {
   readonly result?: z.ZodType;
 }
 
+export interface TableDeclaration {
+  /** Default: "string". */
+  readonly key?: "string" | "int";
+  readonly value: z.ZodType;
+}
+
 type Messages = Readonly<Record<string, MessageDeclaration>>;
 
 export interface ActorDeclaration {
   /** The stored fields. One without a default starts as 0, "", false or empty. */
   readonly state?: z.ZodObject;
+  /** Ordered rows in `c.tables`, for state that is too large for its fields. */
+  readonly tables?: Readonly<Record<string, TableDeclaration>>;
   /** What `c.publish` takes and watchers receive. */
   readonly event?: z.ZodType;
   /** Messages that clients and actors may send. */
@@ -45,6 +53,12 @@ export interface Message {
   readonly result: Codec;
 }
 
+export interface TableType {
+  readonly name: string;
+  readonly hasIntegerKeys: boolean;
+  readonly value: Codec;
+}
+
 type Empty = Record<never, never>;
 type Part<D, K extends string> = D extends Record<K, infer P> ? P : Empty;
 type Declared<D, N> = (Part<D, "api"> & Part<D, "internal"> & Part<D, "queries">) extends infer All
@@ -70,6 +84,7 @@ export type ResponseValue<D, N> = N extends keyof Part<D, "responses">
   ? Value<Part<D, "responses">[N]>
   : never;
 export type State<D> = D extends { state: infer S } ? z.output<S> : Empty;
+export type TableDeclarations<D> = Part<D, "tables">;
 export type EventIn<D> = D extends { event: infer S } ? Given<S> : never;
 export type EventOut<D> = D extends { event: infer S } ? z.output<S> : never;
 /** The params, which may be left out if none is required, and then further arguments. */
@@ -78,7 +93,7 @@ export type Args<D, N, Rest extends unknown[] = []> = Empty extends ParamsIn<D, 
   : [params: ParamsIn<D, N>, ...Rest];
 
 const PARTS = ["state", "event", "api", "internal", "queries", "responses", "indexes", "expiryMs",
-  "shardSeparator"];
+  "shardSeparator", "tables"];
 
 export function checkName(name: string, what: string): void {
   if (typeof name === "string" && NAME.test(name)) return;
@@ -106,10 +121,23 @@ function structCodec(schema: z.ZodObject | undefined, path: string): Codec {
   return codec;
 }
 
+function tableType(actor: string, name: string, declaration: TableDeclaration): TableType {
+  checkName(name, `a table of ${actor}`);
+  const path = `${actor}.tables.${name}`;
+  if (declaration instanceof z.core.$ZodType) throw new TypeError(`${path}: write { value: ... }`);
+  checkOptions(declaration, ["key", "value"], path);
+  const { key = "string" } = declaration;
+  if (key !== "string" && key !== "int") {
+    throw new TypeError(`${path}: key must be "string" or "int"`);
+  }
+  return { name, hasIntegerKeys: key === "int", value: new Codec(declaration.value, path) };
+}
+
 /** An actor type. Create one with `actor`. */
 export class Actor<D extends ActorDeclaration = ActorDeclaration> {
   /** @internal */ readonly state: Codec;
   /** @internal */ readonly event: Codec;
+  /** @internal */ readonly tables: readonly TableType[];
   /** @internal */ readonly messages = new Map<string, Message>();
   /** @internal */ readonly responses = new Map<string, Codec>();
 
@@ -119,6 +147,8 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
     checkSeparator(declaration.shardSeparator, name);
     this.state = structCodec(declaration.state, name);
     this.event = new Codec(declaration.event ?? z.void(), `${name}.event`);
+    this.tables = Object.entries(declaration.tables ?? {})
+      .map(([table, declared]) => tableType(name, table, declared));
     for (const kind of ["api", "internal", "queries"] as const) {
       for (const [handler, message] of Object.entries(declaration[kind] ?? {})) {
         const path = this.#claim(handler);

@@ -6,6 +6,8 @@ export {
   App, type ActorOptions, type AppOptions, type Handlers, type WorkflowOptions,
 } from "./worker/app.js";
 export type { Context, Logger, QueryContext, Response, Schedule } from "./worker/context.js";
+export type { ScanOptions } from "./worker/rows.js";
+export type { ReadonlyTable, Table } from "./worker/tables.js";
 export type { Worker, WorkerOptions } from "./worker/worker.js";
 export type {
   Attempt, Cancellation, Limit, RetryOptions, RunOptions, Step, UndoAttempt, WorkflowContext,

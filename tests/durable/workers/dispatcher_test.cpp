@@ -314,6 +314,14 @@ TEST_CASE("a query runs beside a turn, and fails retriably without a worker") {
   CHECK(n.queries.at(2).error().code == error_code::unreachable);
 }
 
+TEST_CASE("a query whose worker cannot read its tables ends, so that it can be read again") {
+  leading_node n;
+  n.send({});
+  n.query();
+  n.send({.results = {{n.take().at(0).lease, {.how = result_kind::retry}}}});
+  CHECK(n.queries.at(0).error().code == error_code::term_mismatch);
+}
+
 TEST_CASE("a report lists the oldest turns first, and counts how each has ended") {
   leading_node n;
   n.call("a");

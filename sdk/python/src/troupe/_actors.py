@@ -11,6 +11,8 @@ from typing import Any, TypeVar
 import pydantic
 
 from ._errors import DefinitionError, misdeclared
+from ._rows import Rows
+from ._tables import Table, TableType, is_table
 from ._values import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Types, check_name,
                       constructor_of, fields_of, hints_of, milliseconds)
 
@@ -186,13 +188,21 @@ class ActorType:
     def _state_in(self, known: Types) -> Record:
         try:
             fields = [each._replace(default=ZERO) if each.default is REQUIRED else each
-                      for each in fields_of(self.cls)]
+                      for each in fields_of(self.cls) if not is_table(each.hint)]
             names = {each.name for each in fields}
             if unknown := [name for name in self._options["indexes"] if name not in names]:
                 raise DefinitionError(f"the index {unknown[0]!r} is not one of its fields")
             if not self._is_model:  # A model checks this itself.
                 _check_hints(self.cls)
             return Record().define(known, fields)
+        except DefinitionError as error:
+            raise misdeclared(self.cls, error) from None
+
+    @cached_property
+    def tables(self) -> dict[str, TableType]:
+        try:
+            return {each.name: TableType(each.name, each.hint, self._known)
+                    for each in fields_of(self.cls) if is_table(each.hint)}
         except DefinitionError as error:
             raise misdeclared(self.cls, error) from None
 
@@ -229,20 +239,25 @@ class ActorType:
             raise TypeError(f"{self.name}.{found.name} is a query, which only clients can call")
         return found
 
-    def load(self, state: dict[str, Any]) -> Any:
-        return self._construct(self.state.decode(state))
+    def load(self, state: dict[str, Any], rows: Rows | None = None) -> Any:
+        return self._construct(self._with_tables(self.state.decode(state), rows))
 
-    def load_migrated(self, turn: dict[str, Any], context: object) -> Any:
+    def _with_tables(self, values: dict[str, Any], rows: Rows | None) -> dict[str, Any]:
+        for name, table in self.tables.items():
+            values[name] = Table(table, rows) if rows else table.detached
+        return values
+
+    def load_migrated(self, turn: dict[str, Any], context: object, rows: Rows | None) -> Any:
         """Only `migrate` sees retired fields, so no handler depends on being the first."""
         assert self.migrate
         state = turn.get("state_with_retired", turn["state"])
         record = self._state_with_retired.get("state_with_retired" in turn)
-        old = self._construct(record.decode(record.with_defaults(state)) if record
-                              else self.state.decode(state))
+        values = record.decode(record.with_defaults(state)) if record else self.state.decode(state)
+        old = self._construct(self._with_tables(values, rows))
         self.migrate(old, context, turn["state_version"])
         if not record:
             return old
-        actor = self.load(self.save(old))
+        actor = self.load(self.save(old), rows)
         for name, value in getattr(old, "__dict__", {}).items():
             if name.startswith("_"):
                 vars(actor)[name] = value
@@ -250,10 +265,13 @@ class ActorType:
 
     def save(self, actor: Any) -> dict[str, Any]:
         state = self.state.encode_attributes(actor)
-        if self._is_plain and len(actor.__dict__) == len(state):
+        for name, table in self.tables.items():
+            if getattr(getattr(actor, name, None), "_type", None) is not table:
+                raise Mismatch("is a table, which cannot be assigned; use put or clear", name)
+        if self._is_plain and len(actor.__dict__) == len(state) + len(self.tables):
             return state
         for name in getattr(actor, "__dict__", ()):
-            if name not in self.state.schema and not name.startswith("_"):
+            if not (name in self.state.schema or name in self.tables or name.startswith("_")):
                 raise Mismatch("is not a field and would be lost; declare it in the class with a "
                                "type hint, or start its name with _", name)
         return state
@@ -264,7 +282,7 @@ class ActorType:
         try:
             values = record.decode(state)
             if not self._is_plain:
-                self._validate(values)
+                self._validate(self._with_tables(values, None))
         except Exception as error:
             raise Mismatch(f"the state is invalid: {error}") from error
 
@@ -279,7 +297,9 @@ class ActorType:
         handlers = {name: {"kind": each.kind, "params": each.params.schema,
                            "result": each.result.type} for name, each in self.handlers.items()}
         event = {} if self.event is VOID else {"event": self.event.type}
-        return {"fields": self.state.schema, "handlers": handlers, **event, **self._options}
+        tables = {name: each.schema for name, each in self.tables.items()}
+        return {"fields": self.state.schema, "handlers": handlers, **event, **self._options,
+                **({"tables": tables} if tables else {})}
 
     def json_schemas(self) -> dict[str, Any]:
         found = {f"{self.name}/{name}": each for name, each in self.state.json_schemas.items()}

@@ -211,7 +211,7 @@ class Context:
         self._act({"do": "publish", "event": self._type.event.encode(event)})
 
     def destroy(self) -> None:
-        """Deletes the actor's fields and timers, also those that this handler sets."""
+        """Deletes the actor's fields, tables and timers, also those that this handler sets."""
         self._act({"do": "destroy"})
         self._is_destroyed = True
 

@@ -12,6 +12,7 @@ from pydantic_core import to_json
 
 from ._context import Context, Response
 from ._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
+from ._rows import Reader, Rows, Stale
 from ._values import VOID, Codec, Mismatch, milliseconds
 
 if TYPE_CHECKING:
@@ -73,13 +74,13 @@ class Turn:
 
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
-                 "_function", "_result", "_awaited", "_variables")
+                 "_function", "_result", "_awaited", "_variables", "_rows")
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
     _variables: contextvars.Context
 
-    def __init__(self, app: "App", turn: dict[str, Any]) -> None:
+    def __init__(self, app: "App", turn: dict[str, Any], reader: Reader | None = None) -> None:
         self.id: str = turn["id"]
         self.is_done = False
         self.task: asyncio.Task[None] | None = None
@@ -95,6 +96,7 @@ class Turn:
         self._actor: Any = None
         self._is_outdated = turn["state_version"] not in (0, app.version)
         self._awaited: Awaitable[Any] | None = None
+        self._rows = Rows(turn, reader) if self._type.tables else None
 
     def __str__(self) -> str:
         item = self._items[min(len(self._results), len(self._items) - 1)]
@@ -103,6 +105,8 @@ class Turn:
     def needs_loop(self) -> bool:
         if self._awaited is not None:
             return True
+        if self._rows and self._is_outdated and self._type.migrate:  # Its reads would block.
+            return False
         item = self._items[len(self._results)]
         handler = self._type.handlers.get(item["name"])
         return handler is not None and handler.is_async and item["kind"] != "response"
@@ -147,11 +151,13 @@ class Turn:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
         self._function = None
+        if rows := self._rows:
+            rows.begin()
         try:
             if self._actor is None:
-                self._actor = (self._type.load_migrated(self._turn, context)
+                self._actor = (self._type.load_migrated(self._turn, context, rows)
                                if self._is_outdated and self._type.migrate
-                               else self._type.load(self._state))
+                               else self._type.load(self._state, rows))
             actor = self._actor
             if item["kind"] == "response":
                 self._result = VOID
@@ -161,6 +167,8 @@ class Turn:
                 handler = self._type.handlers[item["name"]]
                 self._function, self._result = handler.function, handler.result
                 context._is_open = item["kind"] != "query"
+                if rows:
+                    rows.may_write = context._is_open
                 try:
                     params = handler.validate(item["params"])
                 except (ValueError, OverflowError) as error:
@@ -185,7 +193,11 @@ class Turn:
         return method, Response(value, None, note)
 
     def _succeed(self, value: Any) -> None:
-        context = self._context
+        context, rows = self._context, self._rows
+        if rows and rows.is_stale:  # The handler has caught it.
+            raise Stale
+        if rows and (problem := rows.unfinished_read(has_returned=True)):
+            raise RuntimeError(problem)
         try:
             result = {"value": self._result.encode(value)}
         except Mismatch as error:
@@ -197,19 +209,26 @@ class Turn:
             if self._is_outdated or state != self._state or to_json(state) != to_json(self._state):
                 self._type.check(state)
                 result["state"] = state
-            if context._actions:
-                result["actions"] = context._actions
+            if actions := (rows.actions() + context._actions if rows else context._actions):
+                result["actions"] = actions
         encoded = to_json(result)
         if len(encoded) > 2 * _RESULT_LEVELS_MAX:
             check_size(result, encoded)
         self._state = state
         self._is_outdated = False
+        if rows:
+            rows.keep()
         # The server knows the defaults, so it supplies the state after a destruction.
         self._end(encoded, is_last=context._is_destroyed)
 
     def _fail(self, error: BaseException) -> None:
         self._actor = None
-        if isinstance(error, Retry) and self._context._item["kind"] != "query":
+        if self._rows and (problem := self._rows.unfinished_read(has_returned=False)):
+            cause, error = error, RuntimeError(problem)  # It may be why the handler has failed.
+            error.__context__ = cause
+        if self._rows and self._rows.is_stale:
+            self._end(b'{"retry_ms":0}', is_last=True)
+        elif isinstance(error, Retry) and self._context._item["kind"] != "query":
             self._end(to_json({"retry_ms": milliseconds(error.after)}), is_last=True)
         elif isinstance(error, Reject):
             code = {"code": error.code} if isinstance(error, CodedReject) else {}
@@ -221,6 +240,8 @@ class Turn:
 
     def _end(self, result: bytes, is_last: bool = False) -> None:
         self._context._is_open = False
+        if self._rows:
+            self._rows.end()
         self._results.append(result)
         self._bytes += len(result)
         if (is_last or len(self._results) == len(self._items) or self._bytes > _BYTES_MAX

@@ -622,6 +622,8 @@ class Types:
     def codec(self, hint: Any, place: str = "") -> Codec:
         """The cluster's own type if there is one, and otherwise an exact form. `place` is the name
         of the field, for warnings."""
+        if hasattr(get_origin(hint) or hint, "_is_table"):
+            raise DefinitionError("a table can only be an attribute of an actor, and takes no mark")
         try:
             return self._typed(hint, place)
         except DefinitionError:

@@ -26,6 +26,7 @@ from ._live.run import RunTurn
 from ._live.runs import Job, LiveRuns
 from ._loop_watch import LoopWatch
 from ._outbox import Batch, Outbox
+from ._table_reads import TableReads
 from ._threads import Threads
 from ._turn import Turn
 
@@ -102,6 +103,7 @@ class Worker:
         self.loop = system.new_loop()
         self._threads: Threads[Turn | Job] = Threads(self._run_job)
         self._runs = LiveRuns(app, self)
+        self._reads = TableReads(self.loop, connection, self._path, self._sender)
         self._changed = asyncio.Event()
         self._running: dict[str, Turn] = {}
         self._alone: dict[str, Turn | RunTurn] = {}  # They wait to run alone.
@@ -152,6 +154,9 @@ class Worker:
         with contextlib.suppress(RuntimeError):  # It has already stopped.
             self.loop.call_soon_threadsafe(self._begin_stop)
 
+    def _sender(self) -> dict[str, str]:
+        return {"worker": self._name, "registration": self._registration}
+
     def _begin_stop(self) -> None:
         if self._stop_at is not None:
             return
@@ -190,6 +195,7 @@ class Worker:
             ticking.cancel()
             self._threads.close()
             await asyncio.wait([ticking])
+            await self._reads.close()
             await self._connection.close()
 
     async def _tick(self) -> None:
@@ -341,7 +347,7 @@ class Worker:
         if "run" in given:
             return RunTurn(given, request.began, self.clock())
         given["has_live_runs"] = self._has_live_runs
-        return Turn(self._app, given)
+        return Turn(self._app, given, self._reads)
 
     def _after_exchange(self, request: _Request) -> None:
         del self._requests[request]
@@ -374,8 +380,8 @@ class Worker:
             return reply.body
 
         async def post() -> Any:
-            head = to_json({"worker": self._name, "registration": self._registration,
-                            **({"keep_runs": True} if self._keep_runs else {}), **request.message})
+            head = to_json({**self._sender(), **({"keep_runs": True} if self._keep_runs else {}),
+                            **request.message})
             body = b'%b,"finished":[%b]}' % (head[:-1], b",".join(one for _, one in request.batch))
             wait = request.message.get("wait_ms", 0) / 1000 if is_watched else 5
             response = await send("POST", f"/turns{self._query()}", body, wait, "turns")
@@ -447,6 +453,9 @@ class Worker:
             log.error("the app was removed, and this worker stays idle: %s", error.message)
             self._is_removed = True
             return
+        elif code == "invalid_argument" and ".tables: is unknown" in error.message:
+            raise Error("refused", f"{request.endpoint} runs an earlier release, and tables need "
+                        "feature level 4. Upgrade every node, then run troupectl finish-upgrade")
         elif code in _VERDICTS:
             raise Error(code, error.message.replace(*_RETIRING))
         elif code not in ("", "internal") and not is_transient(error) and not self._registration:

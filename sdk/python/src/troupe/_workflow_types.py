@@ -152,7 +152,7 @@ class _RunType(ActorType):
         self._workflow = workflow
         self.responses = {"troupe_response": _forward("troupe_response")}
 
-    def load(self, state: dict[str, Any]) -> Any:
+    def load(self, state: dict[str, Any], rows: object = None) -> Any:
         from ._released.runs import RunActor
         return RunActor(self._workflow, self.state.decode(state))
 
@@ -191,7 +191,7 @@ class _StepType(ActorType):
                          f"{workflow.name}_step", timeout=timeout)
         self._workflow = workflow
 
-    def load(self, state: dict[str, Any]) -> Any:
+    def load(self, state: dict[str, Any], rows: object = None) -> Any:
         from ._released.steps import StepActor
         return StepActor(self._workflow)
 

@@ -7,6 +7,8 @@ import {
 import type { TroupeError } from "../errors.js";
 import { writeString } from "../values/json.js";
 import type { Item, Turn } from "./protocol.js";
+import type { Rows } from "./rows.js";
+import { ItemTables, type ReadonlyTables, type Tables } from "./tables.js";
 
 export type Logger = Pick<Console, "info" | "warn" | "error">;
 
@@ -21,6 +23,7 @@ export type Response<T> =
 export interface QueryContext<D> {
   readonly key: string;
   readonly state: Readonly<State<D>>;
+  readonly tables: ReadonlyTables<D>;
   /** The calling account, or "". */
   readonly caller: string;
   /** Cluster time when this worker got the message. */
@@ -41,6 +44,7 @@ type ResponseHandlers<D, T> = {
 /** A handler's changes and actions commit together when it returns, or not at all. */
 export interface Context<D> extends QueryContext<D> {
   state: State<D>;
+  readonly tables: Tables<D> & ReadonlyTables<D>;
   /** The same for every run of this message. Pass it to external systems. */
   readonly idempotencyKey: string;
   /** 1, plus the earlier runs of this message that the current leader knows of. */
@@ -66,13 +70,15 @@ export interface Context<D> extends QueryContext<D> {
   ): void;
   cancelTimer(timer: string): void;
   publish(event: EventIn<D>): void;
-  /** Deletes the actor's state and timers, also those that this handler sets. */
+  /** Deletes the actor's state, tables and timers, also those that this handler sets. */
   destroy(): void;
 }
 
 export interface TurnScope {
   readonly turn: Turn;
   readonly type: Actor;
+  /** Only if the type has tables. */
+  readonly rows?: Rows | undefined;
   /** The app's types, by name. */
   readonly types: ReadonlyMap<string, unknown>;
   readonly version: number;
@@ -121,6 +127,9 @@ export class ItemContext {
   isDestroyed = false;
   /** Why actions are not possible at the moment. */
   closed: string | undefined;
+  /** Once the handler has used them. */
+  usedTables: ItemTables | undefined;
+  hasEnded = false;
   readonly #scope: TurnScope;
 
   constructor(scope: TurnScope, readonly item: Item, public state: unknown) {
@@ -138,6 +147,12 @@ export class ItemContext {
   get attempt(): number { return this.item.attempt; }
   get idempotencyKey(): string { return this.item.idempotency_key ?? ""; }
   get traceparent(): string | undefined { return this.item.traceparent; }
+  get rowActions(): string[] { return this.#scope.rows?.actions ?? []; }
+
+  get tables(): object {
+    const { type, rows } = this.#scope;
+    return rows ? (this.usedTables ??= new ItemTables(type.tables, rows, this)).byName : {};
+  }
 
   send(
     type: Actor, key: string, name: string, params?: unknown, options: { delayMs?: number } = {},

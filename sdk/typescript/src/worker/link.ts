@@ -8,7 +8,7 @@ import { parseJson } from "../values/json.js";
 import { type Connection, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
 import type { Platform } from "./platform.js";
-import type { ExchangeResponse } from "./protocol.js";
+import type { ExchangeResponse, ReadResult } from "./protocol.js";
 import type { Registration } from "./registration.js";
 
 /** A new app responds when all its shards have leaders. */
@@ -19,6 +19,8 @@ const REGISTRATION_MS = 14_000;
  */
 const ALLOWANCE_MS = 1000;
 const ALLOWANCE_MS_MAX = 16_000;
+/** How long a node may look for a replica with the rows. */
+const READ_MS = 1000;
 /** Each of these gets the allowance once more. */
 const LARGE_CHARACTERS = 128 * 1024;
 /** Every node would say the same. */
@@ -112,6 +114,10 @@ export class Link {
         const { code, message } = error instanceof TroupeError ? error : { code: "", message: "" };
         if (code !== "invalid_argument" && code !== "too_large") throw error;
         if (live && /live_runs\W+is unknown/.test(message)) return put(schemas, "");
+        if (message.includes(".tables: is unknown")) {
+          throw new FatalError("refused", `${node.endpoint} runs an earlier release, and tables ` +
+            "need feature level 4. Upgrade every node, then run troupectl finish-upgrade");
+        }
         if (schemas) return put("", live);
         throw error;
       }
@@ -147,12 +153,22 @@ export class Link {
     return (await send()) as ExchangeResponse;
   }
 
+  /** `reads` are JSON objects. After `failures`, it asks a later node than the current one. */
+  async read(failures: number, reads: readonly string[]): Promise<ReadResult[]> {
+    const index = (this.#nodes.indexOf(this.node) + failures) % this.#nodes.length;
+    const body = `${this.#head},"reads":[${reads.join()}]}`;
+    const json = await this.#send(
+      this.#nodes[index] ?? this.node, "POST", `${this.#path}/rows`, body, READ_MS, "results");
+    return (json as { results: ReadResult[] }).results;
+  }
+
   close(): void {
     for (const node of this.#nodes) node.close();
   }
 
   async #send(
     node: Connection, method: "PUT" | "POST", path: string, text: string, waitMs: number,
+    member = method === "PUT" ? "registration" : "turns",
   ): Promise<unknown> {
     const size = text.length > LARGE_CHARACTERS ? "large" : "small";
     const allowances = this.#allowancesMs;
@@ -172,7 +188,7 @@ export class Link {
       scaleAllowance(0.5);
       if (status === 200) {
         const json = parseJson(body);
-        if (Object.hasOwn(json ?? {}, method === "PUT" ? "registration" : "turns")) return json;
+        if (Object.hasOwn(json ?? {}, member)) return json;
         throw new Error("the response is not from a node");
       }
       const error = errorOf(status, body, token);

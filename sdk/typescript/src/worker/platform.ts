@@ -19,6 +19,8 @@ export interface Platform {
   connect(endpoint: string, authority: string | undefined): Connection;
   /** Runs a task after pending I/O and promise callbacks. */
   defer(task: () => void): void;
+  /** The current handler waits for this response. */
+  waitForCluster?<T>(response: Promise<T>): Promise<T>;
   /** The worker has registered. Returns the function to call when it has stopped. */
   serve(leases: LeaseList, log: Logger): () => Promise<unknown>;
 }

@@ -22,6 +22,7 @@ export interface Turn {
   state: unknown;
   state_with_retired?: unknown;
   state_version: number;
+  stamp?: string;
   now_ms: number;
   items: Item[];
   alone?: boolean;
@@ -73,3 +74,9 @@ export interface ExchangeResponse {
   superseded_by?: number;
   active_version?: number;
 }
+
+export type ReadResult =
+  | { count: number; rows: [key: string | number, value: unknown][]; more: boolean }
+  | { stale: true }
+  | { again: true }
+  | { error: string };

@@ -69,6 +69,15 @@ function handlersOf(type: Actor, structs: Structs): object {
   }]));
 }
 
+/** Undefined without any, because a node of an earlier release rejects the member. */
+function tablesOf({ name: actor, tables }: Actor, structs: Structs): object | undefined {
+  if (tables.length === 0) return undefined;
+  return Object.fromEntries(tables.map(({ name, hasIntegerKeys, value }) => [name, {
+    key: hasIntegerKeys ? "int64" : "string",
+    value: structs.type(value, `${actor}.tables/${name}`),
+  }]));
+}
+
 export interface Registration {
   /** The body of the request. */
   schema: string;
@@ -85,6 +94,7 @@ export function registrationOf(types: Iterable<Implementation>, members: object)
   const actors = Object.fromEntries([...types].map(({ type, timeoutMs }) => [type.name, {
     fields: structs.fields(type.state, type.name, false),
     handlers: handlersOf(type, structs),
+    tables: tablesOf(type, structs),
     event: structs.type(type.event, type.name),
     indexes: type.declaration.indexes,
     expiry_ms: type.declaration.expiryMs,

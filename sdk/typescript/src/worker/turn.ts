@@ -12,6 +12,7 @@ import { ItemContext, type Logger, type Response, type TurnScope } from "./conte
 import { describe } from "./location.js";
 import type { Item, Turn } from "./protocol.js";
 import { origin } from "./rejections.js";
+import { type Reader, Rows } from "./rows.js";
 
 export type Handler = (c: ItemContext, input: unknown) => unknown;
 
@@ -36,6 +37,7 @@ export interface TurnHost {
   hasLiveRuns?: boolean;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly read?: Reader;
   /** `results` are JSON objects, separated by commas. */
   finish(run: TurnRun, results: string): void;
 }
@@ -53,6 +55,7 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 
 export class TurnRun implements TurnScope {
   readonly type: Actor;
+  readonly rows: Rows | undefined;
   /** Of the first result's text. */
   firstLength = 0;
   readonly #code: Implementation;
@@ -68,6 +71,7 @@ export class TurnRun implements TurnScope {
 
   constructor(readonly turn: Turn, code: Implementation, host: TurnHost) {
     this.type = code.type;
+    this.rows = code.type.tables.length > 0 ? new Rows(turn, host.read) : undefined;
     this.#code = code;
     this.#host = host;
     this.#mustMigrate = turn.state_version !== 0 && turn.state_version !== host.version;
@@ -202,6 +206,9 @@ export class TurnRun implements TurnScope {
   }
 
   #succeed(c: ItemContext, returned: unknown): void {
+    if (this.rows?.isStale) throw new Error("the handler has caught the failure of a read");
+    const unfinished = c.usedTables?.unfinishedRead(true);
+    if (unfinished) throw unfinished;
     const { kind, name } = c.item;
     const hasValue = kind === "call" || kind === "request" || kind === "query";
     const value = hasValue ? this.type.messages.get(name)?.result.encode(returned) : undefined;
@@ -210,7 +217,8 @@ export class TurnRun implements TurnScope {
     if (kind !== "query") {
       saved = c.isDestroyed ? this.type.state.zero() : this.type.state.encode(c.state);
       if (saved !== this.#saved || this.#mustMigrate) result += `,"state":${saved}`;
-      if (c.actions) result += `,"actions":[${c.actions}]`;
+      const actions = this.rows ? [...c.rowActions, c.actions].filter(Boolean).join() : c.actions;
+      if (actions) result += `,"actions":[${actions}]`;
     }
     if (result.length > RESULT_VALUES_MAX &&
         (Buffer.byteLength(result) > RESULT_BYTES_MAX || countValues(result) > RESULT_VALUES_MAX)) {
@@ -218,10 +226,17 @@ export class TurnRun implements TurnScope {
     }
     this.#saved = saved;
     this.#mustMigrate = false;
+    this.rows?.keep(c.isDestroyed);
     this.#add(c, `${result}}`);
   }
 
-  #fail(c: ItemContext, error: unknown): void {
+  #fail(c: ItemContext, thrown: unknown): void {
+    if (this.rows?.isStale) {
+      this.#isOver = true;
+      return this.#add(c, '{"retry_ms":0}');
+    }
+    // It may be why the handler has failed.
+    const error = c.usedTables?.unfinishedRead(false) ?? thrown;
     if (error instanceof Reject) {
       const code = error instanceof CodedReject ? error.code : undefined;
       return this.#add(c, JSON.stringify({ reject: shorten(error.message), code }));
@@ -240,6 +255,8 @@ export class TurnRun implements TurnScope {
 
   #add(c: ItemContext, result: string): void {
     c.closed = "the handler has already returned; await everything that uses its context";
+    c.hasEnded = true;
+    this.rows?.endHandler();
     this.firstLength ||= result.length;
     this.#results += this.#results ? `,${result}` : result;
     if (this.#results.length > TURN_CHARACTERS_MAX) this.#isOver = true;

@@ -17,6 +17,7 @@ import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import { type Platform, realPlatform } from "./platform.js";
 import type { ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
+import { TableReads } from "./table-reads.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 
 export interface WorkerOptions extends ConnectionOptions {
@@ -68,6 +69,7 @@ export class Worker {
   readonly #platform: Platform;
   readonly #clock: Clock;
   readonly #link: Link;
+  readonly #reads: TableReads;
   readonly #log: Logger;
   readonly #concurrency: number;
   readonly #graceMs: number;
@@ -131,6 +133,7 @@ export class Worker {
     this.#keepsRuns = Boolean(options.keepRuns && program.hasWorkflows);
     this.#link = new Link(program, { ...options, keepRuns: this.#keepsRuns }, platform,
       (text) => logger.warn(`troupe: ${text}`));
+    this.#reads = new TableReads(this.#link, platform, logger);
     this.#log = logger;
     this.#concurrency = concurrency;
     this.#graceMs = graceMs;
@@ -139,6 +142,7 @@ export class Worker {
       version: program.version,
       clock: platform.clock,
       log: logger,
+      read: this.#reads.read,
       finish: (run, results) => this.#finish(run, results),
     };
     this.#runs = new LiveRuns({
@@ -239,6 +243,7 @@ export class Worker {
   #close(): void {
     this.#isClosed = true;
     this.#signal?.removeEventListener("abort", this.#beginStop);
+    this.#reads.close();
     this.#link.close();
   }
 

@@ -109,6 +109,12 @@ def _action_text(action: dict[str, Any], now_ms: int) -> str:
             return f"cancels timer {action['timer']}"
         case "publish":
             return with_value("publishes", action["event"])
+        case "put":
+            return f"{action['table']}[{json_text(action['row'])}] = {json_text(action['value'])}"
+        case "erase":
+            return f"erases {action['table']}[{json_text(action['row'])}]"
+        case "clear":
+            return f"clears {action['table']}"
     return "is destroyed"
 
 

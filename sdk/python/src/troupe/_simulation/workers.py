@@ -12,8 +12,11 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic_core import from_json
 
+from .._connection import Connection
 from .._live.run import RunTurn
 from .._live.runs import Job
+from .._rows import Reader, Rows
+from .._table_reads import TableReads
 from .._turn import Turn
 from .._worker import Worker, _Request
 from . import watchdog
@@ -29,6 +32,7 @@ if TYPE_CHECKING:
 
 _TURN_MS_MAX = 100
 _CONCURRENCY = 4096
+_NESTED_MAX = 8
 
 
 @dataclass
@@ -40,6 +44,10 @@ class Stage:
     faults: Faults = field(default_factory=Faults)
     # Gets an actor's class and key, and a function that loads the state that a handler has stored.
     on_state: Callable[[type, str, Callable[[], Any]], None] = lambda *_: None
+    # A plain handler that waits for rows drives the simulation, and so is below later ones on the
+    # stack. Beyond _NESTED_MAX of them, the others are held back.
+    nested: int = 0
+    held_back: list[Callable[[], None]] = field(default_factory=list)
 
     def repeat_later(self, ms: float, run: Callable[[], Any]) -> None:
         """As a request that is on its way, this outlives its worker. `run` may return an
@@ -63,9 +71,29 @@ def _name_of(item: dict[str, Any]) -> str:
     return str(item["tag"].partition(":")[0] if item["kind"] == "response" else item["name"])
 
 
+class _Reads(TableReads):
+    def __init__(self, world: World, host: Host, loop: asyncio.AbstractEventLoop,
+                 connection: Connection, worker: Worker) -> None:
+        super().__init__(loop, connection, worker._path, worker._sender)
+        self._world, self._host, self._worker = world, host, worker
+
+    def wait(self, read: dict[str, Any]) -> dict[str, Any]:
+        future = self._submit(read)
+        self._world.run_until(lambda: future.done() or self._host.has_ended)
+        return future.result() if future.done() else {"stale": True}
+
+    def lasting(self) -> Reader:
+        """For a repeat, which outlives its worker."""
+        world, test = self._world, self._world.test
+        return _Reads(world, test, test.loop, SimulatedConnection(world, test), self._worker)
+
+
 class ObservedTurn(Turn):
-    def __init__(self, app: "App", turn: dict[str, Any], stage: Stage, remark: str = "") -> None:
-        super().__init__(app, turn)
+    def __init__(self, app: "App", turn: dict[str, Any], stage: Stage, reads: _Reads,
+                 remark: str = "") -> None:
+        super().__init__(app, turn, reads)
+        self._reads = reads
+        self._rows_before: Rows | None = None
         self.actor = f"{turn['type']}/{turn['key']}"
         self.names = [_name_of(item) for item in self._items]
         self._stage = stage
@@ -79,10 +107,11 @@ class ObservedTurn(Turn):
 
     def _call_handler(self) -> None:
         self._before = self._state
+        self._rows_before = self._rows and self._rows.copy(None)
         super()._call_handler()
 
     def _fail(self, error: BaseException) -> None:
-        if ends_test(error):
+        if ends_test(error) and not (self._rows and self._rows.is_stale):
             self._stage.world.fail(error)
         super()._fail(error)
 
@@ -111,8 +140,9 @@ class ObservedTurn(Turn):
         given = {**self._turn, "state": state, "items": [{**item, "attempt": item["attempt"] + 1}]}
         if len(self._results) > 1:
             given["state_version"] = self._app.version
-        again = ObservedTurn(self._app, copy.deepcopy(given), self._stage,
+        again = ObservedTurn(self._app, copy.deepcopy(given), self._stage, self._reads,
                              "runs again, and its changes are discarded")
+        again._rows = self._rows_before and self._rows_before.copy(self._reads.lasting())
 
         def run() -> Any:
             again.run_plain()
@@ -142,6 +172,7 @@ class _Worker(Worker):
         super().__init__(app, SimulatedConnection(stage.world, host), _CONCURRENCY, 10, None,
                          keep_runs)
         self._stage = stage
+        self._reads: _Reads = _Reads(stage.world, host, self.loop, self._connection, self)
         self._name, self._ready_file = host.name, ""
         self._threads = _Jobs(host, self._run_job)  # type: ignore[assignment]
         self._runs.new_run = partial(ObservedRun, stage, host)
@@ -151,7 +182,22 @@ class _Worker(Worker):
         self._stage.world.active_ms = self._stage.world.now_ms
         if "run" in given:
             return super()._turn_of(given, request)
-        return ObservedTurn(self._app, given, self._stage)
+        return ObservedTurn(self._app, given, self._stage, self._reads)
+
+    def _run_job(self, job: Turn | Job) -> None:
+        stage = self._stage
+        if not (isinstance(job, Turn) and job._rows):
+            super()._run_job(job)
+        elif stage.nested == _NESTED_MAX:
+            stage.held_back.append(partial(self._threads.submit, [job]))
+        else:
+            stage.nested += 1
+            try:
+                super()._run_job(job)
+            finally:
+                stage.nested -= 1
+                while stage.held_back:
+                    stage.held_back.pop(0)()
 
     def _dispatch(self, turns: list[Turn | RunTurn], is_solo: bool = False) -> None:
         super()._dispatch([turn for turn in turns if not self._delays(turn)], is_solo)

@@ -26,6 +26,9 @@ interface SentAction {
   timer?: string;
   params?: unknown;
   event?: unknown;
+  table?: string;
+  row?: unknown;
+  value?: unknown;
 }
 
 const VALUE_CHARACTERS_MAX = 80;
@@ -55,7 +58,10 @@ function thrown(error: unknown): [string, string] {
   return ["throws", `throws ${describe(error)}`];
 }
 
-function describeAction({ do: kind, type, key, name, timer, params, event }: SentAction): string {
+function describeAction(action: SentAction): string {
+  const { do: kind, type, key, name, timer, params, event, table, row, value } = action;
+  if (kind === "put") return `${table}[${shown(row)}] = ${shown(value)}`;
+  if (table) return kind === "erase" ? `erases ${table}[${shown(row)}]` : `clears ${table}`;
   if (kind === "send") return `sends ${name}${argument(params)} to ${type}/${key}`;
   if (kind === "request") return `requests ${name}${argument(params)} of ${type}/${key}`;
   if (timer) return `${kind === "set_timer" ? "sets" : "cancels"} the timer ${timer}`;
@@ -117,8 +123,8 @@ export class Timeline implements Observer {
       const [old = {}, now = {}] = [before, after].map(parseJson) as Record<string, unknown>[];
       const fields = Object.keys({ ...old, ...now })
         .filter((field) => writeJson(old[field]) !== writeJson(now[field]));
-      const actions =
-        parseJson(`[${c.actions.slice(earlierActions).replace(/^,/, "")}]`) as SentAction[];
+      const texts = [...c.rowActions, c.actions.slice(earlierActions).replace(/^,/, "")];
+      const actions = parseJson(`[${texts.filter(Boolean).join()}]`) as SentAction[];
       add([...fields, ...actions.map((one) => one.name ?? one.do)].join(),
         ...fields.map((field) => `${field}: ${shown(old[field])} -> ${shown(now[field])}`),
         ...actions.map(describeAction), ...result);

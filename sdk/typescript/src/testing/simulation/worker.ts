@@ -4,6 +4,7 @@ import { type Connection, type HttpResponse, Timeout } from "../../worker/http.j
 import { LeaseList } from "../../worker/lease-list.js";
 import type { Platform } from "../../worker/platform.js";
 import { Worker, type Program, type WorkerOptions } from "../../worker/worker.js";
+import { currentActivity } from "./activities.js";
 import { connectionError, destinationOf } from "./network.js";
 import type { Process } from "./world.js";
 
@@ -56,6 +57,12 @@ function platformOf(process: Process): Platform {
     newLeaseList: () => (leases ??= new LeaseList()),
     connect: (endpoint) => new SimulatedConnection(endpoint, process),
     defer: (task) => process.post(task),
+    waitForCluster(response) {
+      const activity = currentActivity();
+      if (!activity) return response;
+      activity.virtualWaits++;
+      return response.finally(() => activity.virtualWaits--);
+    },
     serve: () => () => Promise.resolve(),
   };
 }

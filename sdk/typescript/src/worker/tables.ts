@@ -1,0 +1,154 @@
+// An actor's tables as its handlers use them: checks keys, converts rows, and notices a read that
+// is not awaited.
+
+import type * as z from "zod";
+import { checkOptions, type Given, type TableDeclarations, type TableType } from "../actor.js";
+import { writeString } from "../values/json.js";
+import type { Key, Rows, ScanOptions } from "./rows.js";
+
+/** Reads return copies, and the handler must await each. */
+export interface ReadonlyTable<K, V> {
+  get(key: K): Promise<V | undefined>;
+  /** The number of rows, without reading them. */
+  count(): Promise<number>;
+  /** In the order of the keys. */
+  scan(options?: ScanOptions<K>): Promise<[key: K, value: V][]>;
+}
+
+/** Reads see the handler's own writes, which commit with its other changes. */
+export interface Table<K, V, Put = V> extends ReadonlyTable<K, V> {
+  put(key: K, value: Put): void;
+  /** Does nothing if there is no such row. */
+  erase(key: K): void;
+  /** Erases all rows in constant time. */
+  clear(): void;
+}
+
+type KeyOf<T> = T extends { key: "int" } ? number : string;
+type SchemaOf<T> = T extends { value: infer S } ? S : never;
+export type ReadonlyTables<D, All = TableDeclarations<D>> = {
+  readonly [N in keyof All]: ReadonlyTable<KeyOf<All[N]>, z.output<SchemaOf<All[N]>>>;
+};
+export type Tables<D, All = TableDeclarations<D>> = {
+  readonly [N in keyof All]:
+    Table<KeyOf<All[N]>, z.output<SchemaOf<All[N]>>, Given<SchemaOf<All[N]>>>;
+};
+
+const KEY_BYTES_MAX = 1024;
+const SCAN_OPTIONS = ["start", "after", "before", "prefix", "reverse", "limit"];
+
+/** A native promise would not show whether it is awaited. */
+class Read<T> implements Promise<T> {
+  readonly [Symbol.toStringTag] = "Promise";
+  isAwaited = false;
+  isSettled = false;
+  readonly #result: Promise<T>;
+
+  constructor(readonly label: string, result: Promise<T>, forget: (read: Read<T>) => void) {
+    this.#result = result;
+    const settle = (): void => {
+      this.isSettled = true;
+      if (this.isAwaited) forget(this);
+    };
+    result.then(settle, settle);
+  }
+
+  then<A = T, B = never>(
+    fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
+    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isAwaited = true;
+    return this.#result.then(fulfilled, rejected);
+  }
+
+  catch<B = never>(rejected?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<T | B> {
+    return this.then(undefined, rejected);
+  }
+
+  finally(ended?: (() => void) | null): Promise<T> {
+    return this.then().finally(ended);
+  }
+}
+
+export interface HandlerStatus {
+  /** Why writes are not possible at the moment. */
+  readonly closed: string | undefined;
+  readonly hasEnded: boolean;
+}
+
+/** The tables for one run of one item. */
+export class ItemTables {
+  readonly byName: Readonly<Record<string, Table<Key, unknown>>>;
+  readonly #rows: Rows;
+  readonly #handler: HandlerStatus;
+  readonly #reads = new Set<Read<unknown>>();
+
+  constructor(types: readonly TableType[], rows: Rows, handler: HandlerStatus) {
+    this.#rows = rows;
+    this.#handler = handler;
+    this.byName =
+      Object.freeze(Object.fromEntries(types.map((type) => [type.name, this.#tableOf(type)])));
+  }
+
+  /** A handler that throws may leave reads behind, if it has awaited them. */
+  unfinishedRead(hasReturned: boolean): Error | undefined {
+    for (const { label, isAwaited, isSettled } of this.#reads) {
+      if (isAwaited && (isSettled || !hasReturned)) continue;
+      return new Error(`the handler has not awaited ${label}; await every read`);
+    }
+    return undefined;
+  }
+
+  #tableOf(type: TableType): Table<Key, unknown> {
+    const { name, value: codec } = type;
+    const rows = this.#rows;
+    const decode = (json: unknown): unknown => codec.readWithRetired(json, { are: "shown" });
+    const writable = (): Rows => {
+      if (this.#handler.closed) throw new Error(this.#handler.closed);
+      return rows;
+    };
+    return {
+      put: (key, value) => writable().change(name, checkedKey(type, key), codec.encode(value)),
+      erase: (key) => writable().change(name, checkedKey(type, key), undefined),
+      clear: () => writable().clear(name),
+      get: (key) => this.#start(`${name}.get()`, () => rows.get(name, checkedKey(type, key))
+        .then((json) => (json === undefined ? undefined : decode(json)))),
+      count: () => this.#start(`${name}.count()`, () => rows.count(name)),
+      scan: (options = {}) => this.#start(`${name}.scan()`,
+        () => rows.scan(name, checkedScan(type, options))
+          .then((found) => found.map(([key, json]): [Key, unknown] => [key, decode(json)]))),
+    };
+  }
+
+  #start<T>(label: string, read: () => Promise<T>): Promise<T> {
+    if (this.#handler.hasEnded) throw new Error(this.#handler.closed);
+    const started = new Read(label, read(), (done) => this.#reads.delete(done));
+    this.#reads.add(started);
+    return started;
+  }
+}
+
+function checkedKey({ name, hasIntegerKeys }: TableType, key: Key): Key {
+  if (hasIntegerKeys) {
+    if (Number.isSafeInteger(key)) return key === 0 ? 0 : key;
+    throw new TypeError(`a key of ${name} must be a safe integer, not ${typeof key} ${key}`);
+  }
+  if (typeof key !== "string" || Buffer.byteLength(key) > KEY_BYTES_MAX) {
+    throw new TypeError(`a key of ${name} must be a string of at most ${KEY_BYTES_MAX} bytes`);
+  }
+  writeString(key);
+  return key;
+}
+
+function checkedScan(type: TableType, options: ScanOptions<Key>): ScanOptions<Key> {
+  checkOptions(options, SCAN_OPTIONS, `${type.name}.scan`);
+  const { start, after, before, prefix, reverse, limit } = options;
+  if (prefix !== undefined && type.hasIntegerKeys) {
+    throw new TypeError(`a prefix needs string keys, which ${type.name} does not have`);
+  }
+  if (limit !== undefined && limit !== Infinity && !(Number.isInteger(limit) && limit >= 0)) {
+    throw new RangeError(`limit must be an integer from 0, not ${limit}`);
+  }
+  for (const key of [start, after, before, prefix]) if (key !== undefined) checkedKey(type, key);
+  return { start, after, before, prefix, reverse: Boolean(reverse), limit };
+}
