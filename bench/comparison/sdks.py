@@ -14,6 +14,9 @@ INSTALLED = options.ROOT / "build" / "bench-sdks"
 PYTHON = INSTALLED / "python" / "bin" / "python"
 WORKERS: dict[str, list[object]] = {"TypeScript": ["node", INSTALLED / "typescript" / "app.mjs"],
                                     "Python": [PYTHON, APPS / "app.py"]}
+TABLE_WORKERS: dict[str, list[object]] = {
+    "TypeScript": ["node", INSTALLED / "typescript" / "tables.mjs"],
+    "Python": [PYTHON, APPS / "tables.py"]}
 
 
 def run(folder: pathlib.Path, *command: object) -> None:
@@ -37,16 +40,18 @@ def install_typescript(sdk: pathlib.Path, project: pathlib.Path) -> None:
     run(project, *npm, "install", "--prefix", ".", "--ignore-scripts", *project.glob("*.tgz"),
         *(f"{name}@{package['devDependencies'][name]}"
           for name in ("zod", "typescript", "@types/node")))
-    shutil.copy(APPS / "app.ts", project / "app.mts")
+    for name in "app", "tables":
+        shutil.copy(APPS / f"{name}.ts", project / f"{name}.mts")
     run(project, "node_modules/.bin/tsc", "--module", "nodenext", "--strict", "--skipLibCheck",
-        "app.mts")
+        "app.mts", "tables.mts")
 
 
 def require(language: str, may_install: bool) -> None:
     """Installs again whenever a source has changed, so that no outdated SDK is measured."""
     sdk, project = options.ROOT / "sdk" / language.lower(), INSTALLED / language.lower()
     install, more = {"Python": (install_python, [sdk / "pyproject.toml"]),
-                     "TypeScript": (install_typescript, [sdk / "package.json", APPS / "app.ts"]),
+                     "TypeScript": (install_typescript, [sdk / "package.json", APPS / "app.ts",
+                                                         APPS / "tables.ts"]),
                      }[language]
     sources = [path for path in sorted(sdk.glob("src/**/*")) if path.suffix in (".py", ".ts")]
     digest = hashlib.sha256(b"".join(path.read_bytes() for path in sources + more)).hexdigest()

@@ -22,10 +22,11 @@ class WorkerCluster(actor_scenarios.Nodes):
     """Workers connect to node 1, and `leader` leads the app. In C++ there are no workers."""
 
     def __init__(self, apps: pathlib.Path, directory: pathlib.Path, language: str,
-                 leader: int) -> None:
+                 leader: int, workers: Mapping[str, list[object]] = sdks.WORKERS) -> None:
         program = "troupe-bench-actors-node" if language == "C++" else "trouped"
         super().__init__(types.SimpleNamespace(trouped=apps / program), directory, FLAGS)
         self.language = language
+        self.workers = workers
         self.leading_node = leader
         self.address = self.client_address(leader)
 
@@ -51,7 +52,7 @@ class WorkerCluster(actor_scenarios.Nodes):
         variables |= {"TROUPE_ENDPOINTS": ",".join(self.endpoints), "TROUPE_READY_FILE": str(ready)}
         with open(self.log(name), "ab") as log:
             self.processes[name] = subprocess.Popen(
-                [str(part) for part in sdks.WORKERS[self.language]], env=variables,
+                [str(part) for part in self.workers[self.language]], env=variables,
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.wait_until(ready.exists, f"the {name} is serving")
 

@@ -18,6 +18,9 @@ SLOW_HANDLERS = 1_000
 SLOW_MS = 5_000
 SLOW_CLIENTS = 16
 SLOW_KINDS = {"TypeScript": {"wait": "async"}, "Python": {"wait": "async", "block": "blocking"}}
+TABLE_ROWS = (100, 100_000)
+TABLE_ACTORS = 4
+ROWS_PER_CALL = 5_000
 UNITS = {"per_second": "per second", "p50_ms": "p50 ms", "p99_ms": "p99 ms",
          "node_cpu_us": "node CPU us each", "worker_cpu_us": "worker CPU us each",
          "load_cpu_us": "CPU us each of the clients' process"}
@@ -32,9 +35,10 @@ def system_of(run: Run, name: str) -> clusters.Cluster:
     return troupe_in(run, name)
 
 
-def troupe_in(run: Run, language: str) -> WorkerCluster:
+def troupe_in(run: Run, language: str,
+              workers: dict[str, list[object]] = sdks.WORKERS) -> WorkerCluster:
     leader = 1 if run.args.worker_at == "leader" else 2
-    return WorkerCluster(run.apps, run.directory / language, language, leader)
+    return WorkerCluster(run.apps, run.directory / language, language, leader, workers)
 
 
 def measured(cluster: clusters.Cluster, clients: int, *command: object) -> Results:
@@ -239,5 +243,37 @@ def slow_handlers(run: Run) -> None:
             asyncio.run(counters.check_sum())
 
 
+async def fill_table(address: str, key: int, rows: int) -> None:
+    for filled in range(0, rows, ROWS_PER_CALL):
+        count = min(ROWS_PER_CALL, rows - filled)
+        path = f"/actors/v1/bench/counter/{key}/grow?timeout_ms=30000"
+        if (found := await call(address, path, {"count": count})) != filled + count:
+            raise SystemExit(f"a table has {found:,} rows instead of {filled + count:,}")
+    await call(address, f"/actors/v1/bench/counter/{key}/increment", {"by": 1})  # as --fill does
+
+
+def call_tables(run: Run, language: str, rows: int) -> Results:
+    """With one client, so that no read is served by an earlier write of its turn."""
+    with troupe_in(run, language, sdks.TABLE_WORKERS) as cluster:
+        for key in range(TABLE_ACTORS):
+            asyncio.run(fill_table(cluster.address, key, rows))
+        load = [run.apps / "troupe-bench-actors", "calls", "--http", "--endpoints", cluster.address,
+                "--keys", TABLE_ACTORS, "--clients", 1, "--seconds", run.args.seconds]
+        measured(cluster, 1, *load)  # warms up
+        results = record(run, f"{language}, {rows:,} rows", measured(cluster, 1, *load))
+    return results | {"cpu_us": results["node_cpu_us"] + results["worker_cpu_us"]}
+
+
+def tables(run: Run) -> None:
+    few, many = order = list(TABLE_ROWS)
+    for _ in range(run.args.rounds):
+        for language in run.args.languages:
+            found = {rows: call_tables(run, language, rows) for rows in order}
+            for figure, name in ("p50_ms", "p50"), ("cpu_us", "CPU per call"):
+                run.found.add(f"{language}, {name} with {many:,} rows / {few:,} rows",
+                              ratio(found[many], found[few], figure), at_most=1.5)
+        order.reverse()
+
+
 BY_NAME = {"counter": counter, "cpu": node_cpu, "workflows": workflows, "kill": killed_worker,
-           "slow": slow_handlers}
+           "slow": slow_handlers, "tables": tables}
