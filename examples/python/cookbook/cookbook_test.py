@@ -7,12 +7,16 @@ import pytest
 import crm_v1
 import crm_v2
 import external_call
+import job_queue
+import large_table
 import lease
 import live_updates
 import rate_limiter
 import recurring_job
 import saga
 import troupe
+from job_queue import Job, Queue
+from large_table import PriceList
 from lease import Lock
 from live_updates import Auction, Bid
 from rate_limiter import Bucket
@@ -124,3 +128,29 @@ def test_a_job_runs_once_a_day(troupe_simulation, capsys):
     sim.kill_leader()
     sim.advance(timedelta(days=2))
     assert capsys.readouterr().out.count("sweeping") == 3
+
+
+def test_each_price_is_raised_once_despite_a_failover(troupe_simulation, monkeypatch):
+    monkeypatch.setattr(large_table, "PAGE_ROWS", 2)
+    sim = troupe_simulation(large_table.app)
+    prices = sim.client.ref(PriceList, "shop")
+    for cents, item in enumerate("abcdefg"):
+        prices.call(PriceList.set_price, item, cents)
+    prices.call(PriceList.raise_all, 10)
+    sim.kill_leader()
+    sim.kill_worker()
+    sim.advance(MINUTE)
+    assert [prices.call(PriceList.get_price, item) for item in "abcdefgh"] == [*range(10, 17), None]
+    assert prices.call(PriceList.browse, "b") == {"c": 12, "d": 13}
+
+
+def test_an_unfinished_job_returns_to_its_position(troupe_simulation):
+    sim = troupe_simulation(job_queue.app)
+    queue = sim.client.ref(Queue, "mail")
+    for task in "abc":
+        queue.call(Queue.submit, task)
+    assert [queue.call(Queue.claim) for _ in range(2)] == [Job(1, "a"), Job(2, "b")]
+    queue.call(Queue.finish, 2)
+    sim.kill_leader()
+    sim.advance(6 * MINUTE)
+    assert [queue.call(Queue.claim) for _ in range(3)] == [Job(1, "a"), Job(3, "c"), None]

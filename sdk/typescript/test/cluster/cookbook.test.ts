@@ -7,6 +7,8 @@ import { Simulation } from "troupe/testing";
 import * as v1 from "../examples/cookbook/crm-v1.js";
 import * as v2 from "../examples/cookbook/crm-v2.js";
 import * as billing from "../examples/cookbook/external-call.js";
+import * as jobs from "../examples/cookbook/job-queue.js";
+import * as shop from "../examples/cookbook/large-table.js";
 import * as locks from "../examples/cookbook/lease.js";
 import * as market from "../examples/cookbook/live-updates.js";
 import * as limits from "../examples/cookbook/rate-limiter.js";
@@ -121,4 +123,32 @@ test("a job runs once a day", async (t) => {
   await sim.killLeader();
   await sim.advance(2 * DAY_MS);
   assert.equal(log.mock.callCount(), 3);
+});
+
+test("each price is raised once despite a failover", async (t) => {
+  const sim = await simulate(t, shop.app);
+  const prices = sim.client.ref(shop.PriceList, "shop");
+  const all = Array.from({ length: 250 }, (_, cents) => ({ item: `i${1000 + cents}`, cents }));
+  await Promise.all(all.map((price) => prices.call("setPrice", price)));
+  await prices.call("raiseAll", { cents: 10 });
+  sim.killWorker();
+  await sim.killLeader();
+  await sim.advance(MINUTE_MS);
+  const pages = [undefined, "i1099", "i1199"].map((after) => prices.call("browse", { after }));
+  const raised = all.map(({ item, cents }) => [item, cents + 10]);
+  assert.deepEqual((await Promise.all(pages)).flat(), raised);
+  assert.equal(await prices.call("getPrice", { item: "i1249" }), 259);
+  assert.equal(await prices.call("getPrice", { item: "other" }), undefined);
+});
+
+test("an unfinished job returns to its position", async (t) => {
+  const sim = await simulate(t, jobs.app);
+  const queue = sim.client.ref(jobs.Queue, "mail");
+  const claim = async () => (await queue.call("claim"))?.task;
+  for (const task of "abc") await queue.call("submit", { task });
+  assert.deepEqual([await claim(), await claim()], ["a", "b"]);
+  await queue.call("finish", { id: 2 });
+  await sim.killLeader();
+  await sim.advance(6 * MINUTE_MS);
+  assert.deepEqual([await claim(), await claim(), await claim()], ["a", "c", undefined]);
 });
