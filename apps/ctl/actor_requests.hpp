@@ -21,6 +21,7 @@ struct actor_arguments {
   std::string idempotency_key;
   std::string cursor;
   std::string timer;
+  std::string table;
   std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();
   std::string prefix;
   std::vector<std::string> conditions;  ///< FIELD=VALUE

@@ -5,6 +5,7 @@
 #include "durable/encoding/json.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workers/table_json.hpp"
 #include "http/actors/across_shards.hpp"
 #include "http/actors/app_operations.hpp"
 #include "http/actors/app_status.hpp"
@@ -122,7 +123,8 @@ json describe_backlog(const durable::backlog& backlog) {
 }
 
 response describe_actor(const durable::schema& active, const durable::actor_address& actor,
-                        const durable::inspect_reply& reply, durable::json_form form) {
+                        const durable::inspect_reply& reply, durable::json_form form,
+                        const std::string& tables) {
   const auto backlog = reply.backlog.value_or(durable::backlog{});
   const bool has_backlog = backlog.pause != durable::pause_reason::none ||
                            backlog.inbox.count != 0 || backlog.message_bytes != 0;
@@ -140,6 +142,7 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
   if (reply.backlog) head.update(describe_backlog(backlog));
   auto text = with_json_member(head, "state", state);
   append_json_member(text, "pending", describe_work(active, reply.pending, form));
+  if (!tables.empty()) append_json_member(text, "tables", tables);
   return json_text_response(std::move(text));
 }
 
@@ -221,19 +224,49 @@ void start_app(const exchange_ptr& call, const app_ptr& app, const app_source::c
   });
 }
 
+or_refusal<std::vector<durable::table_read>> wanted_rows(const durable::schema& active,
+                                                         const durable::actor_address& actor,
+                                                         const query_string& query) {
+  constexpr std::uint64_t rows_default = 20;
+  const auto limit = read_number(query, "limit", 1, durable::table_page_rows_max, rows_default);
+  if (!limit) return raft::unexpected(limit.error());
+  const auto text = [&](const char* name) {
+    const auto found = query.values.find(name);
+    return found ? std::optional(std::string(*found)) : std::nullopt;
+  };
+  auto reads = durable::reads_for_inspection(
+      active, actor, {text("table"), text("after"), static_cast<std::uint32_t>(*limit)});
+  if (!reads) return raft::unexpected(answer_of(reads.error()));
+  return *std::move(reads);
+}
+
 }  // namespace
 
 void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   const auto shard = app->shard_of(path.actor);
-  app->query(shard, durable::inspect_query{path.actor}, given->options,
-             respond_to_read<durable::inspect_reply>(
-                 call,
-                 [app, shard, actor = path.actor, form = given->form](const auto& reply) {
-                   return describe_actor(*output_schema(app, shard), actor, reply, form);
-                 },
-                 values_inline_bytes_max));
+  const auto active = output_schema(app, shard);
+  const auto reads = wanted_rows(*active, path.actor, given->query);
+  if (!reads) return call->respond(reads.error());
+  const auto inspect = [call, app, shard, actor = path.actor, options = given->options,
+                        form = given->form](std::string tables) {
+    auto render = [=, tables = std::move(tables)](const auto& reply) {
+      return describe_actor(*output_schema(app, shard), actor, reply, form, tables);
+    };
+    app->query(shard, durable::inspect_query{actor}, options,
+               respond_to_read<durable::inspect_reply>(call, render, values_inline_bytes_max));
+  };
+  if (reads->empty()) return inspect({});
+  app->query(
+      shard, durable::query_of({.tables = *reads}), given->options,
+      [call, active, inspect, reads = *reads, form = given->form](const result& r) {
+        if (!r) return call->respond(answer_of(r.error()));
+        post_aside(call, [=] {
+          const auto found = durable::decode_turns<durable::found_tables>(r->data.view());
+          inspect(durable::write_inspected_tables(*active, reads, found.value().reads, form));
+        });
+      });
 }
 
 void add_app_routes(router& routes, const app_source& apps) {

@@ -10,6 +10,7 @@ import unittest
 import minimal_worker
 from actor_operations_test import wait_for_level_3
 from cluster import Cluster
+from ctl import ctl
 from scripted_worker import ScriptedWorker
 from waiting import PATIENCE_S, wait_until
 
@@ -187,6 +188,13 @@ class WorkersTest(unittest.TestCase):
             self.assertEqual(result(node), {"count": 1, "rows": [[10, "<b>"]], "more": False})
         self.assertEqual(result(node, stamp="2"), {"stale": True})
         self.assertEqual(read(node, table="other").status, 400)
+
+        inspected = self.request("GET", f"/actors/v1/{self.app}/Log/a?limit=1").json()
+        self.assertEqual(inspected["tables"],
+                         {"lines": {"count": 2, "rows": [[9, "<b>"]], "more": True}})
+        shown = ctl(self.cluster.endpoints(), "actor", "show", self.app, "Log", "a",
+                    "--table", "lines", "--after", "9")
+        self.assertEqual(shown.stdout.decode(), '{}\n\ntable lines: 2 rows\n10\t"<b>"\n')
 
     def test_bad_input_changes_nothing(self):
         self.assertEqual(self.register("{").status, 400)

@@ -35,6 +35,21 @@ function stateOf(state, times, choice) {
   return [shown, json !== readable && h("p", { class: "bar small" }, other)];
 }
 
+/** @param {Record<string, {count: number, rows: any[][], more: boolean} | null>} tables */
+const tablesOf = (tables) =>
+  Object.entries(tables).map(([name, page]) => [
+    h("h2", {}, t("rows.title", { name })),
+    page && table(
+      name,
+      [t("key"), t("value")],
+      page.rows.map((row) => ({ cells: row.map((cell) => shortJson(cell)) })),
+      t("rows.none"),
+    ),
+    page?.more && h("p", { class: "dim" },
+      t("rows.more", { shown: page.rows.length, count: page.count })),
+    !page && h("p", { class: "dim" }, t("rows.large")),
+  ]);
+
 /**
  * @param {{app: string, type: string, key: string}} actor
  * @param {any} inspected null if the actor has neither state nor pending work
@@ -45,6 +60,7 @@ const inspectionOf = (actor, inspected, state, refresh) => [
   h("h2", {}, t("state")),
   actorControls(actor, inspected, refresh),
   state || table("", [], [], t("actor.new")),
+  tablesOf(inspected?.tables ?? {}),
   h("h2", {}, t("work")),
   table(
     t("work"),

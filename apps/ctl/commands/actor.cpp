@@ -62,12 +62,38 @@ void print_backlog(const json& actor) {
   }
 }
 
+void print_tables(const json& actor) {
+  const auto all = actor.value("tables", json::object());
+  for (const auto& [name, page] : all.items()) {
+    std::cout << "\ntable " << printable(name);
+    if (page.is_null()) {
+      std::cout << ": show it with --table\n";
+      continue;
+    }
+    std::cout << ": " << page.at("count") << " rows\n";
+    for (const auto& row : page.at("rows")) {
+      std::cout << printable(cell(row.at(0))) << '\t' << printable(row.at(1).dump()) << '\n';
+    }
+    if (page.at("more").get<bool>()) std::cout << "more rows follow; use --table and --after\n";
+  }
+}
+
 outcome show_actor(session& s, const actor_arguments& given) {
-  const auto actor = send_for_values(s, {"GET", given.target(), {}, {}, true});
+  auto target = given.target();
+  const auto add = [&target](const char* name, const std::string& value) {
+    if (value.empty()) return;
+    target += target.find('?') == std::string::npos ? '?' : '&';
+    target.append(name).append("=").append(http::percent_encode(value));
+  };
+  add("table", given.table);
+  add("after", given.cursor);
+  add("limit", given.limit == actor_arguments{}.limit ? "" : std::to_string(given.limit));
+  const auto actor = send_for_values(s, {"GET", target, {}, {}, true});
   if (!actor) return raft::unexpected<failure>(actor.error());
   if (s.output == output_format::json) return report(s, *actor, {});
   std::cout << printable(actor->at("state").dump()) << '\n';
   print_backlog(*actor);
+  print_tables(*actor);
   if (actor->at("pending").empty()) return {};
   table lines({"PENDING", "NAME", "ACTOR", "TIME", "VALUE"});
   for (const auto& item : actor->at("pending")) {
@@ -148,7 +174,12 @@ void add_actor_commands(CLI::App& app, command& selected) {
       });
   list->add_flag("--states", listed->wants_states, "print each actor's state too");
 
-  add("show", "show an actor's state, timers and pending work", show_actor);
+  const auto [show, shown] =
+      add("show", "show an actor's state, timers and pending work", show_actor);
+  show->add_option("--table", shown->table, "only this table of a worker's actor");
+  show->add_option("--after", shown->cursor, "the rows after this key")->needs("--table");
+  show->add_option("--limit", shown->limit, "rows of each table (default: 20)")
+      ->check(CLI::Range(1, 1000));
   add("pause", "reject an actor's commands, and keep other work in its inbox", pause_actor);
   add("resume", "end an actor's pause", resume_actor);
   add("purge", "discard the work in an actor's inbox", purge_actor);
