@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "codec/group_level.hpp"
-#include "persistence/hot_keys.hpp"
 #include "raft/configuration.hpp"
 #include "raft/entry.hpp"
 #include "troupe/group.hpp"
@@ -49,7 +48,6 @@ class request_gate {
   [[nodiscard]] virtual std::string skipped_prefix() const { return {}; }
   /// See persistence::declare_cluster_keys(). Empty if the group has no such keys.
   [[nodiscard]] virtual std::string cluster_key_prefix() const { return {}; }
-  [[nodiscard]] virtual persistence::hot_keys hot_keys() const { return {}; }
   /// See actors::fsm_caller_options::may_apply_late.
   [[nodiscard]] virtual bool may_apply_late(const raft::entries& /*committed*/) const {
     return false;

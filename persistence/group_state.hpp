@@ -7,7 +7,6 @@
 #include <optional>
 #include <stdexcept>
 
-#include "persistence/hot_keys.hpp"
 #include "persistence/state.hpp"
 #include "persistence/status.hpp"
 #include "raft/configuration.hpp"
@@ -69,9 +68,6 @@ class group_state {
   [[nodiscard]] virtual std::unique_ptr<state_view> view() const = 0;
   /// The same of the host's own records.
   [[nodiscard]] virtual std::unique_ptr<state_view> own_view() const = 0;
-  /// Call it before the first begin(). It lasts for later openers too, until a snapshot is
-  /// installed.
-  virtual void keep_hot(const hot_keys& /*keys*/) {}
 };
 
 }  // namespace troupe::persistence

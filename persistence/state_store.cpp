@@ -51,16 +51,10 @@ class stored_group final : public group_state {
   [[nodiscard]] std::unique_ptr<state_view> own_view() const override {
     return view_of(state_space::own);
   }
-  void keep_hot(const hot_keys& keys) override {
-    const std::lock_guard guard(owner_->mutex);
-    // A snapshot that is being installed is about to drop the table.
-    if (owner_->epoch != epoch_ || owner_->is_switching) return;
-    owner_->held->keep_hot(keys, state_key(owner_->current(), state_space::data));
-  }
 
  private:
   [[nodiscard]] std::unique_ptr<state_view> view_of(state_space space) const {
-    auto [moment, generation] = moment_of(database_, *owner_, space == state_space::data);
+    auto [moment, generation] = moment_of(database_, *owner_);
     // Otherwise a query that outlives its replica would report the keys as absent.
     if (epoch_ <= owner_->erased_through) {
       moment->fail({status_code::fenced, "group " + to_string(owner_->group) + " was erased"});

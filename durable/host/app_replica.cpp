@@ -12,7 +12,6 @@
 #include "durable/host/worker_host.hpp"
 #include "durable/ownership.hpp"
 #include "durable/shard/handlers/admission.hpp"
-#include "durable/shard/storage/hot_kinds.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/trace_link.hpp"
@@ -215,10 +214,6 @@ void app_replica::attempted(const effect_attempt& effect, const attempt_result& 
   if (log) log->note_exception("effect " + effect.name, outcome.failure.message);
   const std::lock_guard lock(mutex_);
   count_attempt(counters_, effect, outcome);
-}
-
-persistence::hot_keys app_replica::hot_keys() const {
-  return hot_keys_of_shard(app()->shard_count);
 }
 
 /// HTTP routes use the stored schema without a query.

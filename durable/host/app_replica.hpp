@@ -35,7 +35,6 @@ class app_replica final : public shard_gate, public groups::reply_gate {
 
   // request_gate
   [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
-  [[nodiscard]] persistence::hot_keys hot_keys() const override;
   [[nodiscard]] bool may_apply_late(const raft::entries& committed) const override;
   [[nodiscard]] bool is_unused() const override;
   [[nodiscard]] std::string not_ready() const override;

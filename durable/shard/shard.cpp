@@ -9,8 +9,8 @@
 #include "codec/group_name.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
+#include "durable/shard/storage/cached_batch.hpp"
 #include "durable/shard/storage/decoded_actors.hpp"
-#include "durable/shard/storage/record_cache.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/storage/schema_conflict.hpp"
 #include "durable/shard/types/result_check.hpp"
@@ -161,9 +161,10 @@ marked_entry read_marks(const command& entry) {
 
 struct shard::entry_memory {
   entry_memory(const shard_limits& limits, std::uint32_t shard_count)
-      : record(shard_count > 1), decoded(limits.decoded_bytes_max / shard_count) {}
+      : cache(limits.cache_bytes_max / shard_count, shard_count > 1),
+        decoded(limits.decoded_bytes_max / shard_count) {}
 
-  record_cache record;
+  shard_cache cache;
   decoded_actors decoded;
   unrecorded_row_types unrecorded;
 };
@@ -182,7 +183,7 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
 
 shard::~shard() = default;
 
-reply shard::apply(const command& entry, state_batch& batch) {
+reply shard::apply(const command& entry, state_batch& rows) {
   auto marked = read_marks(entry);
   const bool is_skipped = marked.is_skipped;
   auto sent = decode_command(marked.command);
@@ -198,7 +199,8 @@ reply shard::apply(const command& entry, state_batch& batch) {
     return reply::refused("an operator skipped this command");
   }
   const auto memory = memory_;  // see entry_memory
-  shard_write w{batch, limits_, memory->record.before(entry.index, batch)};
+  cached_batch batch(rows, memory->cache, entry.index);
+  shard_write w{batch, limits_, batch.shard()};
   w.unrecorded = &memory->unrecorded;
   w.decoded = &memory->decoded;
   w.history = history_.get();
@@ -213,7 +215,7 @@ reply shard::apply(const command& entry, state_batch& batch) {
     has_written_ = true;
     uncommitted_.status = w.record.status;
     uncommitted_.is_reloaded = true;
-    memory->record.keep(w.record);
+    batch.keep(w.record);
     return reply::ok(encode_reply(reported(w.record.status)));
   }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
@@ -267,7 +269,7 @@ reply shard::apply(const command& entry, state_batch& batch) {
     std::ranges::move(w.summary.turns.calls, std::back_inserter(turns.calls));
     std::ranges::move(w.summary.turns.runs, std::back_inserter(turns.runs));
   }
-  memory->record.keep(std::move(w.record));  // last, because an exception undoes the entry
+  batch.keep(w.record);  // last, because an exception undoes the entry
   return response;
 }
 

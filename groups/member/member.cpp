@@ -108,7 +108,6 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
     if (auto prefix = spec_.gate->cluster_key_prefix(); !prefix.empty()) {
       persistence::declare_cluster_keys(spec_.id, std::move(prefix));
     }
-    loaded.data->keep_hot(spec_.gate->hot_keys());
   }
   origin_ = node_.facts->nodes->origin_of(spec_.id);
   ticks_.emplace(now, node_.facts->tick);

@@ -2,81 +2,16 @@
 #include "persistence/database/held_writes.hpp"
 
 #include <algorithm>
-#include <new>
-#include <stdexcept>
 #include <utility>
 
 namespace troupe::persistence {
 
-void held_writes::keep_hot(const hot_keys& keys, std::string space_prefix) {
+std::uint64_t held_writes::add(change_log& committed) {
   const std::lock_guard guard(mutex_);
-  if (table_ && keys == hot_ && table_->prefix() == space_prefix) return;
-  spill();
-  base_ = {base_.commits + 1, stamp().removals + 1};
-  table_.reset();
-  hot_ = keys;
-  if (keys.first_bytes.any()) table_.emplace(std::move(space_prefix), keys.bytes_max);
-}
-
-hot_keys held_writes::hot_in(std::string_view space_prefix) const {
-  const std::lock_guard guard(mutex_);
-  return is_in_table_space(space_prefix) ? hot_ : hot_keys{};
-}
-
-bool held_writes::has_table() const {
-  const std::lock_guard guard(mutex_);
-  return table_.has_value();
-}
-
-bool held_writes::is_in_table_space(std::string_view key) const {
-  return table_ && key.starts_with(table_->prefix());
-}
-
-table_stamp held_writes::stamp() const {
-  return {base_.commits, base_.removals + (table_ ? table_->removals() : 0)};
-}
-
-std::uint64_t held_writes::recount() {
-  const auto now = added_->bytes() + (table_ ? table_->dirty_bytes() : 0);
-  return now - std::exchange(counted_bytes_, now);
-}
-
-std::uint64_t held_writes::add(batch_changes& committed) {
-  const std::lock_guard guard(mutex_);
-  if (!table_ && committed.hot.size() > 0) throw std::logic_error("a batch has lost its table");
-  const auto reserved = table_ ? table_->reserve(committed.hot) : hot_rows::reservation();
-  gaps->commit(committed.plain);
-  added_->append(committed.plain);
-  ++base_.commits;
-  if (!table_) return recount();
-  table_->commit(committed.hot, reserved);
-  committed.hot.truncate(0);
-  try {
-    if (table_->needs_spill()) spill();
-  } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the next commit tries again
-  }
-  table_->trim();
-  return recount();
-}
-
-void held_writes::spill() {
-  if (!table_) return;
-  table_->spill([this](change_log& changes) {
-    gaps->commit(changes);
-    added_->append(changes);
-  });
-}
-
-held_writes::table_lookup held_writes::find_hot(std::string_view key) {
-  const std::lock_guard guard(mutex_);
-  return {is_in_table_space(key) ? table_->find(key) : std::nullopt, stamp()};
-}
-
-/// Without a removal since then, every row that has changed since or was dirty is in the table.
-void held_writes::remember(std::string_view key, const hot_rows::stored_value& value,
-                           const table_stamp& at) {
-  const std::lock_guard guard(mutex_);
-  if (is_in_table_space(key) && at.removals == stamp().removals) table_->remember(key, value);
+  const auto before = added_->bytes();
+  gaps->commit(committed);
+  added_->append(committed);
+  return added_->bytes() - before;
 }
 
 /// Views that are open keep the old log.
@@ -91,7 +26,7 @@ std::uint64_t held_writes::drop_overwritten() {
   if (!has_grown || bytes < average_bytes_min * added_->size()) return 0;
   old = std::exchange(added_, added_->without_overwritten());
   kept_bytes_ = added_->bytes();
-  return 0 - recount();
+  return bytes - kept_bytes_;
 }
 
 std::vector<changes_seen> held_writes::seen_now() const {
@@ -111,10 +46,8 @@ std::vector<changes_seen> held_writes::seen_now() const {
 
 std::shared_ptr<const change_log> held_writes::begin_writing() {
   const std::lock_guard guard(mutex_);
-  if (!being_written_) spill();
   if (!being_written_ && added_->size() > 0) {
     being_written_ = std::exchange(added_, std::make_shared<change_log>());
-    counted_writing_bytes_ = std::exchange(counted_bytes_, 0);
     kept_bytes_ = 0;
   }
   return being_written_;
@@ -129,24 +62,21 @@ std::uint64_t held_writes::end_writing() {
   written = std::exchange(being_written_, nullptr);
   std::shift_right(written_.begin(), written_.end(), 1);
   written_.front() = written;
-  return std::exchange(counted_writing_bytes_, 0);
+  return written->bytes();
 }
 
 std::uint64_t held_writes::bytes() const {
   const std::lock_guard guard(mutex_);
-  return counted_bytes_ + counted_writing_bytes_;
+  return added_->bytes() + (being_written_ ? being_written_->bytes() : 0);
 }
 
 std::uint64_t held_writes::clear() {
   auto dropped = std::make_shared<change_log>();
-  std::optional<hot_rows> table;
   const std::lock_guard guard(mutex_);
   dropped.swap(added_);
   kept_bytes_ = 0;
   gaps->clear();
-  base_ = {base_.commits + 1, stamp().removals + 1};
-  table.swap(table_);
-  return std::exchange(counted_bytes_, 0);
+  return dropped->bytes();
 }
 
 }  // namespace troupe::persistence

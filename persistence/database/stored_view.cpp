@@ -16,13 +16,12 @@ namespace {
 class stored_view final : public state_view {
  public:
   stored_view(std::unique_ptr<stored_moment> moment, std::string prefix)
-      : moment_(std::move(moment)), prefix_(std::move(prefix)), hot_(moment_->hot_in(prefix_)) {}
+      : moment_(std::move(moment)), prefix_(std::move(prefix)) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
     std::string whole;
     whole.reserve(prefix_.size() + key.size());
-    whole.append(prefix_).append(key);
-    return hot_.has(key) ? moment_->get_hot(whole) : moment_->get(whole);
+    return moment_->get(whole.append(prefix_).append(key));
   }
 
   void scan(std::string_view prefix, std::string_view from,
@@ -55,7 +54,6 @@ class stored_view final : public state_view {
 
   std::unique_ptr<stored_moment> moment_;
   std::string prefix_;
-  hot_keys hot_;
 };
 
 }  // namespace
@@ -64,16 +62,14 @@ bool starts_with_any(std::string_view key, const std::vector<std::string>& prefi
   return std::ranges::any_of(prefixes, [&](const auto& one) { return key.starts_with(one); });
 }
 
-stored_moment::stored_moment(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<held_writes> held,
-                             std::shared_ptr<damage_watch> damage, bool spills)
+stored_moment::stored_moment(std::shared_ptr<rocksdb::DB> db, const held_writes& held,
+                             std::shared_ptr<damage_watch> damage)
     : db_(std::move(db)),
       damage_(std::move(damage)),
-      source_(std::move(held)),
-      has_spilled_(spills),
-      held_(source_->seen(spills, [this](const table_stamp& stamp) {
-        stamp_ = stamp;
+      gaps_(held.gaps),
+      held_(held.seen([this] {
         snapshot_ = db_->GetSnapshot();
-        gaps_version_ = source_->gaps->version();
+        gaps_version_ = gaps_->version();
       })) {
   try {
     for (const auto& [log, count, is_written] : held_) {
@@ -113,23 +109,16 @@ std::optional<std::string> stored_moment::get(const std::string& key) const {
   return std::nullopt;
 }
 
-std::optional<std::string> stored_moment::get_hot(const std::string& key) const {
-  auto found = source_->find_hot(key);
-  return found.value && found.stamp.commits == stamp_.commits ? *std::move(found.value) : get(key);
-}
-
 layered_cursor stored_moment::cursor(const key_range& range, scan_order order,
-                                     const batch_changes* above) const {
+                                     const change_log* above) const {
   std::vector<change_layer> layers;
   if (above != nullptr) {
-    for (const auto* log : {&above->plain, &above->hot}) {
-      if (const auto count = log->size(); count > 0) layers.push_back({log, count, false});
-    }
+    layers.push_back({.log = above, .seen = above->size(), .is_committed = false});
   }
   for (const auto& held : held_) {
     if (!held.is_written) layers.push_back({held.log.get(), held.count});
   }
-  return {*db_, snapshot_, layers, *source_->gaps, gaps_version_, range, order};
+  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range, order};
 }
 
 void stored_moment::note(const rocksdb::Status& failure) const {

@@ -35,26 +35,18 @@ std::optional<key_range> range_of(std::string_view space_prefix, std::string_vie
 /// lives. Keys are whole keys. Thread-safe.
 class stored_moment {
  public:
-  /// Unless it `spills`, it lacks the hot rows that are dirty.
-  stored_moment(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<held_writes> held,
-                std::shared_ptr<damage_watch> damage, bool spills);
+  stored_moment(std::shared_ptr<rocksdb::DB> db, const held_writes& held,
+                std::shared_ptr<damage_watch> damage);
   ~stored_moment();
   stored_moment(const stored_moment&) = delete;
   stored_moment& operator=(const stored_moment&) = delete;
 
   /// A read that fails shows as absent and is remembered.
   [[nodiscard]] std::optional<std::string> get(const std::string& key) const;
-  /// The same for a hot key, from the table if nothing was committed since the moment.
-  [[nodiscard]] std::optional<std::string> get_hot(const std::string& key) const;
-  [[nodiscard]] hot_keys hot_in(std::string_view space_prefix) const {
-    return source_->hot_in(space_prefix);
-  }
-  [[nodiscard]] const table_stamp& stamp() const { return stamp_; }
-  [[nodiscard]] bool has_spilled() const { return has_spilled_; }
   /// Over the range with `above`, if there is something, on top; ends with the next change of it.
   /// Whoever is done with it notes its status.
   [[nodiscard]] layered_cursor cursor(const key_range& range, scan_order order,
-                                      const batch_changes* above) const;
+                                      const change_log* above) const;
   /// The cursor still returns such a key until the database has the deletion.
   [[nodiscard]] bool is_discarded(std::string_view key) const {
     return starts_with_any(key, discarded_);
@@ -70,9 +62,7 @@ class stored_moment {
   std::shared_ptr<rocksdb::DB> db_;
   std::shared_ptr<damage_watch> damage_;
   const rocksdb::Snapshot* snapshot_ = nullptr;
-  std::shared_ptr<held_writes> source_;
-  bool has_spilled_;
-  table_stamp stamp_;
+  std::shared_ptr<state_gaps> gaps_;
   std::uint64_t gaps_version_ = 0;
   std::vector<changes_seen> held_;
   std::vector<std::string> discarded_;  ///< the prefixes that `held_` deletes

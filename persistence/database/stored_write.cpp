@@ -24,30 +24,22 @@ class shared_batch {
   shared_batch(state_database database, std::shared_ptr<group_ownership> owner)
       : database_(std::move(database)), owner_(std::move(owner)), generation_(owner_->current()) {}
 
-  /// Without the dirty hot rows, unless it `needs_hot_rows`.
-  [[nodiscard]] const stored_moment& below(bool needs_hot_rows = false) {
-    if (!below_ || (needs_hot_rows && !below_->has_spilled())) renew_below(needs_hot_rows);
+  [[nodiscard]] const stored_moment& below() {
+    if (!below_) {
+      below_ = std::make_unique<stored_moment>(database_.db, *owner_->held, database_.damage);
+    }
     return *below_;
-  }
-  [[nodiscard]] std::optional<std::string> committed_hot(const std::string& key) {
-    auto found = owner_->held->find_hot(key);
-    if (found.value) return *std::move(found.value);
-    // The row may have left the table since, after a spill that the moment lacks.
-    if (!below_ || below_->stamp().removals != found.stamp.removals) renew_below(false);
-    auto value = below_->get(key);
-    if (below_->failure().ok()) owner_->held->remember(key, value, below_->stamp());
-    return value;
   }
   void fail(const status& why) { failed_ = why; }
   [[nodiscard]] status failure() const {
     return failed_.ok() && below_ ? below_->failure() : failed_;
   }
   [[nodiscard]] const state_generation& generation() const { return generation_; }
-  [[nodiscard]] batch_changes& pending() { return pending_; }
+  [[nodiscard]] change_log& pending() { return pending_; }
   /// Ranges that the pending changes have emptied.
   [[nodiscard]] empty_ranges& emptied() { return emptied_; }
   void discard(std::string_view space_prefix, std::string_view prefix) {
-    pending_.plain.discard(space_prefix, prefix);
+    pending_.discard(space_prefix, prefix);
     discarded_.push_back(std::string(space_prefix).append(prefix));
   }
   /// By the pending changes.
@@ -55,21 +47,18 @@ class shared_batch {
     return starts_with_any(key, discarded_);
   }
   void set_mark() {
-    mark_ = pending_.plain.all().size();
-    hot_mark_ = pending_.hot.all().size();
+    mark_ = pending_.size();
     discarded_mark_ = discarded_.size();
   }
   void roll_back() {
-    if (pending_.plain.size() > mark_ || pending_.hot.size() > hot_mark_) emptied_.clear();
-    pending_.plain.truncate(mark_);
-    pending_.hot.truncate(hot_mark_);
+    if (pending_.size() > mark_) emptied_.clear();
+    pending_.truncate(mark_);
     discarded_.resize(discarded_mark_);
   }
   void hand_over() {
     below_.reset();
     emptied_.clear();
     mark_ = 0;
-    hot_mark_ = 0;
     discarded_mark_ = 0;
     database_.writer->add(owner_->held, pending_);
     discarded_.clear();
@@ -78,22 +67,15 @@ class shared_batch {
   [[nodiscard]] write_back& writer() const { return *database_.writer; }
 
  private:
-  /// Only a batch that can no longer be committed sees the state change by this.
-  void renew_below(bool spills) {
-    failed_ = failure();
-    below_ = std::make_unique<stored_moment>(database_.db, owner_->held, database_.damage, spills);
-  }
-
   state_database database_;
   std::shared_ptr<group_ownership> owner_;
   state_generation generation_;
   std::unique_ptr<stored_moment> below_;
   status failed_;  ///< for other reasons than a read
-  batch_changes pending_;
+  change_log pending_;
   empty_ranges emptied_;
   std::vector<std::string> discarded_;
   std::size_t mark_ = 0;  ///< of the pending changes
-  std::size_t hot_mark_ = 0;
   std::size_t discarded_mark_ = 0;
 };
 
@@ -101,48 +83,42 @@ class shared_batch {
 class batch_keys {
  public:
   batch_keys(shared_batch& batch, state_space space)
-      : batch_(batch),
-        prefix_(state_key(batch.generation(), space)),
-        hot_(space == state_space::data ? batch.owner().held->hot_in(prefix_) : hot_keys{}) {}
+      : batch_(batch), prefix_(state_key(batch.generation(), space)) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   void scan(scan_order order, std::string_view prefix, std::string_view edge,
             const key_visitor& visit) const;
   void put(std::string_view key, std::string_view value) {
     if (!batch_.emptied().empty()) batch_.emptied().exclude(full(key));
-    pending_of(key).put(prefix_, key, value);
+    batch_.pending().put(prefix_, key, value);
   }
-  void erase(std::string_view key) { pending_of(key).erase(prefix_, key); }
+  void erase(std::string_view key) { batch_.pending().erase(prefix_, key); }
   void discard(std::string_view prefix) { batch_.discard(prefix_, prefix); }
-  [[nodiscard]] const hot_keys& hot() const { return hot_; }
 
  private:
   using pairs = std::vector<std::pair<std::string, std::string>>;
-  [[nodiscard]] pairs next_pairs(const stored_moment& below, const key_range& range,
-                                 scan_order order, std::size_t count_max) const;
+  [[nodiscard]] pairs next_pairs(const key_range& range, scan_order order,
+                                 std::size_t count_max) const;
   /// Without the emptied range at which a scan would begin.
   [[nodiscard]] key_range unemptied(key_range range, scan_order order) const;
-  /// Valid until the next call.
-  [[nodiscard]] const std::string& full(std::string_view key) const {
-    return whole_.assign(prefix_).append(key);
-  }
-  [[nodiscard]] change_log& pending_of(std::string_view key) const {
-    return hot_.has(key) ? batch_.pending().hot : batch_.pending().plain;
+  [[nodiscard]] std::string full(std::string_view key) const {
+    std::string whole;
+    whole.reserve(prefix_.size() + key.size());
+    whole.append(prefix_).append(key);
+    return whole;
   }
 
   shared_batch& batch_;
   std::string prefix_;
-  hot_keys hot_;
-  mutable std::string whole_;
 };
 
 std::optional<std::string> batch_keys::get(std::string_view key) const {
-  const auto& whole = full(key);
+  const auto whole = full(key);
   if (batch_.is_discarded(whole)) return std::nullopt;
-  if (const auto own = pending_of(key).find(whole, SIZE_MAX)) {
+  if (const auto own = batch_.pending().find(whole, batch_.pending().size())) {
     return own->is_erased ? std::nullopt : std::optional<std::string>(own->value());
   }
-  return hot_.has(key) ? batch_.committed_hot(whole) : batch_.below().get(whole);
+  return batch_.below().get(whole);
 }
 
 void batch_keys::scan(scan_order order, std::string_view prefix, std::string_view edge,
@@ -155,7 +131,7 @@ void batch_keys::scan(scan_order order, std::string_view prefix, std::string_vie
   // batch would not survive. So pairs are copied out in growing portions, each by a fresh cursor.
   constexpr std::size_t pairs_max = 256;
   for (std::size_t portion = 8;; portion = std::min(portion * 4, pairs_max)) {
-    const auto found = next_pairs(batch_.below(hot_.has_any_with(prefix)), *range, order, portion);
+    const auto found = next_pairs(*range, order, portion);
     for (const auto& [key, value] : found) {
       if (!visit(std::string_view(key).substr(state_prefix_bytes), value)) {
         return;
@@ -183,10 +159,10 @@ key_range batch_keys::unemptied(key_range range, scan_order order) const {
   return range;
 }
 
-batch_keys::pairs batch_keys::next_pairs(const stored_moment& below, const key_range& range,
-                                         scan_order order, std::size_t count_max) const {
+batch_keys::pairs batch_keys::next_pairs(const key_range& range, scan_order order,
+                                         std::size_t count_max) const {
   const auto rest = unemptied(range, order);
-  auto at = below.cursor(rest, order, &batch_.pending());
+  auto at = batch_.below().cursor(rest, order, &batch_.pending());
   if (at.uncommitted_erasures() >= empty_ranges::erasures_min && at.status().ok()) {
     auto passed = range;
     if (at.is_valid() && order == scan_order::ascending) passed.end = at.key();
@@ -197,10 +173,10 @@ batch_keys::pairs batch_keys::next_pairs(const stored_moment& below, const key_r
   }
   pairs found;
   for (; at.is_valid() && found.size() < count_max; at.next()) {
-    if (batch_.is_discarded(at.key()) || below.is_discarded(at.key())) continue;
+    if (batch_.is_discarded(at.key()) || batch_.below().is_discarded(at.key())) continue;
     found.emplace_back(at.key(), at.value());
   }
-  below.note(at.status());
+  batch_.below().note(at.status());
   return found;
 }
 
@@ -249,9 +225,7 @@ class stored_write final : public state_write, public discards_prefixes {
   }
   void put(std::string_view key, std::string_view value) override { data_.put(key, value); }
   void erase(std::string_view key) override { data_.erase(key); }
-  void discard(std::string_view prefix) override {
-    data_.hot().has_any_with(prefix) ? erase_prefix(*this, prefix) : data_.discard(prefix);
-  }
+  void discard(std::string_view prefix) override { data_.discard(prefix); }
   state_batch& own() override { return own_; }
   void set_savepoint() override { batch_.set_mark(); }
   void rollback() override { batch_.roll_back(); }
@@ -293,11 +267,11 @@ status stored_write::check_turn(const applied_change& at) const {
 
 void stored_write::put_point(const applied_change& at) {
   const std::string key = state_key(batch_.generation(), state_space::applied);
-  batch_.pending().plain.put({}, key, encode_applied_point(key, {at.index, at.term}));
+  batch_.pending().put({}, key, encode_applied_point(key, {at.index, at.term}));
   if (at.peers) {
     const std::string peers_key = state_key(batch_.generation(), state_space::configuration);
-    batch_.pending().plain.put({}, peers_key,
-                               encode_applied_configuration(peers_key, {at.index, *at.peers}));
+    batch_.pending().put({}, peers_key,
+                         encode_applied_configuration(peers_key, {at.index, *at.peers}));
   }
 }
 
@@ -328,12 +302,11 @@ status stored_write::commit(const applied_change& at) {
 }  // namespace
 
 std::pair<std::unique_ptr<stored_moment>, state_generation> moment_of(
-    const state_database& database, const group_ownership& owner, bool has_data) {
+    const state_database& database, const group_ownership& owner) {
   // What a generation holds is deleted only after another has become the current one: when it is
   // still current behind the moment, the moment has all of it.
   for (auto generation = owner.current();;) {
-    auto moment =
-        std::make_unique<stored_moment>(database.db, owner.held, database.damage, has_data);
+    auto moment = std::make_unique<stored_moment>(database.db, *owner.held, database.damage);
     const auto now = owner.current();
     if (now == generation) {
       return {std::move(moment), generation};

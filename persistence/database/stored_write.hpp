@@ -46,10 +46,9 @@ struct state_database {
   std::shared_ptr<damage_watch> damage;
 };
 
-/// A moment of the generation that is current at it, which is answered, too. Without
-/// `has_data` it is cheaper, and good only for the other spaces.
+/// A moment of the generation that is current at it, which is answered, too.
 std::pair<std::unique_ptr<stored_moment>, state_generation> moment_of(
-    const state_database& database, const group_ownership& owner, bool has_data = true);
+    const state_database& database, const group_ownership& owner);
 
 /// A batch of the opener that came with `epoch`, over the generation that is current now.
 std::unique_ptr<state_write> make_stored_write(state_database database,

@@ -68,7 +68,7 @@ status write_back::admits(const held_writes& group) {
   return {status_code::stalled, "writes to the state store are stalled"};
 }
 
-void write_back::add(const std::shared_ptr<held_writes>& group, batch_changes& committed) {
+void write_back::add(const std::shared_ptr<held_writes>& group, change_log& committed) {
   held_bytes_ -= group->drop_overwritten();
   held_bytes_ += group->add(committed);
   note(group, held_bytes_ > options_.held_bytes_max / 2);
@@ -200,7 +200,7 @@ status write_back::write(const groups& held) {
       held_bytes_ -= held[i]->clear();
       if (held[i]->begin_writing()) held_bytes_ -= held[i]->end_writing();
     } else if (const auto log = held[i]->begin_writing()) {
-      of_groups.push_back(net_changes(*held[i], *log));
+      of_groups.push_back(log->newest());
       bytes += bytes_of(of_groups.back());
       for (auto& prefix : log->discarded(log->size())) discarded.push_back(std::move(prefix));
       staged.push_back(held[i]);
@@ -216,21 +216,6 @@ status write_back::write(const groups& held) {
     bytes = 0;
   }
   return {};
-}
-
-/// A group with a table erases most rows before any round has written them. Only this thread writes
-/// the group's keys, so a key that the database lacks now needs no tombstone. The lookups read no
-/// file.
-std::vector<change> write_back::net_changes(const held_writes& group, const change_log& log) const {
-  auto changes = log.newest();
-  if (!group.has_table()) return changes;
-  rocksdb::ReadOptions in_memory;
-  in_memory.read_tier = rocksdb::kBlockCacheTier;
-  std::string value;
-  std::erase_if(changes, [&](const change& c) {
-    return c.is_erased && db_->Get(in_memory, c.key(), &value).IsNotFound();
-  });
-  return changes;
 }
 
 /// RocksDB does not come back from a write that a full disk has cut short: it is not to meet one.

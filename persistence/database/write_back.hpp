@@ -61,7 +61,7 @@ class write_back {
   /// Whether a group may commit now: stalled while too much is held, or the failure of a write.
   [[nodiscard]] status admits(const held_writes& group);
   /// Takes the changes over; or, where that throws, none of them.
-  void add(const std::shared_ptr<held_writes>& group, batch_changes& committed);
+  void add(const std::shared_ptr<held_writes>& group, change_log& committed);
   /// What the group holds will never be needed again.
   void drop(held_writes& group);
   /// Returns when the database has what is held now; blocks.
@@ -83,8 +83,6 @@ class write_back {
   void round_ended(status outcome, const groups& held);
   status write_round(const groups& held);
   status write(const groups& held);
-  [[nodiscard]] std::vector<change> net_changes(const held_writes& group,
-                                                const change_log& log) const;
   status check_room(std::uint64_t bytes);
   status write_part(std::vector<std::vector<change>> of_groups,
                     const std::vector<std::string>& discarded);

@@ -13,8 +13,8 @@ struct counted_writes {
   std::uint64_t bytes = 0;
 
   void commit(const std::string& key, const std::string& value) {
-    batch_changes batch;
-    batch.plain.put("", key, value);
+    change_log batch;
+    batch.put("", key, value);
     bytes -= held.drop_overwritten();
     bytes += held.add(batch);
   }

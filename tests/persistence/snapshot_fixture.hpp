@@ -12,7 +12,6 @@
 
 #include "persistence/database/state_keys.hpp"
 #include "persistence/state_store.hpp"
-#include "tests/persistence/hot_keys_fixture.hpp"
 #include "tests/persistence/log_fixture.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 
@@ -42,7 +41,6 @@ class state_fixture {
     INFO((taken ? std::string() : taken.error().message()));
     REQUIRE(taken);
     state = *taken;
-    state->keep_hot(hot_keys_of("k", 20'000));
   }
   [[nodiscard]] std::string path() const { return scratch.path() + "/state"; }
   /// A name for a snapshot that does not exist yet.

@@ -8,7 +8,6 @@
 
 #include "persistence/state_store.hpp"
 #include "tests/persistence/fault_env.hpp"
-#include "tests/persistence/hot_keys_fixture.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 
 namespace troupe::persistence::state_faults_test {
@@ -28,10 +27,8 @@ struct faulty_state {
   std::unique_ptr<state_store> store;
   std::shared_ptr<group_state> state;
   std::uint64_t table_bytes_min;
-  hot_keys hot;
 
-  explicit faulty_state(std::uint64_t table_bytes = 1U << 20U, hot_keys keys = {})
-      : table_bytes_min(table_bytes), hot(keys) {
+  explicit faulty_state(std::uint64_t table_bytes = 1U << 20U) : table_bytes_min(table_bytes) {
     reopen();
   }
 
@@ -49,7 +46,6 @@ struct faulty_state {
     REQUIRE(opened);
     store = *std::move(opened);
     state = *store->open_group(group, voters);
-    state->keep_hot(hot);
   }
   void lose_power(torn_tail tail = {}) {
     env.freeze();
@@ -66,12 +62,6 @@ void apply(state_write& batch, std::uint64_t i) {
   if (i % 5 == 0) {
     batch.erase("key" + std::to_string(i / 5 % 7));
   }
-}
-
-/// None; some, in a table that evicts; all.
-hot_keys hot_variant(std::uint64_t number) {
-  if (number % 3 == 0) return {};
-  return number % 3 == 1 ? hot_keys_of("k", 3'000) : hot_keys_of("ks", 1U << 20U);
 }
 
 /// Against hanging for ever only.
@@ -126,7 +116,7 @@ TEST_CASE("state faults: data and applied index go together wherever the power i
   std::mt19937_64 chance(1);
   const auto whole = expected_after(400);
   for (int round = 0; round < 40; ++round) {
-    faulty_state s(table_bytes_min, hot_variant(round));
+    faulty_state s(table_bytes_min);
     s.env.freeze_after(chance() % 500);
     static_cast<void>(apply_up_to(*s.state, 400));
     const auto unsynced = s.env.unsynced_log_bytes();
@@ -141,12 +131,11 @@ TEST_CASE("state faults: data and applied index go together wherever the power i
 }
 
 TEST_CASE("state faults: wherever a table loses power, nothing or all of it is there") {
-  const auto hot = hot_variant(GENERATE(0U, 2U));
   int olds = 0;
   int news = 0;
   bool was_cut = true;
   for (std::uint64_t operations = 0; was_cut; ++operations) {
-    faulty_state s(1, hot);
+    faulty_state s(1);
     REQUIRE(apply_up_to(*s.state, 20).ok());
     REQUIRE(s.store->flush().ok());
     REQUIRE(apply_up_to(*s.state, 21).ok());
@@ -173,7 +162,7 @@ TEST_CASE("state faults: wherever a table loses power, nothing or all of it is t
 }
 
 TEST_CASE("state faults: what was flushed survives dropping unsynced data") {
-  faulty_state s(GENERATE(1U << 20U, 1U), hot_variant(GENERATE(0U, 2U)));
+  faulty_state s(GENERATE(1U << 20U, 1U));
   REQUIRE(apply_up_to(*s.state, 50).ok());
   REQUIRE(s.store->flush().ok());
   REQUIRE(apply_up_to(*s.state, 60).ok());
@@ -185,7 +174,7 @@ TEST_CASE("state faults: what was flushed survives dropping unsynced data") {
 }
 
 TEST_CASE("state faults: a stalled commit writes nothing, and the same batch succeeds later") {
-  faulty_state s(GENERATE(1U << 20U, 1U), hot_variant(GENERATE(0U, 2U)));
+  faulty_state s(GENERATE(1U << 20U, 1U));
   s.env.hold_tables(true);
   std::uint64_t index = 0;
   status last;
@@ -207,7 +196,7 @@ TEST_CASE("state faults: a stalled commit writes nothing, and the same batch suc
 }
 
 TEST_CASE("state faults: what a full disk refuses is held, and written when there is room") {
-  faulty_state s(GENERATE(1U << 20U, 1U), hot_variant(GENERATE(0U, 2U)));
+  faulty_state s(GENERATE(1U << 20U, 1U));
   REQUIRE(apply_up_to(*s.state, 10).ok());
   REQUIRE(s.store->flush().ok());
   s.env.set_space_left(0);
@@ -289,7 +278,7 @@ TEST_CASE("state faults: a state that cannot be read is not taken for one that a
 }
 
 TEST_CASE("state faults: a failed read shows as absent, is remembered, and bars the commit") {
-  faulty_state s(1U << 20U, hot_variant(GENERATE(0U, 2U)));
+  faulty_state s;
   auto fill = s.state->begin();
   for (int i = 100; i < 150; ++i) {
     fill->put("k" + std::to_string(i), std::string(900, 'v'));
@@ -323,9 +312,6 @@ TEST_CASE("state faults: a failed read shows as absent, is remembered, and bars 
   const auto scanned = s.state->view();
   scanned->scan("k", "", [](std::string_view, std::string_view) { return true; });
   CHECK(scanned->read_status().code() == status_code::corrupt);
-  const auto again = s.state->begin();
-  for (int i = 100; i < 150; ++i) static_cast<void>(again->get("k" + std::to_string(i)));
-  CHECK(again->read_status().code() == status_code::corrupt);
 }
 
 }  // namespace

@@ -15,8 +15,8 @@ constexpr written_logs::time_point start;
 /// Commits one change and writes it back.
 std::shared_ptr<const change_log> write_back_one(held_writes& held, const std::string& key,
                                                  const std::string& value, bool is_read = true) {
-  batch_changes batch;
-  batch.plain.put("", key, value);
+  change_log batch;
+  batch.put("", key, value);
   held.add(batch);
   auto log = held.begin_writing();
   if (is_read) REQUIRE(log->find(key, 1));

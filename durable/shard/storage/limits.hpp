@@ -51,11 +51,11 @@ struct shard_limits {
   /// A longer response of a lane is stored apart, and counts against large_response_bytes_max.
   std::uint64_t inline_response_bytes_max = 512;
 
-  /// Memory for the objects of recently used large actors, divided among an app's shards. Unlike
-  /// the other limits, it may differ between replicas.
-  std::uint64_t decoded_bytes_max = 64 * mib;
-  /// Likewise, for the table rows that workers have recently replaced.
-  std::uint64_t history_bytes_max = 32 * mib;
+  // Memory for recently used actors, divided among an app's shards. Unlike the other limits, these
+  // may differ between replicas.
+  std::uint64_t cache_bytes_max = 24 * mib;    ///< for their rows
+  std::uint64_t decoded_bytes_max = 64 * mib;  ///< for the objects of large ones
+  std::uint64_t history_bytes_max = 32 * mib;  ///< for table rows that workers have replaced
 };
 
 }  // namespace troupe::durable

@@ -1,22 +1,25 @@
-// A shard's cached record: it saves a read, and is never stale.
+// A shard's cache: it saves reads, stays within its budget, and is never stale.
 #include <catch2/catch.hpp>
+#include <map>
+#include <random>
 
+#include "durable/shard/storage/row_cache.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
 namespace troupe::durable::shard_test {
 
-TEST_CASE("a shard reads its own row once after a restart") {
+TEST_CASE("a shard reads an actor's row once after a restart") {
   test_shard s;
   s.call("a", {{verb::note, "1"}});
   s.restart(probe_app());
   s.call("a", {});
-  CHECK(s.hot_reads == 2);
+  CHECK(s.reads == 2);
   s.call("a", {{verb::note, "2"}});
-  CHECK(s.hot_reads == 1);  // the actor
+  CHECK(s.reads == 0);
   ++s.index;  // an entry without a command
   s.call("a", {{verb::note, "3"}});
-  CHECK(s.hot_reads == 2);
+  CHECK(s.reads == 1);  // the shard row
 }
 
 TEST_CASE("a shard forgets the lane of a call that was not committed") {
@@ -72,6 +75,53 @@ TEST_CASE("a repaired replica forgets its actors even if the shard row is the sa
   copy_state(right, wrong);
   wrong.call("a", {{verb::note, "2"}});
   CHECK(wrong.notes("a") == "right 2");
+}
+
+TEST_CASE("a shard writes the same rows with any size of cache") {
+  test_shard uncached({.cache_bytes_max = 0});
+  test_shard cached({.cache_bytes_max = GENERATE(2'000U, 1'000'000U)});
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
+  const auto key = [&] { return std::to_string(random() % 20); };
+  for (int i = 0; i < 500; ++i) {
+    const std::vector<step> choices{{verb::note, "n"},
+                                    {verb::note, std::string(row_cache::row_bytes_max, 'n')},
+                                    {verb::destroy},
+                                    {verb::reject, "no"},
+                                    {verb::send, key(), 0, {{verb::note, "m"}}},
+                                    {verb::set_timer, "t", 5, {{verb::note, "t"}}}};
+    auto call = test_shard::call_of(key(), {choices[random() % choices.size()]});
+    // Every second call on a lane has the sequence of the one before.
+    call.id = {std::string(lane_bytes, static_cast<char>(i % 3)), static_cast<std::uint64_t>(i / 6),
+               cached.status().position};
+    for (auto* s : {&uncached, &cached}) {
+      s->call(call);
+      s->tick(1);
+    }
+    REQUIRE((cached.state.keys() == uncached.state.keys()));
+  }
+}
+
+TEST_CASE("a row cache returns the last value or nothing, and stays within its budget") {
+  constexpr std::size_t budget = 16'384;
+  row_cache cache(budget);
+  std::map<std::string, std::string> rows;
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
+  int hits = 0;
+  for (int i = 0; i < 10'000; ++i) {
+    const auto key = std::to_string(random() % 400);
+    if (const auto found = cache.find(key)) {
+      REQUIRE(*found == rows.at(key));
+      ++hits;
+    }
+    if (random() % 8 == 0) {
+      rows.erase(key);
+      cache.erase(key);
+    } else {
+      cache.store(key, rows[key] = std::to_string(i) + std::string(random() % 100, 'v'));
+    }
+    REQUIRE(cache.bytes() <= budget);
+  }
+  CHECK(hits > 2'000);
 }
 
 }  // namespace troupe::durable::shard_test

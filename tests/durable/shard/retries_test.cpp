@@ -50,12 +50,11 @@ TEST_CASE("a repeat of a failed call fails although it would now succeed") {
   CHECK(s.notes("a").empty());
 }
 
-TEST_CASE("a call on a known lane reads two hot rows and writes three and does not scan") {
+TEST_CASE("a call on a known lane reads no row and writes three and does not scan") {
   test_shard s;
   s.call(lane_call(s, 'l', 1, {{verb::note, "1"}}));
   s.call(lane_call(s, 'l', 2, {{verb::note, "2"}}));
   CHECK(s.reads == 0);
-  CHECK(s.hot_reads == 2);
   CHECK(s.writes == 3);
   CHECK(s.scans == 0);
 }

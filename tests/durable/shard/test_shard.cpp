@@ -3,19 +3,17 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "durable/shard/storage/hot_kinds.hpp"
-
 namespace troupe::durable::shard_test {
 namespace {
 
 class counting_batch final : public state_batch {
  public:
   counting_batch(state_batch& batch, test_shard& counts) : batch_(batch), counts_(counts) {
-    counts.reads = counts.hot_reads = counts.scans = counts.writes = 0;
+    counts.reads = counts.scans = counts.writes = 0;
   }
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
-    ++(hot_keys_of_shard(1).has(key) ? counts_.hot_reads : counts_.reads);
+    ++counts_.reads;
     return batch_.get(key);
   }
   void scan(std::string_view prefix, std::string_view from,

@@ -65,8 +65,7 @@ class test_shard {
   commit_summary summary;  ///< the last one
 
   // Of the last entry.
-  std::size_t reads = 0;      ///< of rows that a store would look for in RocksDB
-  std::size_t hot_reads = 0;  ///< of the others
+  std::size_t reads = 0;
   std::size_t scans = 0;
   std::size_t writes = 0;
 
