@@ -63,8 +63,8 @@ std::uint64_t waiting_calls::expire(std::uint64_t now_ms, replies& out) {
     out.emplace_back(std::move(at->second.done),
                      raft::unexpected(error{error_code::outcome_unknown,
                                             "the call is stored and will run, but no worker has "
-                                            "finished it yet; a repeat with the same idempotency "
-                                            "key gets its result",
+                                            "finished it yet; check that one runs. Repeat the call "
+                                            "only if you gave it an idempotency key",
                                             {}}));
     at = waiting_.erase(at);
   }

@@ -1,5 +1,6 @@
 #include "http/actors/actors_extension.hpp"
 
+#include "http/access/end_user_token.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/actor_calls.hpp"
 #include "http/actors/actor_events.hpp"
@@ -66,6 +67,9 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
                          const std::optional<actor_path>& path) {
   const auto& r = call->request();
   if (!path) return call->respond(no_actor_route(r));
+  if (call->end_user() && call->end_user()->app != path->app) {
+    return call->respond(answer_of(403, "forbidden", "the token is for another app"));
+  }
   if (path->has_unused_key) {
     return call->respond(invalid_argument("key: needs '-' in place of the key in the path"));
   }

@@ -158,6 +158,8 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
         return call_->respond(after ? as_long_poll({{}, *after}) : answer_of(why));
       }
       poll_.query.wait_ms = static_cast<std::uint32_t>(std::max<std::int64_t>(left.count(), 0));
+    } else if (is_batched_ && clock::now() >= last_write_ + std::chrono::seconds{1}) {
+      poll_.query.wait_ms = 0;  // which the limit on waiting polls does not reject
     }
     try_again([](event_watcher& self) { self.poll(); });
   }
@@ -212,6 +214,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
     turn_ = nullptr;
     if (stream_ == nullptr || out.status != 200) return call_->respond(std::move(out));
     pauses_.reset();
+    last_write_ = clock::now();
     poll_.query.after = next;
     poll_.query.wait_ms = is_batched_ ? batched_stream_wait_ms : stream_wait_ms;
     stream_->write_part(std::move(out), [self = shared_from_this()] {
@@ -227,6 +230,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   const bool is_batched_ = dynamic_cast<batched_call*>(call_.get()) != nullptr;
   /// Of a long poll.
   const clock::time_point wait_end_ = clock::now() + std::chrono::milliseconds(poll_.query.wait_ms);
+  clock::time_point last_write_;
   bool is_rejected_ = false;  ///< a new long poll beyond the limit on watches
   bool is_gone_ = false;
   std::function<void()> cancel_poll_;

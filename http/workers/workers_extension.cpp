@@ -327,8 +327,8 @@ void read_rows(const exchange_ptr& call, const std::string& name, const worker_a
     host->read_tables(asked->app->schema, asked->reads, [call, asked, detail](auto found) {
       const bool is_inline = is_small(found);
       auto write = [call, asked, detail, results = std::move(found)] {
-        auto json = durable::write_reads(asked->app->schema, asked->reads, results, detail);
-        respond_within_budget(call, json_text_response(std::move(json)), false);
+        auto text = durable::write_reads(asked->app->schema, asked->reads, results, detail);
+        respond_within_budget(call, json_text_response(std::move(text)), false);
       };
       is_inline ? call->post(std::move(write)) : post_aside(call, std::move(write));
     });

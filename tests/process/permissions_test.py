@@ -174,6 +174,7 @@ class EndUsersTest(PermissionsCase):
         for route in ("GET /actors/v1", f"GET {SHOP}/openapi.json", f"GET {IDLE}/openapi.json",
                       f"POST {SHOP}/end-user-tokens", f"POST {IDLE}/end-user-tokens",
                       "PUT /workers/v1/idle", "POST /workers/v1/idle/turns", "GET /admin/v1/apps",
+                      "POST /workers/v1/idle/rows", f"POST {IDLE}/any/a/any?key=x",
                       "POST /admin/v1/apps/shop/resume", "GET /admin/v1/me", "GET /kv/v1"):
             self.assertEqual(self.send(token, *route.split()).status, 403, route)
         self.assertEqual(self.send("", "GET", f"{SHOP}/order?accessToken={token}").status, 200)
@@ -200,6 +201,7 @@ class EndUsersTest(PermissionsCase):
             "subject": "a", "permissions": [{"type": "order", "prefix": "", "actions": ["r"]}]},
             **{"Troupe-Server": "secret"})
         self.assertEqual(by_node.status, 403)
+        self.assertIn("only an account", by_node.json()["message"])
 
     def test_a_malformed_request_gets_no_token(self):
         for action, members in (("issue", {}), ("call", {}), ("list", {"keys": ["a"]}),

@@ -385,5 +385,7 @@ class WorkerOperationsTest(unittest.TestCase):
         self.assertEqual(allowed("PUT", "/workers/v1/store", described), ["worker"])
         exchange = {"worker": "100%", "registration": "none"}
         self.assertEqual(allowed("POST", "/workers/v1/shop/turns", exchange), ["worker"])
+        self.assertEqual(allowed("POST", "/workers/v1/shop/rows", exchange | {"reads": []}),
+                         ["worker"])
         self.assertEqual(send(outsider, "POST", "/workers/v1/shop/turns", exchange).status, 403)
         self.assertEqual(send(outsider, "POST", counters + "/a/show").status, 403)

@@ -110,7 +110,9 @@ void handler_run::put_worker_row(const worker_action& action) {
 
 void handler_run::stamp_tables(shard_write& w) {
   const auto stamp = hash('t', 0) | 1U;
-  w.history->add(load_tables_stamp(w.batch, record_.tables_id), stamp, rows_.replaced());
+  if (auto replaced = rows_.replaced(w.history->bytes_max())) {
+    w.history->add(load_tables_stamp(w.batch, record_.tables_id), stamp, *std::move(replaced));
+  }
   store_tables_stamp(w, record_.tables_id, stamp);
 }
 

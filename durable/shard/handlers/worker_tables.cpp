@@ -45,7 +45,8 @@ error check_rows_known(const schema& earlier, const table_read& read, const foun
   return {};
 }
 
-found_rows read_table(const run_scope& scope, const table_read& read) {
+/// Adds to `bytes` what it loads beside the rows that it returns.
+found_rows read_table(const run_scope& scope, const table_read& read, std::size_t& bytes) {
   auto problem = check_own_address(scope, scope.active, read.actor);
   if (problem.code != error_code::ok) return {std::move(problem)};
   if (const auto type = find_table(scope.active, read.actor.type, read.table); !type) {
@@ -53,8 +54,9 @@ found_rows read_table(const run_scope& scope, const table_read& read) {
   }
   const auto tables_id = load_actor(scope.view, scope.shard, read.actor).tables_id;
   actor_tables tables(scope.view, tables_id, true);
-  if (read.stamp && !scope.history->rewind(tables, read.table,
-                                           load_tables_stamp(scope.view, tables_id), *read.stamp)) {
+  if (read.stamp &&
+      !scope.history->rewind(tables, read.table, load_tables_stamp(scope.view, tables_id),
+                             *read.stamp, bytes)) {
     return {{error_code::term_mismatch, "the actor's tables have changed", {}}};
   }
   found_rows out{.count = tables.count(read.table)};
@@ -63,6 +65,7 @@ found_rows read_table(const run_scope& scope, const table_read& read) {
   } else {
     for (const auto& key : read.keys) {
       auto value = tables.get(read.table, key);
+      if (value && read.kind != table_read_kind::get) bytes += value->size();
       if (value) out.rows.push_back({key, read.kind == table_read_kind::get ? *value : ""});
     }
   }
@@ -93,7 +96,7 @@ found_tables read_tables(const run_scope& scope, const turn_search& search) {
       out.reads.push_back({{error_code::overloaded, "the response is full", {}}});
       continue;
     }
-    out.reads.push_back(read_table(scope, read));
+    out.reads.push_back(read_table(scope, read, bytes));
     for (const auto& row : out.reads.back().rows) bytes += size_of_row(row);
   }
   return out;

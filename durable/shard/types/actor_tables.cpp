@@ -169,8 +169,9 @@ bool actor_tables::has_changes() const {
       tables_, [](const auto& one) { return one.second.is_cleared || !one.second.rows.empty(); });
 }
 
-replaced_rows actor_tables::replaced() const {
+std::optional<replaced_rows> actor_tables::replaced(std::size_t bytes_max) const {
   replaced_rows old;
+  std::size_t bytes = 0;
   for (const auto& [table, t] : tables_) {
     if (t.is_cleared) {
       old.cleared.push_back(table);
@@ -178,6 +179,8 @@ replaced_rows actor_tables::replaced() const {
     }
     for (const auto& [key, row] : t.rows) {
       old.rows.push_back({table, key, row.is_stored ? view_.get(t.prefix + key) : std::nullopt});
+      if (const auto& value = old.rows.back().value) bytes += value->size();
+      if (bytes > bytes_max) return std::nullopt;
     }
   }
   return old;

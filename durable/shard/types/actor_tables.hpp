@@ -61,8 +61,8 @@ class actor_tables {
   void change(std::string_view table, std::string_view key, std::optional<std::string> value);
 
   [[nodiscard]] bool has_changes() const;
-  /// Before commit(). Needs level 3.
-  [[nodiscard]] replaced_rows replaced() const;
+  /// Before commit(). Needs level 3. Nullopt if the values have more than `bytes_max`.
+  [[nodiscard]] std::optional<replaced_rows> replaced(std::size_t bytes_max) const;
   void commit(shard_write& w, std::uint64_t tables_id);
 
  private:

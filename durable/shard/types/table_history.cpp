@@ -33,12 +33,13 @@ std::shared_ptr<const table_history::change> table_history::find(std::uint64_t s
 }
 
 bool table_history::rewind(actor_tables& tables, std::string_view table, std::uint64_t stamp,
-                           std::uint64_t wanted) const {
+                           std::uint64_t wanted, std::size_t& bytes) const {
   for (std::size_t rows = 0; stamp != wanted;) {
     const auto last = find(stamp);
     if (!last || std::ranges::count(last->replaced.cleared, table) != 0) return false;
     rows += last->replaced.rows.size() + last->replaced.cleared.size();
     if (rows > rewound_rows_max) return false;
+    bytes += last->bytes;
     for (const auto& row : last->replaced.rows) {
       if (row.table == table) tables.change(table, row.key, row.value);
     }

@@ -24,11 +24,13 @@ class table_history {
  public:
   explicit table_history(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
+  [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
   void add(std::uint64_t stamp_before, std::uint64_t stamp, replaced_rows replaced);
   /// Makes one of `tables`, which have `stamp`, read as it did at `wanted`. Returns false if that
-  /// is no ancestor, or too old, or if the table has been cleared since.
+  /// is no ancestor, or too old, or if the table has been cleared since. Adds what it has
+  /// copied to `bytes`.
   [[nodiscard]] bool rewind(actor_tables& tables, std::string_view table, std::uint64_t stamp,
-                            std::uint64_t wanted) const;
+                            std::uint64_t wanted, std::size_t& bytes) const;
 
  private:
   struct change {

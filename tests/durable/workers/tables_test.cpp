@@ -3,6 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "durable/reshard/reshard.hpp"
+#include "durable/shard/storage/rows.hpp"
+#include "durable/shard/types/actor_tables.hpp"
 #include "durable/workers/table_json.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
 
@@ -141,6 +143,26 @@ TEST_CASE("the memory for replaced rows is bounded, and the newest rows need non
   CHECK(s.read_one(turns[18])["rows"][0][1] == 18);
   s.restart();
   CHECK(s.read_one(turns[19])["rows"][0][1] == 19);
+}
+
+TEST_CASE("a result that replaces more than that memory holds does not load all the old rows") {
+  table_shard s({.history_bytes_max = 1});
+  std::vector<json> puts;
+  std::vector<json> erasures;
+  for (int n = 0; n < 100; ++n) {
+    puts.push_back(put_of("names", std::to_string(n), 1000));
+    erasures.push_back(erase_of("names", std::to_string(n)));
+  }
+  s.act(puts);
+  persistence::memory_batch stored(s.state);
+  actor_tables tables(stored, load_actor(stored, load_shard(stored), {"Log", "a"}).tables_id, true);
+  for (int n = 0; n < 100; ++n) tables.change("names", std::to_string(n), std::nullopt);
+  CHECK(tables.replaced(1'000).has_value());
+  CHECK(!tables.replaced(100).has_value());
+  const auto turn = s.query_turn();
+  s.act(erasures);
+  CHECK(s.rows() == "[]");
+  CHECK(s.read_one(turn).contains("stale"));
 }
 
 TEST_CASE("a turn from a lost history neither reads nor commits, although only its rows differ") {
