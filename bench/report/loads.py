@@ -96,7 +96,7 @@ TABLES = {
               own("one shard", "calls, 1 shard", shown=False)) for count in (16, 256)),
         sharded("messages between actors, 4,096 in flight", "messages"),
         sharded("chains of three requests", "256 chains"),
-        sharded("such chains among actors that share a shard", "256 related chains"),
+        sharded("such chains among related actors", "256 related chains")._replace(part="related"),
         sharded("one chain", "one chain", P50)],
     "raft": [
         Row("writes to one Raft group", "raft", "group, one group",

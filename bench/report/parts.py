@@ -24,24 +24,25 @@ PEER_VERSIONS = {
 
 def commands(is_quick: bool) -> dict[str, list[str]]:
     """The programs of bench/ with their arguments, by the name of the part."""
-    def times(rounds: int, when_quick: str = "") -> str:
+    def times(rounds: int, when_quick: str = "", seconds: int = 5) -> str:
         return f"--rounds 1 --seconds 1 {when_quick}" if is_quick else (
-            f"--rounds {rounds} --seconds 5")
+            f"--rounds {rounds} --seconds {seconds}")
 
     few = "--actors 1000"
     lines = {
         "restate": f"actors restate {times(5, '--actors 256')}",
         "databases": f"actors databases {times(5, few)}",
-        "batches": f"actors batches {times(5, few)}",
-        "clients": f"workers clients {times(3)}",
+        "batches": f"actors batches {times(7, few, 2)}",
+        "clients": f"workers clients {times(3, seconds=2)}",
         "keyed": f"actors keyed {times(5, few)}",
         "costs": f"actors costs {times(5)}",
         "million": f"actors million {times(1, '--actors 2000')}",
         "workflows": f"workflows peers {times(3)}",
         "workers": f"workers counter {times(3)}",
         "worker_workflows": f"workers workflows {times(3)}",
-        "runs": f"workers runs {times(3)}",
-        "shards": f"actors shards {times(5, few)}",
+        "runs": f"workers runs {times(3, seconds=3)}",
+        "shards": f"actors shards --rows calls,calls-256,messages,chain,chains {times(5, few)}",
+        "related": f"actors shards --rows related-chains {times(7, few, 2)}",
         "raft": f"peers --rows group,kv {times(5, '--warmup 0.3')}",
         "failover": "failover --etcd --rounds " + ("1 --seconds 4" if is_quick else "5"),
         "nacos": f"peers --rows {NACOS_ROWS} {times(5, '--warmup 0.3')}"}
