@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/contained.hpp"
 #include "actors/links/memory_budget.hpp"
 #include "http/actors/actor_calls.hpp"
 #include "http/actors/app_request.hpp"
@@ -243,8 +244,11 @@ class line_exchange final : public batched_call,
  public:
   line_exchange(std::shared_ptr<running_batch> batch, std::size_t index)
       : batch_(std::move(batch)), index_(index) {}
-  ~line_exchange() override {
-    if (!has_responded_) send(answer_of(500, "internal", "the call was dropped without a result"));
+  ~line_exchange() override {  // NOLINT(bugprone-exception-escape): only if logging fails too
+    if (has_responded_) return;
+    actors::contained("a call of a batch", [this] {
+      send(answer_of(500, "internal", "the call was dropped without a result"));
+    });
   }
 
   [[nodiscard]] std::size_t index() const { return index_; }

@@ -36,7 +36,7 @@ TEST_CASE("late apply: a busy follower applies what it has collected as one batc
   r.t.pass(late_apply::delay_max + 5ms);
   CHECK(r.unapplied() == 0);
   CHECK(r.processor->batches.back().size() == 5);
-  r.commit_each(3 * late_apply::busy_commits, late_apply::delay_max + 1ms);
+  r.commit_each(std::uint64_t{3} * late_apply::busy_commits, late_apply::delay_max + 1ms);
   CHECK(r.unapplied() == 0);
 }
 

@@ -51,7 +51,8 @@ TEST_CASE("a node whose schema is missing or lacks the type sends a request to t
   for (const std::string version : {"1", "2"}) {
     const auto type = "Item" + version;
     types += (types.empty() ? "\"" : ",\"") + type + R"(":{"shard_separator":"/"})";
-    const auto json = R"({"shards":2,"version":)" + version + R"(,"actors":{)" + types + "}}";
+    auto json = R"({"shards":2,"version":)" + version;
+    json.append(R"(,"actors":{)").append(types).append("}}");
     REQUIRE(eventually([&] { return enroll(c.at(1), json).code == error_code::ok; }));
     const auto schema = durable::parse_registration("orders", json)->encoded_schema;
     for (const std::uint32_t shard : {0U, 1U}) {
