@@ -1,5 +1,5 @@
-// late_apply: decides whether committed entries that nobody waits for may stay queued, so that a
-// busy follower pays the fixed cost of a batch less often. Pure.
+// late_apply: decides whether committed entries that no request waits for may stay queued, so that
+// a busy follower pays the fixed cost of a batch less often. Pure.
 #pragma once
 
 #include <chrono>
@@ -36,7 +36,7 @@ class late_apply {
     entries_ = 0;
     bytes_ = 0;
   }
-  /// Somebody has used the replica's state, and may soon do so again.
+  /// A query has read the replica's state, and more are likely to follow.
   void interrupt() { commits_ = 0; }
 
  private:
