@@ -41,7 +41,7 @@ NOT_TIMED = {
     r"POST .*/configs/listener|troupectl (.* )?watch": "waits for a change",
     r"(?i)loader/.*reload": "needs gRPC clients",
     r"capacity|derby|data/removal|lookup|server/leave|DELETE .*/cluster/nodes": "always fails",
-    r"index\.html|troupectl (certificates|local)": "reads no data",
+    r"index\.html|troupectl (certificates|local|completion|man)": "reads no data",
 }
 
 # The costs that docs/reference/limits.md gives as proportional to the data.
@@ -134,7 +134,8 @@ def documented_routes() -> Iterator[tuple[str, str]]:
         words = re.sub("[`,]", "", row).split()
         yield from ((method, f"/nacos{path}") for path in words if path.startswith("/")
                     for method in words if method in METHODS)
-    for method, path in re.findall(r"`(GET|PUT|POST|DELETE) (/[^`?]*)", read("reference/http.md")):
+    pages = read("reference/http.md") + read("specification/administration.md")
+    for method, path in re.findall(r"`(GET|PUT|POST|DELETE) (/[^`?]*)", pages):
         if path.startswith(("/{type}", "/openapi")):
             yield method, "/actors/v1/{app}" + path
         elif path.startswith(("/actors", "/admin", "/console", "/health", "/kv")):
@@ -144,11 +145,9 @@ def documented_routes() -> Iterator[tuple[str, str]]:
 
 
 def documented_commands() -> Iterator[str]:
-    table = read("reference/troupectl.md").split("## Commands")[1].split("##")[0]
-    for row in re.findall(r"^\| (.*?) \| ", table, re.M):
-        for entry in re.findall(r"`([a-z][a-z \\|-]*?)(?: \[.*?)?`", row):
-            family, _, members = entry.partition(" ")
-            yield from (f"troupectl {family} {one}".strip() for one in members.split("\\|"))
+    for name in re.findall(r"^(?:- )?`([a-z-]+(?: [a-z-]+)?)[^`]*`: ",
+                           read("reference/commands.md"), re.M):
+        yield f"troupectl {name}"
 
 
 def read(page: str) -> str:

@@ -10,13 +10,15 @@ import pathlib
 import re
 import subprocess
 import sys
+import typing
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "commands.md"
 HEAD = """# troupectl commands
 
 <!-- written by tests/docs/commands_page.py -->
 
-Every command with its arguments, as `troupectl COMMAND --help` shows them. See
+Every command with its arguments, as `troupectl COMMAND --help` shows them. Names in parentheses
+after an argument are the commands to which its row applies. See
 [troupectl](troupectl.md) for the options of all commands, and for the exit codes.
 """
 
@@ -29,24 +31,52 @@ def escaped(roff: str) -> str:
     return re.sub(r"[*|]", r"\\\g<0>", plain(roff)).replace("<", "&lt;")
 
 
-def section(roff: str) -> str:
+class Command(typing.NamedTuple):
+    name: str
+    usage: str
+    description: str
+    arguments: list[tuple[str, str]]  # form and meaning
+
+
+def parse(roff: str) -> Command:
     """One command: its usage line, its description, and a .TP for each argument."""
-    head, *arguments = roff.split("\n.TP\n.B ")
+    head, *items = roff.split("\n.TP\n.B ")
     usage, _, description = head.partition("\n")
-    name = re.sub(r" [A-Z\[].*", "", plain(usage))
-    text = f"\n## {name}\n\n`troupectl {plain(usage)}`: {escaped(description)}\n"
-    if arguments:
-        text += "\n| argument | meaning |\n|---|---|\n"
-    for argument in arguments:
-        form, _, meaning = argument.partition("\n")
-        text += f"| `{plain(form)}` | {escaped(meaning)} |\n"
-    return text
+    arguments = [(plain(form), escaped(meaning))
+                 for form, _, meaning in (item.partition("\n") for item in items)]
+    return Command(re.sub(r" [A-Z\[].*", "", plain(usage)), plain(usage).replace(" [OPTIONS]", ""),
+                   escaped(description), arguments)
+
+
+def argument_table(commands: list[Command]) -> str:
+    """Each argument once. A row names its commands, unless their usage lines make that clear."""
+    users: dict[tuple[str, str], list[str]] = {}
+    for command in commands:
+        for argument in command.arguments:
+            users.setdefault(argument, []).append(command.name.split()[-1])
+    forms = [form for form, _ in users]
+    rows = ""
+    for form, meaning in sorted(users, key=lambda each: (each[0][0] == "-", forms.index(each[0]))):
+        names = users[form, meaning]
+        is_clear = len(names) == len(commands) or (form[0] != "-" and forms.count(form) == 1)
+        scope = "" if is_clear else f" ({', '.join(names)})"
+        rows += f"| `{form}`{scope} | {meaning} |\n"
+    return rows and f"\n| argument | meaning |\n|---|---|\n{rows}"
+
+
+def section(family: str, commands: list[Command]) -> str:
+    bullet = "- " if len(commands) > 1 else ""
+    lines = "".join(f"{bullet}`{each.usage}`: {each.description}\n" for each in commands)
+    return f"\n## {family}\n\n{lines}{argument_table(commands)}"
 
 
 def main(program: str, *more: str) -> int:
     manual = subprocess.run([program, "man"], capture_output=True, text=True, check=True).stdout
     commands = manual.split("\n.SH COMMANDS")[1].split("\n.SH ")[0].split("\n.SS ")[1:]
-    printed = HEAD + "".join(map(section, commands))
+    families: dict[str, list[Command]] = {}
+    for command in map(parse, commands):
+        families.setdefault(command.name.split()[0], []).append(command)
+    printed = HEAD + "".join(section(*family) for family in families.items())
     if "--write" in more:
         PAGE.write_text(printed, encoding="utf-8")
         return 0

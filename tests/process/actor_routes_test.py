@@ -271,9 +271,9 @@ class ActorRoutesTest(unittest.TestCase):
             wait_until(lambda line=line: f"troupe_app_{line} 1\n" in self.metrics(), line)
         metrics = self.metrics()
         self.assertNotIn("o-1", metrics)
-        reference = ROOT / "docs" / "reference"
-        routes = re.findall(r"`(GET|POST) (/admin/v1/apps[^`?]*)",
-                            (reference / "http.md").read_text())
+        page = (ROOT / "docs/specification/administration.md").read_text(encoding="utf-8")
+        routes = [route for route in re.findall(r"`(GET|POST) (/admin/v1/apps[^`?]*)", page)
+                  if not route[1].endswith(("/versions", "/activate"))]  # only for worker apps
         self.assertTrue(routes)
         # A route that needs parameters must name the first one. The others must succeed.
         needs = {"retry": "id", "drop": "id", "cancel-effect": "id", "pause-actor": "type",
