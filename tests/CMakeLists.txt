@@ -250,6 +250,8 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/snippets_test.py)
   add_test(NAME "docs: the code blocks of the manual are compiled or run"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/snippets.py)
+  add_test(NAME "docs: the guides and the reference are within their word budget"
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/word_budget.py)
   add_test(NAME "docs: every public header is documented"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/public_headers.py)
   if(TROUPE_APPS)
