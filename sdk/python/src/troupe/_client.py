@@ -15,6 +15,7 @@ from urllib.parse import quote, urlencode
 from pydantic_core import to_json
 from typing_extensions import Self, Unpack
 
+from . import _tracing
 from ._access import Token
 from ._actors import ActorType, type_of
 from ._batches import Batches
@@ -364,12 +365,21 @@ class AsyncRef(Generic[A]):
         if self._traceparent:
             headers["traceparent"] = self._traceparent
         address = Address(self._target.path, segment(self.key), segment(name))
-        call = Call(self._client._caller, address, to_json(message), headers, is_query, timeout,
-                    wait)
+        body, span = to_json(message), None
+        if (tracer := _tracing.tracer()) and self._client._connection.system.may_trace:
+            actor = self._target.path.rpartition("/")[2]
+            span = _tracing.start_call(tracer, f"{actor}.{name}", self.key, headers)
+        call = Call(self._client._caller, address, body, headers, is_query, timeout, wait)
         try:
             return await self._client._request(call.attempt, timeout, is_query)
+        except BaseException as error:
+            if span:
+                span.end(error)
+            raise
         finally:
             call.end()
+            if span:
+                span.end()
 
 
 def _validate(decode: Callable[[Any], object], message: dict[str, Any]) -> None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic_core import to_json
 
+from . import _tracing
 from ._context import Context, Response
 from ._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
 from ._rows import Reader, Rows, Stale
@@ -74,7 +75,8 @@ class Turn:
 
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
-                 "_function", "_result", "_awaited", "_variables", "_rows")
+                 "_function", "_result", "_awaited", "_variables", "_rows", "_span")
+    may_trace = True
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
@@ -97,6 +99,7 @@ class Turn:
         self._is_outdated = turn["state_version"] not in (0, app.version)
         self._awaited: Awaitable[Any] | None = None
         self._rows = Rows(turn, reader) if self._type.tables else None
+        self._span: _tracing.Span | None = None
 
     def __str__(self) -> str:
         item = self._items[min(len(self._results), len(self._items) - 1)]
@@ -125,6 +128,8 @@ class Turn:
                 self._succeed(await await_through(self._variables.run, awaited))
             except BaseException as error:
                 if self.is_done:  # The worker has cancelled the turn.
+                    if self._span:
+                        self._span.end("aborted")
                     raise
                 self._fail(error)
 
@@ -154,6 +159,11 @@ class Turn:
         if rows := self._rows:
             rows.begin()
         try:
+            if self.may_trace and (tracer := _tracing.tracer()):
+                self._span = _tracing.start_work(
+                    tracer, item["kind"], f"{self._type.name}.{item['name']}", context.key,
+                    context.attempt, context.traceparent)
+                item["traceparent"] = self._span.traceparent
             if self._actor is None:
                 self._actor = (self._type.load_migrated(self._turn, context, rows)
                                if self._is_outdated and self._type.migrate
@@ -226,6 +236,8 @@ class Turn:
         if self._rows and (problem := self._rows.unfinished_read(has_returned=False)):
             cause, error = error, RuntimeError(problem)  # It may be why the handler has failed.
             error.__context__ = cause
+        if self._span:
+            self._span.end(error)
         if self._rows and self._rows.is_stale:
             self._end(b'{"retry_ms":0}', is_last=True)
         elif isinstance(error, Retry) and self._context._item["kind"] != "query":
@@ -240,6 +252,8 @@ class Turn:
 
     def _end(self, result: bytes, is_last: bool = False) -> None:
         self._context._is_open = False
+        if self._span:
+            self._span.end()
         if self._rows:
             self._rows.end()
         self._results.append(result)

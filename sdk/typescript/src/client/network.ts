@@ -35,6 +35,8 @@ export interface Network {
   readonly fetch: Fetch;
   /** A browser opens only six HTTP/1.1 connections to a host. */
   readonly hasFewConnections?: boolean;
+  /** Not in a simulation, because the IDs of spans are random. */
+  readonly mayTrace?: boolean;
   random(): number;
   newKey(): string;
   /** In milliseconds. Unlike the clock, it advances while the machine sleeps. */
@@ -98,6 +100,7 @@ export function realNetwork(authority: string | undefined): Network {
     clock: realClock,
     fetch,
     hasFewConnections: "location" in globalThis,
+    mayTrace: true,
     random: () => Math.random(),
     newKey,
     timeOfDay: () => Date.now(),

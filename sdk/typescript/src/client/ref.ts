@@ -6,6 +6,7 @@ import {
 } from "../actor.js";
 import { pause } from "../clock.js";
 import { TroupeError } from "../errors.js";
+import { errorTypeOf, startCall } from "../tracing.js";
 import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
 import type { Goal, Network } from "./network.js";
 import type { Reply, RequestOptions, Transport } from "./transport.js";
@@ -13,7 +14,7 @@ import type { Reply, RequestOptions, Transport } from "./transport.js";
 export interface CallOptions extends RequestOptions {
   /** Calls with the same key take effect once. Without one, a call's own retries do. */
   idempotencyKey?: string;
-  /** A W3C trace context. */
+  /** A W3C trace context. With OpenTelemetry, it replaces the active span as the parent. */
   traceparent?: string;
 }
 
@@ -191,10 +192,13 @@ export class ActorRef<D extends ActorDeclaration> {
     }
     if (traceparent !== undefined) headers.traceparent = headerValue(traceparent, "traceparent");
     const body = message.params.encode(params ?? {});
-    return this.#transport.call({
+    const span = this.network.mayTrace && startCall(this.type.name, name, this.key, headers);
+    const reply = this.#transport.call({
       path: `${this.#path}/${name}`, callPath: `${this.#callPath}/${name}`, query: this.#query,
       body, headers, isCommand, waitMs, timeoutMs, signal,
     });
+    if (span) reply.then(() => span.end(), (error) => span.end(errorTypeOf(error)));
+    return reply;
   }
 }
 

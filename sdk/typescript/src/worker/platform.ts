@@ -13,6 +13,8 @@ import { OWN_FOLDER } from "./location.js";
 
 export interface Platform {
   readonly clock: Clock;
+  /** Not in a simulation, because the IDs of spans are random. */
+  readonly mayTrace?: boolean;
   /** One that no other worker has. */
   newName(): string;
   newLeaseList(): LeaseList;
@@ -27,6 +29,7 @@ export interface Platform {
 
 export const realPlatform: Platform = {
   clock: realClock,
+  mayTrace: true,
   newName: () => `${hostname().slice(0, 64)}.${process.pid}.${randomBytes(6).toString("hex")}`,
   newLeaseList: () => new LeaseList(),
   connect: (endpoint, authority) => new Connections(endpoint, authority),

@@ -64,6 +64,7 @@ export interface RunTurn {
     seed: string;
     version: number;
     earlier_version?: number;
+    traceparent?: string;
   };
 }
 

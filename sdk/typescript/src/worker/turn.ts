@@ -5,6 +5,7 @@ import { inspect } from "node:util";
 import type { Actor } from "../actor.js";
 import type { Clock } from "../clock.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
+import { errorTypeOf, type Span, startWork, within } from "../tracing.js";
 import { countValues, parseJson, shorten } from "../values/json.js";
 import type { RetiredValues } from "../values/retired.js";
 import type { WorkflowCode } from "../workflow/code.js";
@@ -38,6 +39,7 @@ export interface TurnHost {
   readonly clock: Clock;
   readonly log: Logger;
   readonly read?: Reader;
+  readonly mayTrace?: boolean;
   /** `results` are JSON objects, separated by commas. */
   finish(run: TurnRun, results: string): void;
 }
@@ -68,6 +70,7 @@ export class TurnRun implements TurnScope {
   #results = "";
   #isOver = false;
   #began = 0;
+  #span: Span | undefined;
 
   constructor(readonly turn: Turn, code: Implementation, host: TurnHost) {
     this.type = code.type;
@@ -116,6 +119,7 @@ export class TurnRun implements TurnScope {
 
   /** The same, and asks the current handler to stop. Returns the results so far. */
   abort(reason: string): string {
+    this.#span?.end("aborted");
     this.#isOver = true;
     (this.#controller ??= new AbortController()).abort(new Error(reason));
     return this.#results;
@@ -128,10 +132,12 @@ export class TurnRun implements TurnScope {
       if (this.#next++ > 0 && this.#host.clock.now() - this.#began > TURN_MS_MAX) break;
       const c = new ItemContext(this, item, undefined);
       try {
+        if (this.#host.mayTrace) this.#span = startWork(this.type.name, this.turn.key, item);
+        if (this.#span?.traceparent) item.traceparent = this.#span.traceparent;
         // No item sees what another has put into an AsyncLocalStorage with `enterWith`.
         const from = { c, type: this.type.name, isReplay: this.#code.isReplay };
         const returned = new AsyncResource("troupe")
-          .runInAsyncScope(() => origin.run(from, () => this.#begin(c)));
+          .runInAsyncScope(() => origin.run(from, () => within(this.#span, () => this.#begin(c))));
         if (isThenable(returned)) return void this.#await(c, returned);
         this.#succeed(c, returned);
       } catch (error) {
@@ -231,6 +237,7 @@ export class TurnRun implements TurnScope {
   }
 
   #fail(c: ItemContext, thrown: unknown): void {
+    this.#span?.end(errorTypeOf(thrown));
     if (this.rows?.isStale) {
       this.#isOver = true;
       return this.#add(c, '{"retry_ms":0}');
@@ -256,6 +263,7 @@ export class TurnRun implements TurnScope {
   #add(c: ItemContext, result: string): void {
     c.closed = "the handler has already returned; await everything that uses its context";
     c.hasEnded = true;
+    this.#span?.end();
     this.rows?.endHandler();
     this.firstLength ||= result.length;
     this.#results += this.#results ? `,${result}` : result;

@@ -141,6 +141,7 @@ export class Worker {
       types: program.types,
       version: program.version,
       clock: platform.clock,
+      mayTrace: platform.mayTrace,
       log: logger,
       read: this.#reads.read,
       finish: (run, results) => this.#finish(run, results),

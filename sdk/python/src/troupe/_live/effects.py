@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic_core import to_json
 
+from .. import _tracing
 from .._attempts import Attempt, Link
 from .._attempts import current as current_attempt
 from .._errors import Reject, Retry, bounded, describe, log
@@ -58,6 +59,8 @@ def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
 class Execution(Link):
     """One attempt. It runs on a pool thread or on the handlers' loop, and reports to its run."""
 
+    may_trace = True
+
     def __init__(self, run: "LiveRun", entry: Entry, plan: Plan, timeout_ms: int,
                  place: int) -> None:
         super().__init__()
@@ -75,6 +78,7 @@ class Execution(Link):
         self.task: asyncio.Task[None] | None = None
         self._variables: contextvars.Context | None = None
         self._pending: Awaitable[Any] | None = None
+        self._span: _tracing.Span | None = None
 
     def __str__(self) -> str:
         return f"step {self.entry.record['name']} of {self.run}"
@@ -89,6 +93,7 @@ class Execution(Link):
     def abort(self) -> None:
         """Thread-safe. A plain function cannot be stopped, but can ask whether it should."""
         self.is_over = True
+        self._end_span("aborted")
         self.cancel()
         if task := self.task:
             with contextlib.suppress(RuntimeError):  # The program has closed its loop.
@@ -168,11 +173,23 @@ class Execution(Link):
         self.has_run_code = True
         plan = self.plan
         function, args = plan.scopes.snapshot(plan.effect.function, plan.effect.args)
+        traceparent = self.run.traceparent
+        if self.may_trace and (tracer := _tracing.tracer()):
+            workflow, key = self.run.address
+            name = f"{workflow}.{self.entry.record['name']}"
+            self._span = _tracing.start_work(tracer, "step", name, key, self.number, traceparent)
+            traceparent = self._span.traceparent
+            if self.is_over:  # Another thread has just aborted it.
+                self._end_span("aborted")
         current_attempt.set(Attempt(
             plan.key, self.number, from_time_ms(self.run.now_ms() + self.timeout_ms),
-            self.run.traceparent, plan.undone_key,
+            traceparent, plan.undone_key,
             plan.undone_result() if plan.undone_result else None, self))
         return function(*args)
+
+    def _end_span(self, error: BaseException | str | None = None) -> None:
+        if self._span:
+            self._span.end(error)
 
     def _returned(self, value: Any) -> None:
         if self._was_cut_short():
@@ -182,13 +199,16 @@ class Execution(Link):
             if len(text) > _RESULT_BYTES_MAX:
                 raise Mismatch(f"it has {len(text)} bytes as JSON, and the limit is 1 MiB")
         except Exception as error:
+            self._end_span(error)
             self._end("uncertain", error=bounded(f"the result of {self} does not fit: {error}"))
         else:
+            self._end_span()
             self._end("completed", text=text.decode())
 
     def _failed(self, error: BaseException) -> None:
         if self._was_cut_short():
             return
+        self._end_span(error)
         if isinstance(error, Reject):
             self._end("failed", error=bounded(str(error)))
             return
@@ -204,6 +224,7 @@ class Execution(Link):
 
     def time_out(self, cause: str = "") -> None:
         error = f"{TIMED_OUT} {cause or f'after {timedelta(milliseconds=self.timeout_ms)}'}"
+        self._end_span("timeout")
         log.warning("attempt %d of %s was abandoned: %s", self.number, self, error)
         if self.plan.effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
             self._end("uncertain", error=error)

@@ -55,6 +55,7 @@ class _Function(Function):
 
 
 class _Attempt(Execution):
+    may_trace = False  # The IDs of spans are random.
     run: "ObservedRun"
 
     def __init__(self, run: Any, entry: Entry, plan: Plan, timeout_ms: int, place: int) -> None:

@@ -89,6 +89,8 @@ class _Reads(TableReads):
 
 
 class ObservedTurn(Turn):
+    may_trace = False  # The IDs of spans are random.
+
     def __init__(self, app: "App", turn: dict[str, Any], stage: Stage, reads: _Reads,
                  remark: str = "") -> None:
         super().__init__(app, turn, reads)

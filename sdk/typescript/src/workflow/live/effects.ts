@@ -14,6 +14,7 @@ import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Clock } from "../../clock.js";
 import { Reject, Retry } from "../../errors.js";
+import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
 import { describe } from "../../worker/location.js";
@@ -34,6 +35,7 @@ type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
 interface Running {
   controller?: AbortController;
   cancelTimer?: () => void;
+  span?: Span;
 }
 
 const TIMEOUTS_MAX = 5;
@@ -257,6 +259,7 @@ export class Effects {
     this.#attempts.delete(step);
     this.#count(-1);
     running.cancelTimer?.();
+    running.span?.end("aborted");
     if (reason) abort(running, reason);
     return true;
   }
@@ -297,14 +300,19 @@ export class Effects {
     };
     const succeed = (value: unknown): void => {
       const end = outcomeWith(value, effect.encode);
+      running.span?.end(end.state === "completed" ? undefined : "InvalidValue");
       conclude(() => this.#end(step, end));
     };
-    const fail = (error: unknown): void => conclude(() => this.#afterException(step, error));
+    const fail = (error: unknown): void => {
+      running.span?.end(errorTypeOf(error));
+      conclude(() => this.#afterException(step, error));
+    };
     // No attempt sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe").runInAsyncScope(() => origin.run(scope, () => {
       try {
         const { probe } = this.#run.code;
-        const returned = (probe ? probe.attempt(step, attempt, action) : action(attempt)) as
+        const returned = (probe ? probe.attempt(step, attempt, action)
+          : within(this.#startSpan(step, running), () => action(attempt))) as
           Partial<PromiseLike<unknown>> | undefined;
         if (typeof returned?.then !== "function") return succeed(returned);
         Promise.resolve(returned).then(succeed, fail);
@@ -315,6 +323,12 @@ export class Effects {
         fail(error);
       }
     }));
+  }
+
+  #startSpan({ entry, plan }: EffectStep, running: Running): Span | undefined {
+    const { code, key, traceparent } = this.#run;
+    const work = { kind: "step", name: plan.request.name, attempt: entry.attempts, traceparent };
+    return (running.span = startWork(code.type.name, key, work));
   }
 
   #attemptOf(step: EffectStep, running: Running, number: number): UndoAttempt<unknown> {
@@ -382,6 +396,7 @@ export class Effects {
   #timeOut(step: EffectStep, running: Running): void {
     const { attempts, timeouts } = step.entry;
     const text = `attempt ${attempts} timed out after ${this.#timeoutOf(step)} ms`;
+    running.span?.end("timeout");
     if (!this.#close(step, running, text)) return;
     this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
     const isFinal = step.plan.effect.options.atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;

@@ -39,6 +39,7 @@ export interface RunView {
   readonly key: string;
   readonly version: number;
   readonly seed: string;
+  readonly traceparent?: string;
   readonly journal: Journal;
   /** Such as `Trip "t1"`. */
   readonly label: string;

@@ -49,6 +49,10 @@ class Contents implements RunView {
     this.effects = new Effects(this, host.clock, (change) => host.countAttempts(change));
   }
 
+  get traceparent(): string | undefined {
+    return this.owner.traceparent;
+  }
+
   clockMs(): number {
     return this.owner.clockMs();
   }
@@ -65,6 +69,7 @@ class Contents implements RunView {
 export class LiveRun implements Job {
   readonly key: string;
   readonly label: string;
+  readonly traceparent: string | undefined;
   /** Of the turn that it holds, or "". */
   turnId = "";
   /** How often the worker has looked for idle runs since the last turn or append. */
@@ -95,6 +100,7 @@ export class LiveRun implements Job {
     this.label = `${code.type.name} ${JSON.stringify(key)}`;
     this.#host = host;
     this.#owner = run.owner;
+    this.traceparent = run.traceparent;
     this.#contents = new Contents(this, host, run.seed, run.version);
     const version = run.earlier_version;
     if (version !== undefined) this.#earlier = { version, records: [] };

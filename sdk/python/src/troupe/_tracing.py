@@ -1,0 +1,90 @@
+"""OpenTelemetry spans, if the program has set a tracer provider. Never records a value.
+
+A node replaces the parent of a sampled `traceparent` with a span that exists only in its log, but
+passes an unsampled one on unchanged. So calls clear the flag, and workers restore it:
+see "Traces" in docs/specification/workers.md.
+"""
+
+import functools
+import sys
+from typing import TYPE_CHECKING, Any
+
+from ._errors import Error
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Tracer, TracerProvider
+
+_UNSAMPLED = "-ffffffffffffffff-00"
+
+
+def tracer() -> "Tracer | None":
+    """A program with a provider has imported the API, so no other pays for that import."""
+    find = getattr(sys.modules.get("opentelemetry.trace"), "get_tracer_provider", None)
+    return _tracer_of(find()) if find else None
+
+
+@functools.lru_cache(maxsize=1)
+def _tracer_of(provider: "TracerProvider") -> "Tracer | None":
+    from opentelemetry.trace import NoOpTracer, ProxyTracer
+
+    found = provider.get_tracer("troupe")
+    return None if isinstance(found, (NoOpTracer, ProxyTracer)) else found
+
+
+class Span:
+    """Its parent is `traceparent`, or else the active span."""
+
+    def __init__(self, tracer: "Tracer", name: str, kind: str, traceparent: str | None,
+                 attributes: dict[str, Any]) -> None:
+        from opentelemetry import context, trace
+        from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
+
+        propagator = TraceContextTextMapPropagator()
+        parent = propagator.extract({"traceparent": traceparent} if traceparent else {},
+                                    context.get_current())
+        span = tracer.start_span(name, parent, trace.SpanKind[kind], attributes)
+        self._open = [span]  # Two threads may end it, and `pop` is atomic.
+        self._context = trace.set_span_in_context(span, parent)
+        self._is_sampled = span.get_span_context().trace_flags.sampled
+        carrier: dict[str, str] = {}
+        propagator.inject(carrier, self._context)
+        self.traceparent = carrier.get("traceparent")
+
+    def end(self, error: BaseException | str | None = None) -> None:
+        """Only the first end counts. An error's message is left out, as it may quote a value."""
+        from opentelemetry.trace import StatusCode
+
+        try:
+            span = self._open.pop()
+        except IndexError:
+            return
+        if error is not None:
+            kind = (error if isinstance(error, str) else error.code if isinstance(error, Error)
+                    else type(error).__name__)
+            span.set_attribute("error.type", kind)
+            span.set_status(StatusCode.ERROR, kind)
+        span.end()
+
+
+def start_call(tracer: "Tracer", name: str, key: str, headers: dict[str, str]) -> Span:
+    """Sets the header `traceparent`."""
+    span = Span(tracer, f"call {name}", "CLIENT", headers.get("traceparent"), {"troupe.key": key})
+    if own := span.traceparent:
+        headers["traceparent"] = (own[:-2] + "00" if span._is_sampled
+                                  else own[:-len(_UNSAMPLED)] + _UNSAMPLED)
+    return span
+
+
+def start_work(tracer: "Tracer", kind: str, name: str, key: str, attempt: int,
+               cause: str | None) -> Span:
+    """For a handler or an attempt. It stays active in the current `contextvars.Context`, which
+    must belong to that work alone."""
+    from opentelemetry import context
+
+    if cause and not cause.endswith(_UNSAMPLED):
+        cause = cause[:-2] + "01"
+    span = Span(tracer, f"{'command' if kind == 'call' else kind} {name}",
+                "SERVER" if kind in ("call", "query") else "CONSUMER", cause,
+                {"troupe.key": key, "troupe.attempt": attempt})
+    context.attach(span._context)
+    return span

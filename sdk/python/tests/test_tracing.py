@@ -1,0 +1,124 @@
+"""OpenTelemetry spans, from a client and workers on a real node."""
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from opentelemetry import trace
+
+import traced_app
+import troupe
+from traced_app import Desk, Go, app, exported, order, pack, tracer
+from troupe.testing import Cluster, Simulation, Trial, explore
+
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+
+
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[Cluster]:
+    with Cluster(1) as cluster:
+        cluster.start_worker(traced_app.__file__)
+        yield cluster
+
+
+@pytest.fixture(autouse=True)
+def provider(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`set_tracer_provider` would last for all other tests."""
+    monkeypatch.setattr(trace, "get_tracer_provider", lambda: traced_app.provider)
+    traced_app.exporter.clear()
+
+
+def of_worker(cluster: Cluster) -> list[Any]:
+    return json.loads(cluster.client.ref(Desk, "any").call(Desk.spans))
+
+
+def paths(spans: list[Any], root: trace.Span) -> list[str]:
+    """Of each span in the root's trace. A missing parent raises KeyError."""
+    by_id = {span["context"]["span_id"]: span for span in spans
+             if int(span["context"]["trace_id"], 16) == root.get_span_context().trace_id}
+
+    def path(span: Any) -> str:
+        above = f"{path(by_id[span['parent_id']])} > " if span["parent_id"] else ""
+        failed = span["status"]["status_code"] == "ERROR"
+        return above + span["name"] + (f" !{span['attributes']['error.type']}" if failed else "")
+
+    return sorted(map(path, by_id.values()))
+
+
+def test_a_trace_is_one_tree_without_duplicates_after_a_worker_is_killed(cluster: Cluster) -> None:
+    client = cluster.client
+    with tracer.start_as_current_span("root") as root:
+        seen = client.ref(Desk, "a").call(Desk.open, "secret")
+    client.workflow(pack, "a").result()
+    spans = of_worker(cluster)
+    cluster.workers[0].restart()
+    with trace.use_span(root):
+        client.workflow(order, "a").signal(Go())
+    client.workflow(order, "a").result()
+    spans += of_worker(cluster) + exported()
+    assert paths(spans, root) == sorted([
+        "root", "root > call order.go", "root > call Desk.open",
+        *(f"root > call Desk.open > {each}" for each in (
+            "command Desk.open", "command Desk.open > in handler", "request Desk.check",
+            "response Desk.check", "timer Desk.ring", "message Desk.begin",
+            "step order.charge !Retry", "step order.charge", "step order.charge > in plain step",
+            "step pack.wrap", "step order.ship", "step order.ship > in async step"))])
+    handler = next(span for span in spans if span["name"] == "command Desk.open")
+    assert handler["context"]["span_id"][2:] in seen
+    assert "secret" not in json.dumps(spans)
+
+
+def test_an_error_is_recorded_without_its_message(cluster: Cluster) -> None:
+    with tracer.start_as_current_span("root") as root, pytest.raises(troupe.Error, match="secret"):
+        cluster.client.ref(Desk, "b").call(Desk.fail, "secret")
+    spans = of_worker(cluster) + exported()
+    assert paths(spans, root)[2:] == [
+        "root > call Desk.fail !refused > command Desk.fail !ValueError"]
+    assert "secret" not in json.dumps(spans)
+
+
+def test_a_query_has_a_span(cluster: Cluster) -> None:
+    of_worker(cluster)
+    assert "query Desk.spans" in [span["name"] for span in of_worker(cluster)]
+
+
+def test_an_unsampled_trace_is_neither_exported_nor_logged(cluster: Cluster) -> None:
+    trace_id = "ab" * 16
+    desk = cluster.client.ref(Desk, "c").options(traceparent=f"00-{trace_id}-{'1' * 16}-00")
+    assert trace_id in desk.call(Desk.open, "")
+    cluster.client.workflow(pack, "c").result()
+    assert trace_id not in json.dumps(of_worker(cluster) + exported()) + cluster.nodes[0].output
+
+
+def test_without_a_provider_a_sampled_header_reaches_the_node(
+        cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()
+    trace_id, span_id = "cd" * 16, "1" * 16
+    desk = cluster.client.ref(Desk, "d").options(traceparent=f"00-{trace_id}-{span_id}-01")
+    assert trace_id in desk.call(Desk.open, "")
+    assert span_id not in json.dumps(of_worker(cluster))  # The node has put its own span there.
+
+
+def test_the_sdk_does_not_import_opentelemetry() -> None:
+    subprocess.run([sys.executable, "-c", "import sys, troupe; assert not troupe._tracing.tracer();"
+                    "assert 'opentelemetry' not in sys.modules"], check=True)
+
+
+def test_simulations_have_only_the_users_spans(tmp_path: Path) -> None:
+    with Simulation(app) as simulation:
+        assert simulation.client.ref(Desk, "a").call(Desk.open, "") is None
+        simulation.client.workflow(pack, "a").result()
+        simulation.client.workflow(order, "a").signal(Go())
+        simulation.client.workflow(order, "a").result()
+
+    def trial(t: Trial) -> None:
+        t.client.ref(Desk, "a").call(Desk.open, "")
+        t.run()
+
+    explore("traced", app, trial, seeds=2, actions=4, directory=tmp_path)
+    assert {span["name"] for span in exported()} == {"in handler", "in plain step", "in async step"}

@@ -1,0 +1,93 @@
+"""An app with spans of its own, and a query that returns what its process has exported."""
+
+import asyncio
+import json
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+from opentelemetry import trace
+from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace.export import SimpleSpanProcessor
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+
+import troupe
+
+app = troupe.App("traced")
+exporter = InMemorySpanExporter()
+provider = TracerProvider()
+provider.add_span_processor(SimpleSpanProcessor(exporter))
+tracer = provider.get_tracer("user")
+
+
+def exported() -> list[Any]:
+    return [json.loads(span.to_json()) for span in exporter.get_finished_spans()]
+
+
+@dataclass
+class Go:
+    pass
+
+
+@app.actor
+class Desk:
+    @troupe.api
+    async def open(self, c: troupe.Context, text: str) -> str | None:
+        await asyncio.sleep(0)
+        with tracer.start_as_current_span("in handler"):
+            c.request(Desk, "other", Desk.check).then(Desk.checked)
+        return c.traceparent
+
+    @troupe.internal
+    def check(self, c: troupe.Context) -> None:
+        pass
+
+    @troupe.response
+    def checked(self, c: troupe.Context, response: troupe.Response[None]) -> None:
+        c.set_timer("soon", timedelta(0), Desk.ring)
+
+    @troupe.internal
+    def ring(self, c: troupe.Context) -> None:
+        c.send(Desk, c.key, Desk.begin)
+
+    @troupe.internal
+    def begin(self, c: troupe.Context) -> None:
+        c.start(order, c.key)
+
+    @troupe.api
+    def fail(self, c: troupe.Context, text: str) -> None:
+        raise ValueError(text)
+
+    @troupe.query
+    def spans(self, c: troupe.Context) -> str:
+        return json.dumps(exported())
+
+
+def charge(text: str) -> str:
+    if troupe.attempt().number == 1:
+        raise troupe.Retry(timedelta(0))
+    with tracer.start_as_current_span("in plain step"):
+        return text
+
+
+async def ship() -> None:
+    await asyncio.sleep(0)
+    tracer.start_span("in async step").end()
+
+
+@app.workflow
+async def pack(w: troupe.Workflow) -> None:
+    await w.run("wrap", lambda: None)
+
+
+@app.workflow(signals=[Go])
+async def order(w: troupe.Workflow) -> None:
+    await w.run("charge", charge, "secret")
+    await w.child(pack, w.key)
+    await w.signal(Go)
+    await w.run("ship", ship)
+
+
+if __name__ == "__main__":
+    trace.set_tracer_provider(provider)
+    app.run()
