@@ -162,6 +162,13 @@ struct batch {
     }
     const auto first = w.effect(read{in.path});
     const auto second = w.effect(read{in.path});
+    for (const auto& each : {first, second}) {
+      try {
+        each.get();
+      } catch (const troupe::step_uncertain& e) {
+        w.log(e.what());
+      }
+    }
     try {
       const auto text = first.get();
       return text + second.get();

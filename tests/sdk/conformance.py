@@ -483,7 +483,7 @@ class WorkflowsTest(Case):
     def test_resume_retries_the_last_steps_but_none_that_the_code_has_given_up(self):
         run = self.reading("throw", "Batch")
         self.assertIn("call support", run.reaches("stuck")["error"])
-        wait_until(lambda: run.steps("state") == [("uncertain",)] * 3, "all attempts have ended")
+        self.assertEqual(run.steps("state"), [("uncertain",)] * 3)
         self.write("ab")
         run.call("resume")
         self.assertEqual(run.reaches("completed")["result"], "abab")

@@ -220,6 +220,7 @@ async def batch(w: troupe.Workflow, path: str) -> str:
     with contextlib.suppress(troupe.StepUncertain):
         await start_read(w, path)
     first, second = start_read(w, path), start_read(w, path)
+    await asyncio.gather(first, second, return_exceptions=True)
     try:
         return await first + await second
     except troupe.StepUncertain:

@@ -177,8 +177,10 @@ app.workflow(Batch, async (w, { path }) => {
   } catch (error) {
     if (!(error instanceof StepUncertain)) throw error;
   }
+  const steps = [read(w, path), read(w, path)];
+  await Promise.allSettled(steps);
   try {
-    return (await Promise.all([read(w, path), read(w, path)])).join("");
+    return (await Promise.all(steps)).join("");
   } catch (error) {
     throw error instanceof StepUncertain ? new Error("call support") : error;
   }
