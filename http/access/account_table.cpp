@@ -77,7 +77,8 @@ bool account_table::has_administrator() const {
                      [](const auto& of) { return of.second.count(auth::admin_role) > 0; });
 }
 
-bool account_table::permits(std::string_view user, const resource& what, access_mode how) const {
+template <class Suffices>
+bool account_table::has_permission(std::string_view user, const Suffices& suffices) const {
   const std::shared_lock lock(guard_);
   const auto roles = known_.roles.find(user);
   if (roles == known_.roles.end()) return false;
@@ -86,10 +87,23 @@ bool account_table::permits(std::string_view user, const resource& what, access_
     const auto found = known_.permissions.find(role);
     if (found == known_.permissions.end()) continue;
     for (const auto& [written, pattern] : found->second) {
-      if (action_permits(written.second, what, how) && pattern.covers(what)) return true;
+      if (suffices(written.second, pattern)) return true;
     }
   }
   return false;
+}
+
+bool account_table::permits(std::string_view user, const resource& what, access_mode how) const {
+  return has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
+    return action_permits(action, what, how) && pattern.covers(what);
+  });
+}
+
+bool account_table::may_issue_in(std::string_view user, std::string_view app) const {
+  return has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
+    return action == auth::action_issue && pattern.namespace_id == actor_namespace &&
+           matches_wildcard(pattern.group, app);
+  });
 }
 
 std::optional<std::string> account_table::owner_of_token(std::string_view hash) const {

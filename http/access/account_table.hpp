@@ -68,6 +68,8 @@ class account_table final : public processors::auth::account_observer {
   [[nodiscard]] bool has_administrator() const;
   /// Whether one of the user's roles may do it; an administrator may do everything.
   [[nodiscard]] bool permits(std::string_view user, const resource& what, access_mode how) const;
+  /// Whether the user may issue end users' tokens for at least some of the app's actors.
+  [[nodiscard]] bool may_issue_in(std::string_view user, std::string_view app) const;
 
   /// The user who has the service token with this hash.
   [[nodiscard]] std::optional<std::string> owner_of_token(std::string_view hash) const;
@@ -112,6 +114,9 @@ class account_table final : public processors::auth::account_observer {
   void token_erased(std::string_view user, std::string_view name) override;
 
  private:
+  template <class Suffices>
+  [[nodiscard]] bool has_permission(std::string_view user, const Suffices& suffices) const;
+
   /// By resource as written and action.
   using role_permissions = std::map<std::pair<std::string, std::string>, resource_pattern>;
   struct stored_token {

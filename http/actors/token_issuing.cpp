@@ -90,7 +90,9 @@ std::string lacked_by_issuer(const account_table& accounts, const durable::schem
       }
     }
   }
-  return {};
+  // A token whose lists of keys are all empty reaches no actor, but still names a caller.
+  if (accounts.may_issue_in(wanted.issuer.account.user, wanted.app)) return {};
+  return "issue on any actor of the app " + wanted.app;
 }
 
 /// A denial is final only by accounts that are current.

@@ -203,6 +203,13 @@ class EndUsersTest(PermissionsCase):
         self.assertEqual(by_node.status, 403)
         self.assertIn("only an account", by_node.json()["message"])
 
+    def test_a_token_without_keys_needs_issue_in_its_app(self):
+        issuer, _ = self.add_backend("keyless", "rw")
+        self.ctl("permission", "grant", "keyless", "@actor:idle:*", "issue")
+        self.assertIn("issue on any", self.issue(issuer, "shop", "r", keys=[], status=403))
+        self.ctl("permission", "grant", "keyless", "@actor:shop:order/a*", "issue")
+        self.issue(issuer, "shop", "r", keys=[])
+
     def test_a_malformed_request_gets_no_token(self):
         for action, members in (("issue", {}), ("call", {}), ("list", {"keys": ["a"]}),
                                 ("r", {"key": "a"}), ("r", {"keys": "a"}), ("r", {"type": "a"}),
