@@ -176,10 +176,8 @@ template <class Empty>
 void fields(auto& /*f*/, Empty& /*m*/) {}
 
 void fields(auto& f, codec::is<actor_query> auto& m) {
-  f("actor", m.actor);
-  f("name", m.name);
-  f("message", m.message, codec::as::binary{});
-  f("caller", m.caller, codec::as::text{caller_bytes_max});
+  fields_before_trace(f, m);
+  f("trace", m.trace, as_final_trace{});
 }
 
 void fields(auto& f, codec::is<poll_query> auto& m) {

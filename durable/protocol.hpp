@@ -391,6 +391,7 @@ struct actor_query {
   std::string name{};
   std::string message{};
   std::string caller{};
+  std::string trace{};  ///< for a worker, from level 4; see trace_link.hpp
 };
 /// An actor's events after a cursor. The shard responds at once; the node that hosts it may hold
 /// the query for `wait_ms` while has_update() is false. Send it as a linearizable query, because a

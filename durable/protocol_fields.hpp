@@ -194,6 +194,13 @@ void fields(auto& f, codec::is<shard_status> auto& m) {
   if (final_part(f, m.restore.number != 0)) f("restore", m.restore);
 }
 
+void fields_before_trace(auto& f, codec::is<actor_query> auto& m) {
+  f("actor", m.actor);
+  f("name", m.name);
+  f("message", m.message, codec::as::binary{});
+  f("caller", m.caller, codec::as::text{caller_bytes_max});
+}
+
 void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
   f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::call)});
   f("id", m.id);

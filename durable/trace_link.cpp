@@ -34,7 +34,7 @@ std::string next_trace_link(std::string_view link, std::uint64_t span, bool has_
   const bool is_logged = is_sampled(link);
   const auto depth = static_cast<unsigned char>(link.back()) + 1;
   if (depth >= trace_depth_max || (!is_logged && !has_level_3)) return {};
-  if (is_logged) parent->span_id = hex_of_number(span);
+  if (is_logged && span != 0) parent->span_id = hex_of_number(span);
   return encode_with_flag(*parent, is_logged) + static_cast<char>(depth);
 }
 

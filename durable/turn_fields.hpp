@@ -44,26 +44,30 @@ void fields(auto& f, codec::is<turn> auto& m) {
   f("is_alone", m.is_alone);
 }
 
-/// The rule for a turn. Only one with a stamp has a last element, which needs level 4.
-struct as_turn {
-  static constexpr std::size_t elements = 19;
+/// The rule for a tuple that level 4 has extended by a number, which is left out if it is 0.
+template <class T>
+struct as_extended_tuple {
+  std::size_t elements = 0;
+  std::string_view name;
+  std::uint64_t T::*last = nullptr;
 
-  static void write(codec::field_writer& w, const turn& value) {
-    w.array(elements + (value.tables_stamp != 0 ? 1 : 0));
+  void write(codec::field_writer& w, const T& value) const {
+    w.array(elements + (value.*last != 0 ? 1 : 0));
     fields(w, value);
-    if (value.tables_stamp != 0) w.integer(value.tables_stamp);
+    if (value.*last != 0) w.integer(value.*last);
   }
-  static void read(codec::field_reader& r, std::string_view field, turn& value) {
+  void read(codec::field_reader& r, std::string_view field, T& value) const {
     const auto count = r.array(field, elements + 1);
-    r.require(count >= elements, "turn: has too few elements");
+    r.require(count >= elements, "a tuple has too few elements");
     fields(r, value);
     if (count <= elements) return;
-    value.tables_stamp = r.integer("tables_stamp");
-    r.require(value.tables_stamp != 0, "tables_stamp: must be left out if it is 0");
+    value.*last = r.integer(name);
+    r.require(value.*last != 0, "a tuple's optional number must be left out if it is 0");
   }
 };
 
-inline constexpr codec::as::list as_turn_list{read_turns_max, "turn", as_turn{}};
+inline constexpr as_extended_tuple<turn> as_turn{19, "tables_stamp", &turn::tables_stamp};
+inline constexpr codec::as::list as_turn_list{read_turns_max, "turn", as_turn};
 
 void fields(auto& f, codec::is<worker_action> auto& m) {
   constexpr codec::as::at_most as_time{action_ms_max};

@@ -9,7 +9,8 @@ namespace troupe::durable {
 void fields(auto& f, codec::is<finished_turn> auto& m) {
   f("basis", m.basis);
   f("lease", m.lease);
-  f("results", m.results, codec::as::list{worker_items_max, "result", codec::as::tuple{7}});
+  constexpr as_extended_tuple<item_result> as_result{7, "span", &item_result::span};
+  f("results", m.results, codec::as::list{worker_items_max, "result", as_result});
 }
 
 void fields(auto& f, codec::is<finished_turns> auto& m) {
@@ -63,9 +64,26 @@ void fields(auto& f, codec::is<found_tables> auto& m) {
   f("reads", m.reads, codec::as::list{table_reads_max, "read", codec::as::tuple{5}});
 }
 
+/// The rule for a query that does not end its record.
+struct as_inner_query {
+  static constexpr std::size_t elements = 5;
+
+  static void write(codec::field_writer& w, const actor_query& query) {
+    w.array(elements + (query.trace.empty() ? 0 : 1));
+    fields_before_trace(w, query);
+    as_final_trace::write(w, query.trace);
+  }
+  static void read(codec::field_reader& r, std::string_view field, actor_query& query) {
+    const auto count = r.array(field, elements + 1);
+    fields_before_trace(r, query);
+    if (count > elements) as_final_trace::read(r, "trace", query.trace);
+    r.require(count == elements + (query.trace.empty() ? 0 : 1), "query: has too few elements");
+  }
+};
+
 void fields(auto& f, codec::is<turn_search> auto& m) {
   f("wanted", m.wanted, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
-  f("query", m.query, codec::as::optional{codec::as::tuple{5}});
+  f("query", m.query, codec::as::optional{as_inner_query{}});
   f("list_from", m.list_from, codec::as::optional{codec::as::binary{}});
   const bool has_last_parts = m.journal || !m.tables.empty();
   if (!final_part(f, m.bytes_max != 0 || m.is_for_runs() || has_last_parts)) return;

@@ -123,6 +123,7 @@ struct item_result {
   std::string state{};  ///< empty if it is unchanged
   std::uint64_t retry_ms = 0;
   std::vector<worker_action> actions{};
+  std::uint64_t span = 0;  ///< the ID of the handler's span, if the worker exports one
 
   [[nodiscard]] std::size_t bytes() const;
 };

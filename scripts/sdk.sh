@@ -124,7 +124,8 @@ on_runtime() {
     local SDK_BIN=$prefix/bin
     name=$("$SDK_BIN/python" --version)
     sdk_check "$name: install the SDK" . \
-      "$SDK_BIN/python" -m pip install hypothesis openai pytest ./sdk/python || return
+      "$SDK_BIN/python" -m pip install hypothesis openai opentelemetry-sdk pytest ./sdk/python ||
+      return
     sdk_check "$name: examples" examples/python run_pytest
     python_tests "$name"
   else

@@ -93,6 +93,7 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   /// Asks all nodes. `done` gets the registration's JSON, which is empty if none has it.
   void fetch(const std::string& key, std::function<void(std::string)> done) const;
   void fetch(const schema& of, std::function<void(std::string)> done) const;
+  [[nodiscard]] bool has_level_4() const;
   /// For JSON that is to be stored.
   [[nodiscard]] fidelity stored_fidelity() const {
     return has_level_4() ? fidelity::exact : fidelity::plain;
@@ -143,7 +144,6 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   };
 
   static std::uint64_t steady_ms();
-  [[nodiscard]] bool has_level_4() const;
   [[nodiscard]] std::vector<std::uint64_t> all_nodes() const;
   [[nodiscard]] std::uint32_t pin_of(std::uint32_t shard) const;
 

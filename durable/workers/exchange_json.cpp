@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "codec/base64.hpp"
 #include "durable/encoding/json.hpp"
@@ -44,6 +45,11 @@ namespace {
 constexpr std::size_t problems_max = 100;
 constexpr std::uint64_t exchange_wait_ms_max = 10'000;
 
+/// Spans need level 4, as exact JSON does.
+bool may_store_spans(fidelity detail) {
+  return detail == fidelity::exact;
+}
+
 // ---- requests ----------------------------------------------------------------------------------
 
 turn_id turn_id_in(const nlohmann::json* text, const char* where) {
@@ -66,21 +72,38 @@ class result_reader {
 
   [[nodiscard]] item_result read(const nlohmann::json& value, std::size_t index) const {
     const json_object in(value, "result");
+    auto out = outcome_in(in, index);
+    if (in.find("span") != nullptr) out.span = span_in(in);
+    return out;
+  }
+
+ private:
+  [[nodiscard]] std::uint64_t span_in(const json_object& in) const {
+    const auto& text = in.text("span");
+    std::uint64_t span = 0;
+    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), span, 16);
+    if (parsed.ec != std::errc{} || hex_of_number(span) != text) {
+      in.fail("span", "must be 16 lowercase hexadecimal digits");
+    }
+    return may_store_spans(detail_) ? span : 0;
+  }
+
+  [[nodiscard]] item_result outcome_in(const json_object& in, std::size_t index) const {
     if (in.find("reject") != nullptr) {
-      in.allow({"reject", "code"});
+      in.allow({"reject", "code", "span"});
       return {result_kind::rejected, as_final({code_in(in), in.text("reject"), {}})};
     }
     if (in.find("error") != nullptr) {
-      in.allow({"error"});
+      in.allow({"error", "span"});
       return {result_kind::failed,
               as_final({error_code::refused, "the handler threw: " + in.text("error"), {}})};
     }
     if (in.find("retry_ms") != nullptr) {
-      in.allow({"retry_ms"});
+      in.allow({"retry_ms", "span"});
       if (id_.is_query && type_.tables.empty()) in.fail("retry_ms", "is not for a query");
       return {.how = result_kind::retry, .retry_ms = in.number("retry_ms", 0, retry_ms_max, 0)};
     }
-    in.allow({"value", "state", "actions", "reject", "error", "retry_ms"});
+    in.allow({"value", "state", "actions", "reject", "error", "retry_ms", "span"});
     item_result out;
     if (const auto& name = id_.handlers[index]; !name.empty()) {
       out.value =
@@ -101,7 +124,6 @@ class result_reader {
     return out;
   }
 
- private:
   template <class T>
   static const T& checked(const raft::expected<const T*, error>& found) {
     if (!found) throw bad_member{found.error()};
@@ -299,6 +321,7 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
   add.number("attempt", &item == &of.items.front() ? of.attempt : 1);
   if (const auto parent = traceparent_in(item.trace); !parent.empty()) {
     add.text("traceparent", parent);
+    if (may_store_spans(detail) && is_sampled(item.trace)) add.json("wants_span", "true");
   }
   out += '}';
 }

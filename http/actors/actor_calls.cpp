@@ -112,6 +112,10 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   durable::actor_query query{path.actor, path.name, std::move(message), call->user()};
+  if (const auto parent = traceparent_of(call->request()); !parent.empty()) {
+    const auto workers = app->workers();
+    if (workers && workers->has_level_4()) query.trace = durable::first_trace_link(parent);
+  }
   if (path.name == "status" && called.active->actors.at(path.actor.type).is_workflow) {
     const auto wait = read_run_wait(call->request());
     if (!wait) return call->respond(wait.error());
@@ -153,10 +157,12 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   propose_options options;
   options.timeout = query->timeout;
   options = with_trace(call, options);
-  // A call that this node does not log still passes its trace on.
+  // A call that this node does not log still passes its trace on. A worker always gets the
+  // caller's span as its parent, because a collector does not know the node's.
   command.trace = durable::first_trace_link(
-      options.trace == nullptr ? traceparent_of(call->request())
-                               : codec::encode_traceparent(options.trace->context()));
+      options.trace == nullptr || has_workers
+          ? traceparent_of(call->request())
+          : codec::encode_traceparent(options.trace->context()));
   app->propose(shard, std::move(command), options,
                has_workers ? respond_by_newest_schema(call, app, path, called, *form)
                            : respond_to_call(call, called, *form));

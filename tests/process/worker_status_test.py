@@ -130,7 +130,8 @@ class WorkerStatusTest(unittest.TestCase):
                 return found if any(span[2].endswith("rejected") for span in found) else None
 
             parent_of = {span: parent for span, parent, _ in wait_until(logged, "the last span")}
-            chain = [CALLER] + [parent[36:52] for parent in parents]
+            chain = [parent[36:52] for parent in parents]
+            self.assertEqual(chain[0], CALLER)
             self.assertEqual([parent_of[span] for span in chain[1:]], chain[:-1])
 
             unsampled = traceparent("00")

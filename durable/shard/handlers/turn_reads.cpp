@@ -112,7 +112,8 @@ raft::expected<found_turns, error> turn_of_query(const run_scope& scope, const a
                         .name = query.name,
                         .payload = query.message,
                         .caller = query.caller,
-                        .time_ms = read.now_ms});
+                        .time_ms = read.now_ms,
+                        .trace = query.trace});
   return out;
 }
 

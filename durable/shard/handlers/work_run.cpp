@@ -95,9 +95,16 @@ void work_run::store() {
 /// Never 0 for traced work, because W3C Trace Context forbids that span ID.
 std::uint64_t work_run::span_of_next_handler(const std::string& link) const {
   if (link.empty()) return 0;
+  if (worker_.given != nullptr && worker_.given->span != 0) return worker_.given->span;
   std::string input = "s";
   append_number(input, handlers_);
   return codec::checksum64(scope_.entry_id, input) | 1U;
+}
+
+/// No worker exports a span for the workflow engine, so a collector would miss it as a parent.
+std::string work_run::link_after(const std::string& link, std::uint64_t span) const {
+  const bool is_engine = w_.mode.has_live_runs && worker_.given == nullptr;
+  return next_trace_link(link, is_engine ? 0 : span, w_.has_level_3());
 }
 
 run_result work_run::invoke(handler_run& run, const actor_definition& type,
@@ -141,7 +148,7 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
   if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
   const auto span = span_of_next_handler(call.trace);
   handler_run run(scope_, call.actor, call.caller, handlers_++);
-  run.set_trace(next_trace_link(call.trace, span, w_.has_level_3()));
+  run.set_trace(link_after(call.trace, span));
   auto result =
       w_.mode.has_workers
           ? invoke_engine(run, {.actor = call.actor, .name = call.name, .payload = call.message})
@@ -178,7 +185,7 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   }
   const std::string no_caller;
   handler_run run(scope_, item.actor, no_caller, ordinal);
-  run.set_trace(next_trace_link(item.trace, span, w_.has_level_3()));
+  run.set_trace(link_after(item.trace, span));
   run.set_sender(item.sender);
   run_result result;
   if (!w_.mode.has_workers) {
@@ -241,7 +248,7 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
       item.kind == work_kind::request ? response_name_for(scope_.app, item) : nullptr;
   if (answering != nullptr && !result->responds_later) {
     auto response = response_to_request(item, *answering, w_.now_ms(), *std::move(result),
-                                        next_trace_link(item.trace, span, w_.has_level_3()));
+                                        link_after(item.trace, span));
     response.can_retry = w_.mode.has_level_4 && how == handler_report::result::failed;
     messages_.push(std::move(response));
   }

@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
@@ -61,11 +62,12 @@ def test_a_trace_is_one_tree_without_duplicates_after_a_worker_is_killed(cluster
         client.workflow(order, "a").signal(Go())
     client.workflow(order, "a").result()
     spans += of_worker(cluster) + exported()
+    chain = list(accumulate(
+        ["root", "call Desk.open", "command Desk.open", "request Desk.check",
+         "response Desk.check", "timer Desk.ring", "message Desk.begin"], "{} > {}".format))
     assert paths(spans, root) == sorted([
-        "root", "root > call order.go", "root > call Desk.open",
-        *(f"root > call Desk.open > {each}" for each in (
-            "command Desk.open", "command Desk.open > in handler", "request Desk.check",
-            "response Desk.check", "timer Desk.ring", "message Desk.begin",
+        *chain, "root > call order.go", f"{chain[2]} > in handler",
+        *(f"{chain[-1]} > {each}" for each in (
             "step order.charge !Retry", "step order.charge", "step order.charge > in plain step",
             "step pack.wrap", "step order.ship", "step order.ship > in async step"))])
     handler = next(span for span in spans if span["name"] == "command Desk.open")
@@ -82,9 +84,14 @@ def test_an_error_is_recorded_without_its_message(cluster: Cluster) -> None:
     assert "secret" not in json.dumps(spans)
 
 
-def test_a_query_has_a_span(cluster: Cluster) -> None:
-    of_worker(cluster)
-    assert "query Desk.spans" in [span["name"] for span in of_worker(cluster)]
+def test_a_query_and_a_run_are_under_their_calls(cluster: Cluster) -> None:
+    run = cluster.client.workflow(pack, "direct")
+    with tracer.start_as_current_span("root") as root:
+        of_worker(cluster)
+        run.start()
+    run.result()
+    assert paths(of_worker(cluster) + exported(), root)[2::2] == [
+        "root > call Desk.spans > query Desk.spans", "root > call pack.start > step pack.wrap"]
 
 
 def test_an_unsampled_trace_is_neither_exported_nor_logged(cluster: Cluster) -> None:
@@ -95,13 +102,15 @@ def test_an_unsampled_trace_is_neither_exported_nor_logged(cluster: Cluster) -> 
     assert trace_id not in json.dumps(of_worker(cluster) + exported()) + cluster.nodes[0].output
 
 
-def test_without_a_provider_a_sampled_header_reaches_the_node(
-        cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("flags", ["00", "01"])
+def test_a_worker_follows_the_header_of_any_client(
+        cluster: Cluster, monkeypatch: pytest.MonkeyPatch, flags: str) -> None:
     monkeypatch.undo()
-    trace_id, span_id = "cd" * 16, "1" * 16
-    desk = cluster.client.ref(Desk, "d").options(traceparent=f"00-{trace_id}-{span_id}-01")
+    trace_id, span_id = "cd" * 16, f"ef{flags}" * 4
+    desk = cluster.client.ref(Desk, flags).options(traceparent=f"00-{trace_id}-{span_id}-{flags}")
     assert trace_id in desk.call(Desk.open, "")
-    assert span_id not in json.dumps(of_worker(cluster))  # The node has put its own span there.
+    children = [span["name"] for span in of_worker(cluster) if span["parent_id"] == f"0x{span_id}"]
+    assert children == (["command Desk.open"] if flags == "01" else [])
 
 
 def test_the_sdk_does_not_import_opentelemetry() -> None:

@@ -1,9 +1,5 @@
 // OpenTelemetry spans, if the program has registered a tracer provider. Never records a value.
 //
-// A node replaces the parent of a sampled `traceparent` with a span that exists only in its log,
-// but passes an unsampled one on unchanged. So calls clear the flag, and workers restore it: see
-// "Traces" in docs/specification/workers.md.
-//
 // No form of optional import works in every bundler. So this imports only types, exports none of
 // them, and uses the two global symbols through which all copies of the API 1.x work together.
 
@@ -22,7 +18,7 @@ type Carrier = Record<string, string | undefined>;
 
 export interface Span {
   readonly traceparent: string | undefined;
-  readonly isSampled: boolean;
+  readonly id: string;
   /** Makes it the active span for `body`. */
   run<T>(body: () => T): T;
   /** Only the first end counts. */
@@ -33,7 +29,6 @@ const API = Symbol.for("opentelemetry.js.api.1");
 const ACTIVE_SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 const KINDS = { server: 1, client: 2, consumer: 4 };
 const STATUS_ERROR = 2;
-const UNSAMPLED = "-ffffffffffffffff-00";
 
 const access: TextMapGetter<Carrier> & TextMapSetter<Carrier> = {
   keys: (carrier) => Object.keys(carrier),
@@ -57,7 +52,7 @@ function start(
   api.propagation.inject(context, carrier, access);
   return {
     traceparent: carrier.traceparent,
-    isSampled: (span.spanContext().traceFlags & 1) === 1,
+    id: span.spanContext().spanId,
     run: (body) => api.context.with(context, body),
     end(errorType) {
       if (!span.isRecording()) return;
@@ -84,8 +79,7 @@ export function startCall(
   if (!api) return undefined;
   const span = start(api, `call ${type}.${name}`, KINDS.client, { "troupe.key": key },
     api.context.active(), headers.traceparent);
-  const ending = span.isSampled ? "-00" : UNSAMPLED;
-  if (span.traceparent) headers.traceparent = span.traceparent.slice(0, -ending.length) + ending;
+  if (span.traceparent) headers.traceparent = span.traceparent;
   return span;
 }
 
@@ -96,11 +90,11 @@ export function startWork(
 ): Span | undefined {
   const api = registered();
   if (!api) return undefined;
-  const { kind, name, attempt, traceparent: cause } = work;
+  const { kind, name, attempt, traceparent } = work;
   return start(api, `${kind === "call" ? "command" : kind} ${type}.${name}`,
     kind === "call" || kind === "query" ? KINDS.server : KINDS.consumer,
     { "troupe.key": key, "troupe.attempt": attempt }, api.context.active().deleteValue(ACTIVE_SPAN),
-    cause && !cause.endsWith(UNSAMPLED) ? `${cause.slice(0, -2)}01` : cause);
+    traceparent);
 }
 
 export function within<T>(span: Span | undefined, body: () => T): T {

@@ -372,4 +372,17 @@ TEST_CASE("turn_done has the bytes of its format") {
         "0000a0c40101c40000919a05a0a0a0c400a0000000a0");
 }
 
+TEST_CASE("a result ends with its span, and a query with its trace") {
+  const item_result result{.span = 0x2a};
+  CHECK(bytes_as_hex(command_of({{{{{"T", "k"}}, 9, {result}}}}).turns)
+            .ends_with("91980000a0c400c40000902a"));
+  actor_query query{{"T", "k"}, "q"};
+  const auto untraced = encode(query);
+  query.trace = std::string(trace_link_bytes, 't');
+  CHECK(encode(query) == untraced + "\xc4\x38" + query.trace);
+  const auto search = encode_turns(turn_search{.query = query});
+  CHECK(decode_turns<turn_search>(search).value().query.value_or(actor_query{}).trace ==
+        query.trace);
+}
+
 }  // namespace troupe::durable::worker_test

@@ -1,9 +1,4 @@
-"""OpenTelemetry spans, if the program has set a tracer provider. Never records a value.
-
-A node replaces the parent of a sampled `traceparent` with a span that exists only in its log, but
-passes an unsampled one on unchanged. So calls clear the flag, and workers restore it:
-see "Traces" in docs/specification/workers.md.
-"""
+"""OpenTelemetry spans, if the program has set a tracer provider. Never records a value."""
 
 import functools
 import sys
@@ -13,8 +8,6 @@ from ._errors import Error
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer, TracerProvider
-
-_UNSAMPLED = "-ffffffffffffffff-00"
 
 
 def tracer() -> "Tracer | None":
@@ -45,7 +38,7 @@ class Span:
         span = tracer.start_span(name, parent, trace.SpanKind[kind], attributes)
         self._open = [span]  # Two threads may end it, and `pop` is atomic.
         self._context = trace.set_span_in_context(span, parent)
-        self._is_sampled = span.get_span_context().trace_flags.sampled
+        self.id = span.get_span_context().span_id
         carrier: dict[str, str] = {}
         propagator.inject(carrier, self._context)
         self.traceparent = carrier.get("traceparent")
@@ -69,9 +62,8 @@ class Span:
 def start_call(tracer: "Tracer", name: str, key: str, headers: dict[str, str]) -> Span:
     """Sets the header `traceparent`."""
     span = Span(tracer, f"call {name}", "CLIENT", headers.get("traceparent"), {"troupe.key": key})
-    if own := span.traceparent:
-        headers["traceparent"] = (own[:-2] + "00" if span._is_sampled
-                                  else own[:-len(_UNSAMPLED)] + _UNSAMPLED)
+    if span.traceparent:
+        headers["traceparent"] = span.traceparent
     return span
 
 
@@ -81,8 +73,6 @@ def start_work(tracer: "Tracer", kind: str, name: str, key: str, attempt: int,
     must belong to that work alone."""
     from opentelemetry import context
 
-    if cause and not cause.endswith(_UNSAMPLED):
-        cause = cause[:-2] + "01"
     span = Span(tracer, f"{'command' if kind == 'call' else kind} {name}",
                 "SERVER" if kind in ("call", "query") else "CONSUMER", cause,
                 {"troupe.key": key, "troupe.attempt": attempt})

@@ -254,6 +254,8 @@ class Turn:
         self._context._is_open = False
         if self._span:
             self._span.end()
+            if self._context._item.get("wants_span"):
+                result = b'%s,"span":"%016x"}' % (result[:-1], self._span.id)
         if self._rows:
             self._rows.end()
         self._results.append(result)

@@ -13,6 +13,7 @@ export interface Item {
   time_ms: number;
   attempt: number;
   traceparent?: string;
+  wants_span?: boolean;
 }
 
 export interface Turn {

@@ -264,6 +264,8 @@ export class TurnRun implements TurnScope {
     c.closed = "the handler has already returned; await everything that uses its context";
     c.hasEnded = true;
     this.#span?.end();
+    const span = c.item.wants_span && this.#span?.id;
+    if (span && /^[0-9a-f]{16}$/.test(span)) result = `${result.slice(0, -1)},"span":"${span}"}`;
     this.rows?.endHandler();
     this.firstLength ||= result.length;
     this.#results += this.#results ? `,${result}` : result;

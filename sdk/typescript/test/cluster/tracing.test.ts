@@ -40,13 +40,14 @@ test("with a provider", async (t) => {
     await client.workflow(Order, "a").result();
     root.end();
     spans.push(...await ofWorker(), ...exported());
+    const chain = ["root", "call Desk.open", "command Desk.open", "request Desk.check",
+      "response Desk.check", "timer Desk.ring", "message Desk.begin",
+    ].map((_, i, all) => all.slice(0, i + 1).join(" > "));
     assert.deepEqual(paths(spans, root), [
-      "root", "root > call Order.go", "root > call Desk.open",
-      ...["command Desk.open", "command Desk.open > in handler", "request Desk.check",
-        "response Desk.check", "timer Desk.ring", "message Desk.begin", "step Order.charge !Retry",
-        "step Order.charge", "step Order.charge > in step", "step Pack.wrap", "step Pack.label",
-        "step Order.ship !timeout", "step Order.ship",
-      ].map((rest) => `root > call Desk.open > ${rest}`),
+      ...chain, "root > call Order.go", `${chain[2]} > in handler`,
+      ...["step Order.charge !Retry", "step Order.charge", "step Order.charge > in step",
+        "step Pack.wrap", "step Pack.label", "step Order.ship !timeout", "step Order.ship",
+      ].map((rest) => `${chain.at(-1)} > ${rest}`),
     ].sort());
     assert.equal(seen.split("-")[2], spans.find(({ name }) => name === "command Desk.open")?.id);
     assert.doesNotMatch(JSON.stringify(spans), /secret/);
@@ -63,9 +64,18 @@ test("with a provider", async (t) => {
     assert.doesNotMatch(JSON.stringify(spans), /secret/);
   });
 
-  await t.test("a query's span is not under the span that started the worker", async () => {
-    await ofWorker();
-    assert.equal((await ofWorker()).find(({ name }) => name === "query Desk.spans")?.parent, "");
+  await t.test("a query is under its call", async () => {
+    const root = tracer.startSpan("root");
+    await under(root, ofWorker);
+    root.end();
+    assert.equal(paths([...await ofWorker(), ...exported()], root)[2],
+      "root > call Desk.spans > query Desk.spans");
+  });
+
+  await t.test("untraced work is not under the span that started the worker", async () => {
+    const url = `${cluster.endpoints[0]}/actors/v1/traced/Desk/untraced/spans`;
+    await (await fetch(url, { method: "POST" })).text();
+    assert.equal((await ofWorker()).find(({ details }) => /untraced/.test(details))?.parent, "");
   });
 
   await t.test("an unsampled trace is neither exported nor logged", async () => {
