@@ -83,7 +83,7 @@ spec:
           labelSelector: {matchLabels: {app: troupe}}
       containers:
         - name: troupe
-          image: registry.example.com/troupe:0.2.0
+          image: registry.example.com/troupe:0.3.0
           command:
             - sh
             - -c
