@@ -3,7 +3,7 @@
 # manual, laid out as in the sources to keep its links working.
 install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev)
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev
-        PATTERN build EXCLUDE)
+        REGEX "/(build|node_modules|__pycache__|\\.venv)$" EXCLUDE)
 # The licences of the libraries whose headers put code into both packages. These files
 # exist only on Debian and its derivatives.
 foreach(library libboost-dev libcaf-dev libcli11-dev libfmt-dev libmsgpack-cxx-dev libspdlog-dev

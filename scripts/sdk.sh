@@ -46,6 +46,7 @@ python_checks() {
   sdk_check "python: mypy" sdk/python "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy
   sdk_check "python: three ways to install" . python3 tests/sdk/install_test.py
   python_tests python
+  sdk_check "python: the agent example" examples/agent run_pytest
   sdk_check "python: bank" . "$SDK_BIN/python" tests/sdk/bank_test.py
   sdk_check "python: operations" . "$SDK_BIN/python" tests/sdk/operations_test.py
 }
@@ -64,10 +65,12 @@ typescript_tests() {
     node --enable-source-maps sdk/typescript/build/test/conformance/app.js
 }
 
-# Its test with a browser is among the process tests.
+test_board() { npm ci --ignore-scripts --no-audit --no-fund && npm test; }
+
 typescript_checks() {
   sdk_check "typescript: eslint" sdk/typescript npm run lint
   typescript_tests typescript
+  sdk_check "typescript: the board example" examples/board test_board
 }
 
 # Programs named by TROUPED, TROUPECTL and SHOP are taken as they are.
@@ -85,7 +88,10 @@ run_sdks() {
   local language part parts=$1
   shift
   prepare_sdks || return
-  [ "$parts" = apps ] || install_packages packages-lint.txt flake8
+  if [ "$parts" != apps ]; then
+    install_packages packages-lint.txt flake8
+    install_packages_for chromium packages-console.txt
+  fi
   # Side by side, because nodes and workers mostly wait.
   {
     # shellcheck disable=SC2048

@@ -27,6 +27,7 @@ PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "sess
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
 CODE = CPP | {".py", ".sh"}
+GENERATED = {"__pycache__", ".venv", "build", "node_modules"}
 TEXT = CODE | {".cmake", ".js", ".css", ".html", ".table"}
 LINE_CHARACTERS_MAX = 100
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^">]+)[">]')
@@ -58,7 +59,7 @@ class File:
 
 def is_text(path):
     """By its suffix; a program has none and says who runs it."""
-    if "__pycache__" in path.parts or not path.is_file():
+    if not path.is_file():
         return False
     return path.suffix in TEXT or not path.suffix and path.read_bytes().startswith(b"#!")
 
@@ -66,7 +67,7 @@ def is_text(path):
 def files(root):
     for folder in FOLDERS:
         yield from (File(root, path) for path in sorted((root / folder).rglob("*"))
-                    if is_text(path))
+                    if GENERATED.isdisjoint(path.relative_to(root).parts) and is_text(path))
     yield from (File(root, path) for path in sorted(root.glob("*")) if is_text(path))
 
 
