@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import decimal
 import os
 import subprocess
 import sys
@@ -41,6 +42,23 @@ def test_each_handler_has_its_own_context_variables():
     assert [each["value"] for each in run_turn(app, "Tenants", {}, items)] == [
         "nobody", "nobody", "nobody waiting", "nobody waiting", "nobody"]
     assert tenant.get() == "nobody"
+
+
+def test_each_handler_has_its_own_copy_of_the_programs_decimal_context(monkeypatch):
+    monkeypatch.setattr("troupe._variables._decimal", None)
+    money = troupe.App("money")
+
+    @money.actor
+    class Till:
+        @troupe.api
+        def rounded(self, c: troupe.Context) -> int:
+            result = int(decimal.Decimal("2.5").quantize(1))
+            decimal.getcontext().rounding = decimal.ROUND_DOWN
+            return result
+
+    with decimal.localcontext(decimal.Context(rounding=decimal.ROUND_HALF_UP)):
+        money.schema()
+    assert run_turn(money, "Till", {}, [{"name": "rounded"}] * 2) == [{"value": 3}] * 2
 
 
 @needs_server

@@ -17,6 +17,7 @@ from ._connection import Access, Connection
 from ._context import Context, checked_key, target_of
 from ._errors import DefinitionError, Error, log, misdeclared
 from ._values import Types, check_name, milliseconds, seconds, struct_name
+from ._variables import adopt_settings
 from ._worker import CONCURRENCY_MAX, Worker
 from ._workflow import Workflow
 from ._workflow_types import Cancellation, WorkflowType
@@ -146,6 +147,7 @@ class App:
 
     def schema(self) -> dict[str, Any]:
         """The app's registration. Raises DefinitionError."""
+        adopt_settings()  # Every kind of worker starts here.
         if not self._types:
             raise DefinitionError(f"the app {self.name} has no actor type and no workflow")
         actors = {name: each.schema() for name, each in self._types.items()}
@@ -211,5 +213,6 @@ class App:
                       keep_runs)
 
     def _add(self, declared: ActorType, source: object) -> None:
+        adopt_settings()  # The worker may start on another thread.
         if self._types.setdefault(declared.name, declared) is not declared:
             raise misdeclared(source, f"the app {self.name} already has a type {declared.name}")

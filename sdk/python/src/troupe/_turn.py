@@ -15,6 +15,7 @@ from ._context import Context, Response
 from ._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
 from ._rows import Reader, Rows, Stale
 from ._values import VOID, Codec, Mismatch, milliseconds
+from ._variables import fresh_context
 
 if TYPE_CHECKING:
     from ._app import App
@@ -149,7 +150,7 @@ class Turn:
         self._results = [to_json({"error": problem})]
 
     def _begin(self) -> None:
-        self._variables = contextvars.Context()  # No item sees what another has set.
+        self._variables = fresh_context()  # No item sees what another has set.
         self._variables.run(self._call_handler)
 
     def _call_handler(self) -> None:
