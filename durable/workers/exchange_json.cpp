@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <utility>
 
 #include "codec/base64.hpp"
 #include "durable/encoding/json.hpp"
@@ -61,6 +62,18 @@ turn_id turn_id_in(const nlohmann::json* text, const char* where) {
       {error_code::invalid_argument, std::string(where) + ": is not the id of a turn", {}}};
 }
 
+/// 0 if the result names none.
+std::uint64_t span_in(const json_object& in, fidelity detail) {
+  if (in.find("span") == nullptr) return 0;
+  const auto& text = in.text("span");
+  std::uint64_t span = 0;
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), span, 16);
+  if (parsed.ec != std::errc{} || hex_of_number(span) != text) {
+    in.fail("span", "must be 16 lowercase hexadecimal digits");
+  }
+  return may_store_spans(detail) ? span : 0;
+}
+
 /// Converts the results of one turn.
 class result_reader {
  public:
@@ -72,23 +85,6 @@ class result_reader {
 
   [[nodiscard]] item_result read(const nlohmann::json& value, std::size_t index) const {
     const json_object in(value, "result");
-    auto out = outcome_in(in, index);
-    if (in.find("span") != nullptr) out.span = span_in(in);
-    return out;
-  }
-
- private:
-  [[nodiscard]] std::uint64_t span_in(const json_object& in) const {
-    const auto& text = in.text("span");
-    std::uint64_t span = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), span, 16);
-    if (parsed.ec != std::errc{} || hex_of_number(span) != text) {
-      in.fail("span", "must be 16 lowercase hexadecimal digits");
-    }
-    return may_store_spans(detail_) ? span : 0;
-  }
-
-  [[nodiscard]] item_result outcome_in(const json_object& in, std::size_t index) const {
     if (in.find("reject") != nullptr) {
       in.allow({"reject", "code", "span"});
       return {result_kind::rejected, as_final({code_in(in), in.text("reject"), {}})};
@@ -124,6 +120,7 @@ class result_reader {
     return out;
   }
 
+ private:
   template <class T>
   static const T& checked(const raft::expected<const T*, error>& found) {
     if (!found) throw bad_member{found.error()};
@@ -267,17 +264,21 @@ void read_finished(const json_object& in, fidelity detail, parsed_exchange& out)
   if (id.basis.is_of_run()) return read_finished_run(in, std::move(id), detail, out);
   const result_reader reader(active, id, detail);
   std::vector<item_result> results;
+  std::uint64_t span = 0;  // also for the failure that replaces an invalid result
   try {
     std::size_t bytes = 0;
     for (const auto& one : in.list("results", id.handlers.size())) {
+      span = span_in({one, "result"}, detail);
       auto next = reader.read(one, results.size());
+      next.span = std::exchange(span, 0);
       // The other items run again.
       if (!results.empty() && bytes + next.bytes() > shard_limits{}.handler_bytes_max) break;
       bytes += next.bytes();
       if (results.emplace_back(std::move(next)).how == result_kind::retry) break;
     }
   } catch (const bad_member& bad) {
-    results.push_back({result_kind::failed, invalid_result(bad.why)});
+    results.push_back(
+        {.how = result_kind::failed, .failure = invalid_result(bad.why), .span = span});
     add_problem(out, id.basis.actor.type + '/' + printable(id.basis.actor.key) + ", item " +
                          std::to_string(results.size()) + ": " + results.back().failure.message);
   }

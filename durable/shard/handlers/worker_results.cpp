@@ -213,7 +213,9 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
   const bool is_valid = fault.code == error_code::ok;
   // A newer worker runs it again.
   if (!is_valid && basis.version < scope_.running().version) return false;
-  const item_result failed{result_kind::failed, is_valid ? error{} : invalid_result(fault)};
+  const item_result failed{.how = result_kind::failed,
+                           .failure = is_valid ? error{} : invalid_result(fault),
+                           .span = given.span};
   worker_ = {is_valid ? &given : &failed, basis.version, is_valid};
   const auto reason = try_first_in_inbox(first);
   const bool is_in_step = std::exchange(worker_, {}).is_in_step;

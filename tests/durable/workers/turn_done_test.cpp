@@ -187,6 +187,21 @@ TEST_CASE("a response repeats the tag of its request") {
   CHECK(s.dead_letters().empty());
 }
 
+TEST_CASE("the span of any result is the parent of its response, if all nodes can store it") {
+  const std::string outcome =
+      GENERATE(R"("value":1)", R"("reject":"no")", R"("error":"bug")", R"("value":"invalid")");
+  const auto detail = GENERATE(fidelity::exact, fidelity::plain);
+  worker_shard s;
+  auto call = s.call_of("a", "line");
+  call.trace = first_trace_link("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
+  s.call(call);
+  s.finish(s.turn_of("a"), R"([{"value":1,"actions":[
+      {"do":"request","type":"Log","key":"b","name":"copy","tag":"t"}]}])");
+  s.finish(s.turn_of("b"), "[{" + outcome + R"(,"span":"00000000000000ab"}])", detail);
+  const auto parent = s.turn_of("a")["items"][0].at("traceparent").get<std::string>();
+  CHECK(parent.ends_with("-00000000000000ab-01") == (detail == fidelity::exact));
+}
+
 TEST_CASE("a request that is not handled in time gets exactly one response") {
   worker_shard s;
   act(s, "a",

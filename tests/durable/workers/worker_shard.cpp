@@ -30,10 +30,11 @@ json turns_as_json(const registration& app, std::vector<turn> turns) {
   return json::parse(write_exchange(app, {std::move(turns)}, {}).json).at("turns");
 }
 
-parsed_exchange parse_as(const registration_ptr& app, json body) {
+parsed_exchange parse_as(const registration_ptr& app, json body, fidelity detail) {
   body.emplace("worker", "w");
   body["registration"] = app->name();
-  auto parsed = parse_exchange(body.dump(), [&](const std::string& /*name*/) { return app; });
+  auto parsed =
+      parse_exchange(body.dump(), [&](const std::string& /*name*/) { return app; }, detail);
   if (!parsed) throw std::runtime_error(parsed.error().message);
   return *std::move(parsed);
 }
@@ -127,9 +128,10 @@ json worker_shard::turn_of(const std::string& key) const {
   return turns.empty() ? json() : turns.front();
 }
 
-std::vector<std::string> worker_shard::finish(const json& turn, const std::string& results) {
+std::vector<std::string> worker_shard::finish(const json& turn, const std::string& results,
+                                              fidelity detail) {
   const json finished{{"id", turn.at("id")}, {"results", json::parse(results)}};
-  auto parsed = parse_as(app, {{"finished", json::array({finished})}});
+  auto parsed = parse_as(app, {{"finished", json::array({finished})}}, detail);
   const auto done = apply(command_of({{parsed.request.finished.at(0).turn}}));
   if (!done.success) throw std::runtime_error(done.error);
   return std::move(parsed.problems);

@@ -24,7 +24,7 @@ registration_ptr registered(const json& described);
 /// What a worker sees of these turns.
 json turns_as_json(const registration& app, std::vector<turn> turns);
 /// Throws if it is rejected. `body` needs no `worker` or `registration`.
-parsed_exchange parse_as(const registration_ptr& app, json body);
+parsed_exchange parse_as(const registration_ptr& app, json body, fidelity detail = fidelity::plain);
 
 class worker_shard {
  public:
@@ -58,7 +58,8 @@ class worker_shard {
   /// As a worker sees it; null if the actor has no turn.
   [[nodiscard]] json turn_of(const std::string& key) const;
   /// Returns the problems that the worker would get.
-  std::vector<std::string> finish(const json& turn, const std::string& results);
+  std::vector<std::string> finish(const json& turn, const std::string& results,
+                                  fidelity detail = fidelity::plain);
   [[nodiscard]] std::vector<std::string> lines(const std::string& key) const;
   [[nodiscard]] std::vector<work_item> dead_letters() const {
     return read<work_reply>(dead_letters_query{}).items;
