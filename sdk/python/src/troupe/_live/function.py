@@ -23,6 +23,7 @@ from .._workflow import Workflow
 from .._workflow_types import WorkflowType
 from . import endings, records, undo, validation
 from .arrivals import Arrivals
+from .captures import Captures, check_of_arguments
 from .effects import Execution, Plan
 from .journal import Entry, Journal, Record, is_deadline, label
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
@@ -51,6 +52,7 @@ class Function:
         self._loop = RunLoop(self)
         self._arrivals = Arrivals(journal)
         self._scopes = Scopes()
+        self._captures = Captures(seed)
         self._time_ms: int = journal.start["time_ms"]
         self._steps = 0
         self._orders = itertools.count(1)
@@ -496,13 +498,29 @@ class Function:
     def _compare(self, entry: Entry, record: Record) -> None:
         for name in _IDENTITY:
             if entry.record.get(name, "") != record.get(name, ""):
-                change = "now has other arguments" if name == "check" else f"is now {label(record)}"
-                place = locate(traceback.walk_stack(inspect.currentframe()))
-                self._diverge(f"{entry} {change}{place}")
-                raise Ended
+                if name != "check":
+                    self._diverge_here(f"{entry} is now {label(record)}")
+                if check_of_arguments(entry.record) != check_of_arguments(record):
+                    self._diverge_here(f"{entry} now has other arguments")
+
+    def _diverge_here(self, difference: str) -> NoReturn:
+        self._diverge(difference + locate(traceback.walk_stack(inspect.currentframe())))
+        raise Ended
+
+    def _capture(self, record: Record, variables: dict[str, Any]) -> None:
+        number = self._steps + 1
+        if moved := self._captures.add(number, record, variables,
+                                       self._journal.entries.get(number)):
+            self._diverge_here(moved)
 
     def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
         record = records.effect(name, effect)
+        function = effect.function
+        if (not isinstance(function, types.FunctionType) or function.__closure__
+                or function.__defaults__ or function.__kwdefaults__):
+            if self._is_running() and not self._is_refused():
+                self.note_callers()
+                self._capture(record, self._scopes.variables(function))
         return self.start_effect(record, effect.result(is_strict=True),
                                  lambda: self.plan(record, effect))
 
@@ -511,11 +529,7 @@ class Function:
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
         result = effect.result(is_strict=True)
-        function = effect.function
-        if (not isinstance(function, types.FunctionType) or function.__closure__
-                or function.__defaults__ or function.__kwdefaults__):
-            self.note_callers()
-        effect.function, effect.args = self._scopes.snapshot(function, effect.args)
+        effect.function, effect.args = self._scopes.snapshot(effect.function, effect.args)
         return Plan(effect, result, self._scopes, self._time_ms)
 
     def start_effect(self, record: Record, result: Codec,
@@ -533,8 +547,8 @@ class Function:
 
     def key_of(self, entry: Entry) -> str:
         record = entry.record
-        return records.digest([self._seed, entry.number, record["name"], record.get("check", ""),
-                               entry.new_keys])
+        return records.digest([self._seed, entry.number, record["name"],
+                               check_of_arguments(record), entry.new_keys])
 
     def command(self, command: Command) -> LiveStep[Any]:
         record = records.command(command)

@@ -5,11 +5,13 @@ attempt neither sees later changes of those variables, nor changes them. Data is
 object, such as a client or a lock, is shared, and so are variables from outside the workflow.
 """
 
+import contextlib
 import copy
 import functools
 import random
 import sys
 from collections import deque
+from collections.abc import Iterator
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any
 
@@ -97,6 +99,37 @@ class Scopes:
                 continue
             made[id(cell)].cell_contents = self._copy(value, made)
         return twin
+
+    def variables(self, function: Any) -> dict[str, Any]:
+        """The values that a snapshot of the function copies, by name."""
+        found: dict[str, Any] = {}
+        functions = [function]
+        for each in functions:
+            for name, value in self._bound(each):
+                if type(value) not in (FunctionType, functools.partial):
+                    found.setdefault(name, value)
+                elif value not in functions:
+                    functions.append(value)
+        return found
+
+    def _bound(self, function: Any) -> Iterator[tuple[str, Any]]:
+        if type(function) is functools.partial:
+            yield from function.keywords.items()
+            for number, value in enumerate(function.args, 1):
+                yield f"argument {number} of partial()", value
+            if type(function.func) is FunctionType:
+                yield "", function.func
+        elif type(function) is FunctionType:
+            code = function.__code__
+            if (own := self._own.get(code)) is None:
+                return
+            if defaults := function.__defaults__:
+                yield from zip(code.co_varnames[code.co_argcount - len(defaults):], defaults)
+            yield from (function.__kwdefaults__ or {}).items()
+            for name, cell in zip(code.co_freevars, function.__closure__ or ()):
+                if name in own:
+                    with contextlib.suppress(ValueError):  # It is not assigned yet.
+                        yield name, cell.cell_contents
 
     def snapshot(self, function: Any, args: tuple[Any, ...]) -> tuple[Any, tuple[Any, ...]]:
         if not all(type(each) in _IMMUTABLE for each in args):

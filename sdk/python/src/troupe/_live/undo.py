@@ -27,6 +27,7 @@ def prepare(function: "Function", step: LiveStep[Any], action: Any, args: tuple[
         return step, lambda: function.start(call, command.result)
     effect = Effect.of(action, args, kwargs)
     record = records.effect(f"undo {undone['name']}", effect)
+    function.note_callers()
     plan = function.plan(record, effect)
 
     def start() -> LiveStep[Any]:

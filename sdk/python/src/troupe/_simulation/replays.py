@@ -8,15 +8,19 @@ end.
 
 import copy
 import re
+from functools import cached_property
+from typing import Any
 
 from .._errors import _place
 from .._live.function import Function
-from .._live.journal import Entry, Journal, Record
+from .._live.journal import Entry, Journal, Record, label
+from .._live.outlines import outline
 from . import instrumented
 from .failures import Failure, finding
 from .loops import without_logging
 
 _FRESH_STEPS = 4  # Until a run has more, every replay starts afresh.
+_PARTS_MAX = 256  # Of a captured value.
 _DIVERGENCE = re.compile(r"the code differs from the journal: (.*); it must be", re.S)
 _ADVICE = "use w.now, w.random and sorted(), or do it in a step"
 
@@ -47,6 +51,26 @@ class _ReplayedJournal(Journal):
         self.changed.clear()
 
 
+class CapturingFunction(Function):
+    """Here the code and its surroundings are the same in a replay, so captured values must be."""
+
+    original: "CapturingFunction | None" = None  # Of a replay.
+
+    @cached_property
+    def _captured(self) -> dict[int, dict[str, int]]:
+        return {}
+
+    def _capture(self, record: Record, variables: dict[str, Any]) -> None:
+        number = self._steps + 1
+        own = {name: hash(outline(value, _PARTS_MAX)) for name, value in variables.items()}
+        self._captured[number] = own
+        first = (self.original or self)._captured.get(number, own)
+        for name in own:
+            if own[name] != first.get(name, own[name]):
+                self._diverge_here(f"step {number} ({label(record)}) has another value of {name}")
+        super()._capture(record, variables)
+
+
 def _facts(records: list[Record]) -> dict[tuple[object, ...], Record]:
     """The records that a function depends on, as they look to any owner."""
     found: dict[tuple[object, ...], Record] = {}
@@ -67,15 +91,15 @@ def _facts(records: list[Record]) -> dict[tuple[object, ...], Record]:
 class ReplayCheck:
     """Of one run. It outlasts the run's owners."""
 
-    def __init__(self, live: Function) -> None:
+    def __init__(self, live: CapturingFunction) -> None:
         self._live = live
         self._records: list[Record] = []
         self._read = 0
-        self._replay: Function | None = None
+        self._replay: CapturingFunction | None = None
         self._observer = instrumented.Observer(live.workflow._function)
         self._fresh_at = 0  # Steps.
 
-    def compare(self, live: Function, journal: RecordingJournal) -> Failure | None:
+    def compare(self, live: CapturingFunction, journal: RecordingJournal) -> Failure | None:
         """Call it whenever the live function waits."""
         unread = self._unread(live, journal.records)
         if self._replay and not live.end and not unread:
@@ -89,7 +113,7 @@ class ReplayCheck:
         return finding(f"finds that the workflow {name} is not deterministic",
                        f"the run {name}/{live.key} is not deterministic: {problem}; {_ADVICE}")
 
-    def _unread(self, live: Function, records: list[Record]) -> list[Record]:
+    def _unread(self, live: CapturingFunction, records: list[Record]) -> list[Record]:
         """Drops the replay unless it is where this function was earlier."""
         if live is self._live and records is self._records:
             unread = records[self._read:]
@@ -117,14 +141,16 @@ class ReplayCheck:
         if self._replay and not live.end and _FRESH_STEPS < live._steps < self._fresh_at:
             for record in unread:
                 self._replay._journal.read(record)
+            self._replay.original = live
             self._replay.catch_up()
             return self._replay
         self.close()
         self._fresh_at = 2 * live._steps
         workflow = copy.copy(live.workflow)
         workflow._function = instrumented.version_of(workflow._function)
-        self._replay = Function(workflow, live.key, live.version, live._seed,
-                                _ReplayedJournal(self._records), live._clock)
+        self._replay = CapturingFunction(workflow, live.key, live.version, live._seed,
+                                         _ReplayedJournal(self._records), live._clock)
+        self._replay.original = live
         self._replay.replay()
         return self._replay
 

@@ -21,7 +21,7 @@ from .._workflow_types import WorkflowType
 from . import watchdog
 from .failures import Abandoned, ends_test
 from .faults import Fault
-from .replays import RecordingJournal, ReplayCheck
+from .replays import CapturingFunction, RecordingJournal, ReplayCheck
 from .timeline import duration_text, json_text, record_text, shortened, with_value
 from .world import Host
 
@@ -33,7 +33,7 @@ _CHECKS_MAX = 10_000  # Further runs are replayed from their start each time.
 _REPEAT = ", as a late repeat"
 
 
-class _Function(Function):
+class _Function(CapturingFunction):
     _journal: RecordingJournal
 
     def _note(self, text: str) -> None:
@@ -204,7 +204,7 @@ class ObservedRun(LiveRun):
         self._is_settled = False  # Its function needs no further check.
 
     def _advance(self, function: Function, journal: Journal) -> None:
-        assert isinstance(journal, RecordingJournal)
+        assert isinstance(journal, RecordingJournal) and isinstance(function, _Function)
         super()._advance(function, journal)
         notes, journal.notes = journal.notes, []
         world, now_ms = self.stage.world, self.now_ms()
