@@ -22,6 +22,10 @@ def fails_run(error: BaseException) -> bool:
         and isinstance(error.__cause__, asyncio.CancelledError))
 
 
+def bug_in(error: BaseException) -> BaseException | None:
+    return next((each for each in leaves(error) if not is_outcome(each)), None)
+
+
 def is_outcome(error: BaseException) -> bool:
     """Whether it comes from a step, rather than from a bug in the function."""
     return fails_run(error) or isinstance(error, (StepFailed, StepUncertain))

@@ -8,6 +8,7 @@ import asyncio
 import inspect
 import itertools
 import random
+import sys
 import traceback
 import types
 from collections.abc import Callable, Coroutine, Generator, Sequence
@@ -21,7 +22,7 @@ from .._steps import Command, Effect, Step
 from .._values import VOID, Codec, Mismatch
 from .._workflow import Workflow
 from .._workflow_types import WorkflowType
-from . import endings, records, undo, validation
+from . import endings, escapes, records, undo, validation
 from .arrivals import Arrivals
 from .captures import Captures, check_of_arguments
 from .effects import Execution, Plan
@@ -60,6 +61,7 @@ class Function:
         self._random: random.Random | None = None
         self._is_near_limit = False
         self._undos: list[undo.Undo] = []
+        self._handled: tuple[BaseException, int] | None = None  # A bug, and the next step.
         self._unread: list[Task] = []
         self._interruptible: dict[asyncio.Future[Any], None] = {}
         self._stops = False  # The rule for cancellation.
@@ -306,6 +308,8 @@ class Function:
     def crash(self, error: BaseException) -> None:
         if self._is_open():
             self.cause = error
+            if self._handled and self._handled[0] is error:
+                self._journal.set_options(bug=[describe(error), self._handled[1], self._steps])
             is_foreign = isinstance(error, RuntimeError) and any(
                 text in str(error) for text in ("different loop", "event loop", "bad yield"))
             advice = f"{ONLY_STEPS}; " if is_foreign else ""
@@ -315,8 +319,12 @@ class Function:
         self.has_diverged = True
         if not self.is_stuck:
             self.end = None
-            self._stick(f"the code differs from the journal: {difference}; it must be "
-                        "deterministic, and test w.version before it changes a step")
+            advice = "it must be deterministic, and test w.version before it changes a step"
+            bug, first, last = self._journal.options.get("bug", ("", 0, 0))
+            if first <= self._steps + 1 <= last:
+                advice = (f"that step was started to handle {bug}, and may have undone earlier "
+                          "steps; keep it in the code for this run, or terminate the run")
+            self._stick(f"the code differs from the journal: {difference}; {advice}")
 
     # Cancellation.
 
@@ -478,6 +486,8 @@ class Function:
             return step
         journal = self._journal
         number = record["step"] = self._steps + 1
+        if isinstance(error := sys.exc_info()[1], Exception):
+            self._check_handled(error, number)
         if number <= journal.recorded_steps:
             entry = journal.entries[number]
             self._compare(entry, record)
@@ -494,6 +504,24 @@ class Function:
         if record["do"] == "send":
             del journal.entries[number]
         return step
+
+    def check_child(self, error: BaseException, parent: Task) -> None:
+        bug = endings.bug_in(error)
+        if (bug is not None and self._steps >= self._journal.recorded_steps
+                and escapes.will_escape_group(error, parent, Function._main.__code__)):
+            self.crash(bug)
+
+    def _check_handled(self, error: Exception, number: int) -> None:
+        """Before a step that starts in an `except` or `finally` block."""
+        bug = endings.bug_in(error)
+        if bug is None:
+            return
+        is_new = number > self._journal.recorded_steps
+        if is_new and escapes.will_escape(error, Function._main.__code__):
+            self.crash(bug)
+            raise Ended
+        if not self._handled or self._handled[0] is not bug:
+            self._handled = bug, number
 
     def _compare(self, entry: Entry, record: Record) -> None:
         for name in _IDENTITY:

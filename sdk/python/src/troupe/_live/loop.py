@@ -29,6 +29,7 @@ class Owner(Protocol):
     def now_ms(self) -> int: ...
     def stick(self, problem: str, place: str = "") -> None: ...
     def crash(self, error: BaseException) -> None: ...
+    def check_child(self, error: BaseException, parent: "Task") -> None: ...
     def note_callers(self) -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
@@ -51,6 +52,7 @@ class Task(asyncio.Task[Any]):
     def __init__(self, loop: "RunLoop", work: Coroutine[Any, Any, Any], **options: Any) -> None:
         self._number = loop.next_number()
         self.shields = 0
+        self.parent: Task | None = None  # In a task group.
         self.is_awaited = False
         self.is_cancel_deferred = False
         super().__init__(work, loop=loop, **options)
@@ -63,6 +65,7 @@ class Task(asyncio.Task[Any]):
 
     def add_done_callback(self, callback: Any, /, **options: Any) -> None:
         self.is_awaited = True
+        self.parent = getattr(getattr(callback, "__self__", None), "_parent_task", self.parent)
         super().add_done_callback(callback, **options)
 
     def cancel(self, msg: Any = None) -> bool:
@@ -196,6 +199,8 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self.tasks.pop(task, None)
         if task._exception is not None:
             self.failed.append(task)
+            if task.parent:
+                self._owner.check_child(task._exception, task.parent)
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
         handle = asyncio.Handle(callback, args, self, context)

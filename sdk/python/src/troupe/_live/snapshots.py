@@ -21,9 +21,9 @@ _IMMUTABLE = frozenset({str, int, float, bool, bytes, type(None)})
 
 
 @functools.lru_cache(maxsize=1024)
-def _nested(code: CodeType) -> tuple[CodeType, ...]:
+def nested(code: CodeType) -> tuple[CodeType, ...]:
     inner = [each for each in code.co_consts if isinstance(each, CodeType)]
-    return (*inner, *(deeper for each in inner for deeper in _nested(each)))
+    return (*inner, *(deeper for each in inner for deeper in nested(each)))
 
 
 def _slots(value: object) -> list[str]:
@@ -44,7 +44,7 @@ class Scopes:
             code, frame = frame.f_code, frame.f_back
             if code not in self._seen:
                 self._seen.add(code)
-                for inner in _nested(code):
+                for inner in nested(code):
                     self._own.setdefault(inner, set()).update(code.co_cellvars)
 
     def _copy(self, value: Any, made: dict[int, Any]) -> Any:
