@@ -166,6 +166,8 @@ def _unassigned_variable(function: object) -> str | None:
 class Step(abc.ABC, Generic[T]):
     """Work that has started. Await it for its result."""
 
+    _call_site: tuple[types.CodeType, int] | None = None
+
     @abc.abstractmethod
     def __await__(self) -> Generator[Any, None, T]: ...
 

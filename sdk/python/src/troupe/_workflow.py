@@ -1,6 +1,7 @@
 """The operations that a workflow's function can use. An `Engine` carries them out."""
 
 import random
+import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
@@ -36,6 +37,12 @@ class Engine(Protocol):
     def race(self, steps: Sequence[Any]) -> Awaitable[Step[Any]]: ...
     def shielded(self) -> AbstractContextManager[None]: ...
     def restart(self, given: dict[str, Any]) -> NoReturn: ...
+
+
+def _placed(step: S) -> S:
+    caller = sys._getframe(2)
+    step._call_site = caller.f_code, caller.f_lasti
+    return step
 
 
 class Workflow:
@@ -88,7 +95,7 @@ class Workflow:
 
         The options are `retries`, `retry_delay_min`, `retry_delay_max`, `retry_period`, `timeout`,
         `at_most_once` and `limit`."""
-        return self._engine.effect(text(name), Effect.of(function, args, options))
+        return _placed(self._engine.effect(text(name), Effect.of(function, args, options)))
 
     @overload
     def call(self, actor: type[A], key: str,
@@ -103,7 +110,8 @@ class Workflow:
              *args: Any, **kwargs: Any) -> Step[Any]:
         """Runs a command of an actor of this app, exactly once."""
         app = self._engine.workflow._app
-        return self._engine.command(Command.of("call", app, actor, key, handler, *args, **kwargs))
+        command = Command.of("call", app, actor, key, handler, *args, **kwargs)
+        return _placed(self._engine.command(command))
 
     def send(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
              /, *args: P.args, **kwargs: P.kwargs) -> None:
@@ -118,15 +126,16 @@ class Workflow:
         """The oldest queued signal of this type. Only a wait that returns it consumes it."""
         workflow = self._engine.workflow
         name = workflow._signal_name(kind)
-        return self._engine.signal(name, workflow._app._known.signals.struct(kind))
+        return _placed(self._engine.signal(name, workflow._app._known.signals.struct(kind)))
 
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:
         """Starts a run of a workflow of this app, under a key that must be free."""
         if workflow._app is not self._engine.workflow._app:
             raise TypeError(f"{workflow.name} is a workflow of another app")
-        return self._engine.command(Command("child", workflow.name, workflow.name, checked_key(key),
-                                            workflow._start, args, kwargs, workflow._result))
+        command = Command("child", workflow.name, workflow.name, checked_key(key),
+                          workflow._start, args, kwargs, workflow._result)
+        return _placed(self._engine.command(command))
 
     async def race(self, first: S, *others: S) -> S:
         """Returns the step that finishes first, even if it failed. The others continue."""

@@ -26,6 +26,7 @@ class Arrivals:
         self._latest = 0
 
     def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
+        step._was_awaited = True
         step._watchers.append(watcher)
         if len(step._watchers) > 1:
             return
@@ -68,7 +69,7 @@ class Arrivals:
         while self._results and not found:
             position, number = self._results[0]
             entry = self._journal.entries.get(number)
-            if entry and entry.step and entry.step._watchers:
+            if entry and entry.step is not None and entry.step._watchers:
                 found.append(Arrival(position, entry.step, None))
             else:
                 heapq.heappop(self._results)

@@ -20,6 +20,7 @@ from .._errors import Reject, Retry, bounded, describe, log
 from .._steps import LATENESS_MAX, Effect
 from .._turn import await_through
 from .._values import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
+from . import suspicions
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .snapshots import Scopes
 
@@ -78,6 +79,7 @@ class Execution(Link):
         self.task: asyncio.Task[None] | None = None
         self._variables: contextvars.Context | None = None
         self._pending: Awaitable[Any] | None = None
+        self._inputs: suspicions.AttemptInputs | None = None
         self._span: _tracing.Span | None = None
 
     def __str__(self) -> str:
@@ -173,6 +175,8 @@ class Execution(Link):
         self.has_run_code = True
         plan = self.plan
         function, args = plan.scopes.snapshot(plan.effect.function, plan.effect.args)
+        if self._is_inspected():
+            self._inputs = suspicions.AttemptInputs(plan.scopes, function, args)
         traceparent = self.run.traceparent
         if self.may_trace and (tracer := _tracing.tracer()):
             workflow, key = self.run.address
@@ -186,6 +190,12 @@ class Execution(Link):
             traceparent, plan.undone_key,
             plan.undone_result() if plan.undone_result else None, self))
         return function(*args)
+
+    def _is_inspected(self) -> bool:
+        return suspicions.is_sampled(self.plan.effect.function)
+
+    def _suspect(self, problem: str) -> None:
+        suspicions.warn_once(self.run.address[0], problem)
 
     def _end_span(self, error: BaseException | str | None = None) -> None:
         if self._span:
@@ -204,6 +214,8 @@ class Execution(Link):
         else:
             self._end_span()
             self._end("completed", text=text.decode())
+            if self._inputs and (problem := self._inputs.lost_change(value)):
+                self._suspect(problem)
 
     def _failed(self, error: BaseException) -> None:
         if self._was_cut_short():

@@ -22,14 +22,14 @@ from .._steps import Command, Effect, Step
 from .._values import VOID, Codec, Mismatch
 from .._workflow import Workflow
 from .._workflow_types import WorkflowType
-from . import endings, escapes, records, undo, validation
+from . import endings, escapes, records, suspicions, undo, validation
 from .arrivals import Arrivals
 from .captures import Captures, check_of_arguments
 from .effects import Execution, Plan
 from .journal import Entry, Journal, Record, is_deadline, label
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
 from .snapshots import Scopes
-from .steps import CANCELLED, LiveStep, Watcher
+from .steps import AWAIT_IT, CANCELLED, LiveStep, Watcher
 
 _CANCELLED_ERRORS_MAX = 100
 _IDENTITY = ("do", "name", "type", "key", "check")
@@ -37,6 +37,8 @@ _IDENTITY = ("do", "name", "type", "key", "check")
 
 class Function:
     """The `Engine` of a live run, and the `Owner` of its loop."""
+
+    checks_unused_undos = False
 
     def __init__(self, workflow: WorkflowType[..., Any], key: str, version: int, seed: str,
                  journal: Journal, clock: Callable[[], int]) -> None:
@@ -47,6 +49,8 @@ class Function:
         self.cause: BaseException | None = None
         self.has_diverged = False
         self.effects = 0  # That are pending.
+        self.undo_variables = suspicions.UndoVariables()
+        self.tested: dict[LiveStep[Any], str] = {}  # Steps that were used as values, and where.
         self._seed = seed
         self._journal = journal
         self._clock = clock
@@ -108,14 +112,15 @@ class Function:
         if record:
             delivery["record"] = record["number"]
             self._journal.take(record["number"])
-            if step and (problem := validation.check_signal(self.workflow, self._journal, record)):
+            if step is not None and (
+                    problem := validation.check_signal(self.workflow, self._journal, record)):
                 log.error("%s %r drops a signal: %s", self.workflow.name, self.key, problem)
                 step, delivery["error"] = None, problem
-        elif step and step._needs_only_peek():
+        elif step is not None and step._needs_only_peek():
             delivery["peek"] = True
-        if step:
+        if step is not None:
             delivery["step"] = step._entry.number
-        arrived = record or step and step._entry.result or {}
+        arrived = record or step is not None and step._entry.result or {}
         delivery["time_ms"] = max(self._time_ms, arrived["time_ms"])
         written = len(self._journal.unconfirmed)
         self._journal.write(delivery)
@@ -266,6 +271,11 @@ class Function:
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
             undoes = end["phase"] == "failed" or self._has_raised_cancelled
+            if undoes or self.checks_unused_undos:
+                self.suspect(self.undo_variables.missed_change())
+            for step, place in self.tested.items():
+                if not undoes and not step._was_awaited:
+                    self.suspect(f"a step is tested but never awaited{place}; {AWAIT_IT}")
             if undoes and self._undos and self._is_open():
                 with self._loop.shielded():
                     end = await undo.run_all(self, self._undos, end)
@@ -300,6 +310,10 @@ class Function:
         """The place is the calling line of the user's code, unless it is given."""
         if self._is_open():
             self._stick(problem + (place or locate(traceback.walk_stack(inspect.currentframe()))))
+
+    def suspect(self, problem: str) -> None:
+        if problem:
+            suspicions.warn_once(self.workflow.name, problem)
 
     def end_stuck(self, problem: str) -> NoReturn:
         self.stick(problem)
@@ -365,7 +379,7 @@ class Function:
     def _cancelled_error(self, step: LiveStep[Any] | None) -> RunCancelled | None:
         """None once the function must stop. Any number of steps may have been pending."""
         self._has_raised_cancelled = True
-        if step and step._entry.number and not step._has_raised:
+        if step is not None and step._entry.number and not step._has_raised:
             step._has_raised = True
         elif self._cancelled_errors < _CANCELLED_ERRORS_MAX:
             self._cancelled_errors += 1
@@ -444,6 +458,7 @@ class Function:
     @types.coroutine
     def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
         winner = yield from self.wait(steps, is_race=True)
+        winner._has_won = True
         if winner._ends_with_cancellation():
             yield from self.raise_cancelled(winner)
         return winner

@@ -133,7 +133,7 @@ class Journal:
                 entry.timeouts += entry.error.startswith(TIMED_OUT)
         elif kind in ("ready", "wait"):
             entry.is_ready = kind == "ready"
-        if entry.step:
+        if entry.step is not None:
             self.changed.append(entry)
 
     def _note_options(self, options: dict[str, Any]) -> None:

@@ -342,7 +342,7 @@ class LiveRun:
             if plan:
                 entry.plan = None
                 function.effects -= 1
-            if entry.step:
+            if entry.step is not None:
                 function.offer(entry.step)
         elif plan is None or entry.execution or function.is_stuck:
             pass

@@ -1,22 +1,26 @@
 """The handle of a live run's step: waiting for its result, and reading that."""
 
 import asyncio
+import sys
 from collections.abc import Callable, Generator
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from pydantic_core import from_json
 
-from .._errors import RunCancelled, StepFailed, StepTimeout, StepUncertain
+from .._errors import RunCancelled, StepFailed, StepTimeout, StepUncertain, _place
 from .._steps import Step
-from .._values import Codec
+from .._values import VOID, Codec
+from . import call_sites
 from .journal import Entry
+from .outlines import outline
 
 if TYPE_CHECKING:
     from .function import Function
 
 T = TypeVar("T", covariant=True)
 CANCELLED = "the run was cancelled"
+AWAIT_IT = "await the step to get its result"
 Watcher = Callable[[Any], object]
 
 
@@ -31,6 +35,8 @@ class LiveStep(Step[T]):
         self._races = 0  # The watchers that need not see that.
         self._is_cancelled = False  # The run was cancelled before the delivery.
         self._has_raised = False
+        self._has_won = False  # A race.
+        self._was_awaited = False
         self._watchers: list[Watcher] = []
 
     def __repr__(self) -> str:
@@ -38,6 +44,27 @@ class LiveStep(Step[T]):
 
     def __hash__(self) -> int:
         return self._entry.number
+
+    def __bool__(self) -> bool:
+        """`if step:` is correct for a variable that may also be None."""
+        if self._call_site and call_sites.is_condition(*self._call_site):
+            self._function.end_stuck(f"{self} is used as a condition; {AWAIT_IT}")
+        self._note_test()
+        return True
+
+    def __eq__(self, other: object) -> bool:
+        is_colliding_key = type(other) is int and other == hash(self)
+        if other is not None and not is_colliding_key and outline(other, 0):
+            if self._has_won:
+                self._function.end_stuck(f"w.race returns a step, which never equals "
+                                         f"{other!r:.60}; {AWAIT_IT}")
+            self._note_test()
+        return True if self is other else NotImplemented
+
+    def _note_test(self) -> None:
+        if not self._was_awaited and self._codec is not VOID:
+            caller = sys._getframe(2)
+            self._function.tested[self] = _place(caller.f_code, caller.f_lineno)
 
     def __await__(self) -> Generator[Any, None, T]:
         yield from self._function.wait([self])

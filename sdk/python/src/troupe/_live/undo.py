@@ -1,11 +1,13 @@
 """The undo steps that a function has registered, and the order in which they run."""
 
+import sys
 from collections.abc import Callable
+from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
-from .._errors import StepFailed
+from .._errors import _PACKAGE, StepFailed
 from .._steps import Command, Effect
-from . import records
+from . import call_sites, records
 from .journal import Record
 from .steps import CANCELLED, LiveStep
 
@@ -29,6 +31,8 @@ def prepare(function: "Function", step: LiveStep[Any], action: Any, args: tuple[
     record = records.effect(f"undo {undone['name']}", effect)
     function.note_callers()
     plan = function.plan(record, effect)
+    if isinstance(action, FunctionType) and action.__closure__:
+        function.undo_variables.add(action, plan.effect.function, _assigned_below(action))
 
     def start() -> LiveStep[Any]:
         if undone["do"] == "effect":
@@ -38,6 +42,21 @@ def prepare(function: "Function", step: LiveStep[Any], action: Any, args: tuple[
         return function.start_effect(record, plan.result, lambda: plan)
 
     return step, start
+
+
+def _assigned_below(action: FunctionType) -> frozenset[str]:
+    """The variables that the caller of `undo` assigns later. Rejects that of the step's result."""
+    caller = sys._getframe(1)
+    while caller.f_back and caller.f_code.co_filename.startswith(_PACKAGE):
+        caller = caller.f_back
+    code, offset = caller.f_code, caller.f_lasti
+    if action.__code__ not in code.co_consts:
+        return frozenset()
+    if (name := call_sites.assigned_by(code, offset)) in action.__code__.co_freevars:
+        raise TypeError(f"an undo step sees the variables as they are at undo(), before {name} is "
+                        "assigned; use troupe.attempt().result for the step's result, or pass the "
+                        "earlier value as an argument")
+    return call_sites.assigned_below(code, offset)
 
 
 async def run_all(function: "Function", undos: list[Undo], end: Record) -> Record:

@@ -86,7 +86,7 @@ def _replay_live(workflow: WorkflowType[..., Any], run: dict[str, Any],
         while True:
             while journal.changed:
                 entry = journal.changed.popleft()
-                if entry.result and entry.step:
+                if entry.result and entry.step is not None:
                     function.offer(entry.step)
             if not function.deliver_next():
                 break

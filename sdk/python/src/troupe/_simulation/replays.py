@@ -55,6 +55,10 @@ class CapturingFunction(Function):
     """Here the code and its surroundings are the same in a replay, so captured values must be."""
 
     original: "CapturingFunction | None" = None  # Of a replay.
+    suspicion = ""
+
+    def suspect(self, problem: str) -> None:
+        self.suspicion = self.suspicion or problem
 
     @cached_property
     def _captured(self) -> dict[int, dict[str, int]]:

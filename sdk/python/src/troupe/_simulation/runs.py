@@ -19,7 +19,7 @@ from .._live.steps import LiveStep
 from .._values import encode_untyped
 from .._workflow_types import WorkflowType
 from . import watchdog
-from .failures import Abandoned, ends_test
+from .failures import Abandoned, Failure, ends_test, finding
 from .faults import Fault
 from .replays import CapturingFunction, RecordingJournal, ReplayCheck
 from .timeline import duration_text, json_text, record_text, shortened, with_value
@@ -35,6 +35,7 @@ _REPEAT = ", as a late repeat"
 
 class _Function(CapturingFunction):
     _journal: RecordingJournal
+    checks_unused_undos = True
 
     def _note(self, text: str) -> None:
         if not self._is_repeating:
@@ -97,6 +98,12 @@ class _Attempt(Execution):
             return True
         with watchdog.watching(self.timeout_ms):
             return super().run_plain()
+
+    def _is_inspected(self) -> bool:
+        return self._stage.checks is not None
+
+    def _suspect(self, problem: str) -> None:
+        self._stage.world.fail(self.run.mistake(problem))
 
     def _choose(self) -> None:
         self._has_chosen = True
@@ -203,6 +210,10 @@ class ObservedRun(LiveRun):
         self.actor = "/".join(self.address)
         self._is_settled = False  # Its function needs no further check.
 
+    def mistake(self, problem: str) -> Failure:
+        return finding(f"finds a mistake in the workflow {self.address[0]}",
+                       f"in the run {self.actor}, {problem}")
+
     def _advance(self, function: Function, journal: Journal) -> None:
         assert isinstance(journal, RecordingJournal) and isinstance(function, _Function)
         super()._advance(function, journal)
@@ -218,6 +229,8 @@ class ObservedRun(LiveRun):
         if checks is not None and not failure and not function.has_diverged:
             check = checks[function._seed] = checks.get(function._seed) or ReplayCheck(function)
             failure = check.compare(function, journal)
+            if function.suspicion and not failure:
+                failure = self.mistake(function.suspicion)
             if failure or function.end or len(checks) > _CHECKS_MAX:
                 checks.pop(function._seed).close()
         self._is_settled = bool(failure or function.end)
