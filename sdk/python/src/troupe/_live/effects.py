@@ -20,7 +20,7 @@ from .._errors import Reject, Retry, bounded, describe, log
 from .._steps import LATENESS_MAX, Effect
 from .._turn import await_through
 from .._values import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
-from . import suspicions
+from . import rejections, suspicions
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .snapshots import Scopes
 
@@ -222,7 +222,7 @@ class Execution(Link):
             return
         self._end_span(error)
         if isinstance(error, Reject):
-            self._end("failed", error=bounded(str(error)))
+            self._reject(error)
             return
         log.warning("attempt %d of %s failed", self.number, self, exc_info=error)
         effect = self.plan.effect
@@ -249,6 +249,16 @@ class Execution(Link):
 
     def _end(self, state: str, **members: str) -> None:
         self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))
+
+    def _reject(self, error: Reject) -> None:
+        message, described = bounded(str(error)), rejections.describe(error)
+
+        def record(journal: Journal) -> None:
+            if described:
+                journal.set_options(step=self.entry.number, rejection=described)
+            journal.end(self.entry, "failed", self.run.now_ms(), error=message)
+
+        self._report(record)
 
     def _retry(self, error: str, pause: timedelta) -> None:
         def record(journal: Journal) -> None:

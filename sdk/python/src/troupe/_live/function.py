@@ -11,7 +11,7 @@ import random
 import sys
 import traceback
 import types
-from collections.abc import Callable, Coroutine, Generator, Sequence
+from collections.abc import Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
 from typing import Any, NoReturn
@@ -609,6 +609,10 @@ class Function:
 
     def note_callers(self) -> None:
         self._scopes.note_callers()
+
+    def frames(self) -> Iterator[types.FrameType]:
+        yield from (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
+        yield from (frame for task in self._loop.tasks for frame, _ in task.frames())
 
     def now_ms(self) -> int:
         execution = _current_execution()

@@ -20,7 +20,7 @@ class Entry:
 
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
-                 "new_keys", "is_stopped")
+                 "new_keys", "is_stopped", "rejection")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -42,6 +42,7 @@ class Entry:
         self.attempts = self.timeouts = 0
         self.is_lost = False  # Its last attempt, by an earlier owner.
         self.error = ""
+        self.rejection: Record | None = None  # The subclass of Reject that it has raised.
 
     @property
     def may_have_run(self) -> bool:
@@ -123,7 +124,7 @@ class Journal:
             entry.result, entry.position = record, self._arrive()
         elif kind == "attempt":
             entry.attempts += 1
-            entry.is_lost = True
+            entry.is_lost, entry.rejection = True, None
         elif kind == "failure":
             entry.is_ready = entry.is_lost = False
             if record["error"].startswith(NOT_BEGUN):
@@ -139,6 +140,9 @@ class Journal:
     def _note_options(self, options: dict[str, Any]) -> None:
         if "signal" in options:
             self.validated[options["signal"]] = options["value"]
+        elif "rejection" in options:
+            if (entry := self.entries.get(options["step"])) and not entry.result:
+                entry.rejection = options["rejection"]
         else:
             self.options |= options
 

@@ -366,7 +366,7 @@ class LiveRun:
             if not self._host.reserve(execution):
                 break
             entry.attempts = execution.number
-            entry.execution, entry.is_lost = execution, False
+            entry.execution, entry.is_lost, entry.rejection = execution, False, None
             self.executions[execution] = None
             self._recorded.append(execution)
             journal.write({"kind": "attempt", "step": entry.number, "timeout_ms": timeout_ms})

@@ -11,7 +11,7 @@ from pydantic_core import from_json
 from .._errors import RunCancelled, StepFailed, StepTimeout, StepUncertain, _place
 from .._steps import Step
 from .._values import VOID, Codec
-from . import call_sites
+from . import call_sites, rejections
 from .journal import Entry
 from .outlines import outline
 
@@ -132,6 +132,9 @@ class LiveStep(Step[T]):
             return StepUncertain(f"{self} has an unknown outcome: {result['error']}")
         if self._state != "failed":
             return None
+        if self._entry.record["do"] in ("effect", "call") and not result.get("threw"):
+            return rejections.rebuild(result["error"], self._entry.rejection or {},
+                                      self._function.frames)
         error = StepFailed(result["error"])
         error._is_bug = bool(result.get("threw"))
         return error
