@@ -32,6 +32,7 @@ from .snapshots import Scopes
 from .steps import AWAIT_IT, CANCELLED, LiveStep, Watcher
 
 _CANCELLED_ERRORS_MAX = 100
+_LAST_ROUNDS_MAX = 100
 _IDENTITY = ("do", "name", "type", "key", "check")
 
 
@@ -263,6 +264,10 @@ class Function:
     async def _conclude(self, end: Record) -> None:
         """Ends the other branches as `asyncio.run` does, and runs the undo steps."""
         try:
+            for _ in range(_LAST_ROUNDS_MAX if end["phase"] == "completed" else 0):
+                if self._loop.is_idle:
+                    break
+                await asyncio.sleep(0)  # A task that was just created runs until it waits.
             while len(self._loop.tasks) > 1:
                 others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
                 for task in others:

@@ -122,6 +122,10 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self._numbers += 1
         return self._numbers
 
+    @property
+    def is_idle(self) -> bool:
+        return not self._ready
+
     def run_until_idle(self) -> None:
         ready, rounds = self._ready, 0
         asyncio._set_running_loop(self)
