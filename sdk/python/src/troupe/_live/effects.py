@@ -20,6 +20,7 @@ from .._errors import Reject, Retry, bounded, describe, log
 from .._steps import LATENESS_MAX, Effect
 from .._turn import await_through
 from .._values import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
+from .._variables import fresh_context
 from . import rejections, suspicions
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .snapshots import Scopes
@@ -111,7 +112,7 @@ class Execution(Link):
         """Returns whether it has ended. Otherwise it continues in `run_async`."""
         if not self._may_run():
             return True
-        variables = contextvars.Context()
+        variables = fresh_context()
         try:
             value = variables.run(self._call)
         except BaseException as error:
@@ -124,7 +125,7 @@ class Execution(Link):
         return True
 
     def start_task(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, None]) -> None:
-        self.task = (self._variables or contextvars.Context()).run(loop.create_task, work)
+        self.task = (self._variables or fresh_context()).run(loop.create_task, work)
 
     async def run_async(self) -> None:
         if not self._may_run():

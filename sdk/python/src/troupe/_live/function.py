@@ -144,7 +144,7 @@ class Function:
     # Deliveries.
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        validation.REPLAYING.copy().run(self._loop.create_task, work)
+        validation.replaying().run(self._loop.create_task, work)
         self._run()
 
     def _deliver(self, delivery: Record, taken: Record | None) -> None:

@@ -10,16 +10,20 @@ from typing import Any
 
 from .._errors import bounded
 from .._values import Mismatch, is_replaying
+from .._variables import fresh_context
 from .._workflow_types import WorkflowType
 from .journal import Journal, Record
 
-REPLAYING = contextvars.Context()
-REPLAYING.run(is_replaying.set, True)
+
+def replaying() -> contextvars.Context:
+    variables = fresh_context()
+    variables.run(is_replaying.set, True)
+    return variables
 
 
 def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
     try:
-        return bool(valid != given and valid != REPLAYING.copy().run(reread, given))
+        return bool(valid != given and valid != replaying().run(reread, given))
     except Mismatch:
         return True
 

@@ -1,7 +1,6 @@
 """The ordinary worker on the simulation, with handlers and steps that the test can observe."""
 
 import asyncio
-import contextvars
 import copy
 import math
 from collections import deque
@@ -18,6 +17,7 @@ from .._live.runs import Job
 from .._rows import Reader, Rows
 from .._table_reads import TableReads
 from .._turn import Turn
+from .._variables import fresh_context
 from .._worker import Worker, _Request
 from . import watchdog
 from .failures import ends_test
@@ -52,7 +52,7 @@ class Stage:
     def repeat_later(self, ms: float, run: Callable[[], Any]) -> None:
         """As a request that is on its way, this outlives its worker. `run` may return an
         awaitable, and handles its own exceptions."""
-        world, variables = self.world, contextvars.Context()
+        world, variables = self.world, fresh_context()
 
         def end(_: object = None) -> None:
             world.holds -= 1
@@ -238,7 +238,7 @@ class SimulatedWorker:
             self._worker = _Worker(app, stage, self._host, keep_runs)
         finally:
             asyncio._set_running_loop(before)
-        task = contextvars.Context().run(self._worker.loop.create_task, self._worker._work())
+        task = fresh_context().run(self._worker.loop.create_task, self._worker._work())
         task.add_done_callback(self._exited)
 
     @property

@@ -6,7 +6,6 @@ handlers run outside any event loop, so one that blocks on the simulation drives
 
 import asyncio
 import contextlib
-import contextvars
 import functools
 import itertools
 import math
@@ -22,6 +21,7 @@ from .._connection import Connection, Progress, Reply, reply_of
 from .._errors import Error
 from .._live.loop import RunLoop
 from .._system import System
+from .._variables import fresh_context
 from . import watchdog
 from .failures import Abandoned
 from .loops import Loop, outside_any_loop
@@ -233,7 +233,7 @@ class World:
                         loop.run_round()
                 while host.jobs and not (self.failure or host.has_ended or host.is_paused):
                     has_run = True
-                    contextvars.Context().run(host.jobs.popleft())
+                    fresh_context().run(host.jobs.popleft())
             if not has_run or self.failure:
                 return False
         return True
