@@ -214,10 +214,23 @@ class ObservedRun(LiveRun):
         return finding(f"finds a mistake in the workflow {self.address[0]}",
                        f"in the run {self.actor}, {problem}")
 
+    def _is_repeated_end(self, note: Record | str, function: Function,
+                         journal: RecordingJournal) -> bool:
+        """Each owner of a finished run with pending effects replays it to its end."""
+        if isinstance(note, str) or note["kind"] != "end":
+            return False
+        repairs = sum(each["kind"] == "resume" for each in journal.records)
+        end, ends = (function._seed, repairs, note["phase"]), self.stage.world.timeline.ends
+        is_repeated = end in ends
+        if function.effects:
+            ends.add(end)
+        return is_repeated
+
     def _advance(self, function: Function, journal: Journal) -> None:
         assert isinstance(journal, RecordingJournal) and isinstance(function, _Function)
         super()._advance(function, journal)
         notes, journal.notes = journal.notes, []
+        notes = [each for each in notes if not self._is_repeated_end(each, function, journal)]
         world, now_ms = self.stage.world, self.now_ms()
         texts = [each if isinstance(each, str) else record_text(each, now_ms) for each in notes]
         if text := "; ".join(filter(None, texts)):

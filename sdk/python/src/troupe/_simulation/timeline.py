@@ -29,6 +29,7 @@ class Timeline:
         self.sends_attempts = False  # To the explorer.
         self.sends_details = False
         self.is_closed = False  # It sends no further lines.
+        self.ends: set[object] = set()  # Those that it shows, of runs that may be replayed.
         self._time_ms = time_ms
         self._start_ms = time_ms()
         self._lines: deque[Line] = deque(maxlen=_LINES_MAX)
