@@ -362,6 +362,17 @@ def test_a_dropped_run_starts_nothing_and_continues_by_a_replay(site, monkeypatc
     assert cleaned == ["0"]
 
 
+def test_a_worker_warns_once_of_a_lost_change(site, caplog):
+    async def flow(w: troupe.Workflow) -> list[int]:
+        results = []
+        for _ in range(3):
+            await w.run("add", lambda: results.append(1))
+        return results
+
+    assert outcome(site, flow) == []
+    assert caplog.text.count("a step changes results") == 1
+
+
 def test_attempts_count_against_the_concurrency(site):
     running, peaks = set(), []
 

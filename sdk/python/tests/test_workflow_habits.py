@@ -1,0 +1,425 @@
+"""Ordinary Python in a workflow either works or fails with its cause. Without `check_replays`, the
+simulation behaves as a real worker does."""
+
+import asyncio
+import collections
+import contextlib
+import dataclasses
+import decimal
+import enum
+import functools
+import os
+import sys
+import uuid
+from datetime import timedelta
+
+import pytest
+
+import troupe
+from troupe import _variables
+from troupe._live import rejections
+from troupe.testing import Failure
+
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+MINUTE = timedelta(minutes=1)
+needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Python 3.11")
+
+
+@dataclasses.dataclass
+class Go:
+    pass
+
+
+@dataclasses.dataclass
+class Order:
+    id: str = dataclasses.field(default_factory=lambda: uuid.uuid4().hex)
+    status: str = "new"
+
+
+@pytest.fixture
+def start(troupe_simulation):
+    def start(function, **options):
+        app = troupe.App("a")
+
+        @app.workflow(signals=[Go])
+        async def flow(w: troupe.Workflow) -> str:
+            return repr(await function(w))
+
+        sim = troupe_simulation(app, nodes=1, **options)
+        run = sim.client.workflow(flow, "k")
+        run.start()
+        sim.advance(MINUTE)
+        return sim, run
+
+    return start
+
+
+def replayed(sim, run):
+    sim.kill_worker()
+    run.resume() if run.status().phase == "stuck" else run.signal(Go())
+    sim.advance(MINUTE)
+    return run.status()
+
+
+def throw(error):
+    raise error
+
+
+@pytest.mark.parametrize("form", range(3))
+def test_a_worker_does_not_repeat_a_step_whose_captured_value_has_moved(start, form):
+    names, paid = ["a", "b", "c"], []
+
+    async def flow(w):
+        for name in names:
+            await w.run("pay", [lambda: paid.append(name), lambda given=name: paid.append(given),
+                                functools.partial(paid.append, name)][form])
+            if name == names[1]:
+                await w.signal(Go)
+
+    sim, run = start(flow, check_replays=False)
+    names.reverse()
+    assert "step 4 (effect pay) now has the same" in replayed(sim, run).error
+    names.reverse()
+    assert (replayed(sim, run).phase, paid) == ("completed", names)
+
+
+@pytest.mark.parametrize("function, phase", [(len, "completed"), (ord, "stuck")])
+def test_completed_steps_may_change_places_only_with_equal_results(start, function, phase):
+    names = ["a", "b"]
+
+    async def flow(w):
+        await asyncio.gather(*(w.run("use", lambda: function(name)) for name in names))
+        await w.signal(Go)
+
+    sim, run = start(flow, check_replays=False)
+    names.reverse()
+    assert replayed(sim, run).phase == phase
+
+
+def test_a_captured_setting_may_change_and_its_step_keeps_its_key(start):
+    settings, keys = {"password": "old"}, set()
+
+    def log_in(password):
+        keys.add(troupe.attempt().key)
+        if password == "old":
+            raise troupe.Retry(1.5 * MINUTE)
+
+    async def flow(w):
+        password = settings["password"]
+        for _ in range(2):
+            await w.run("log in", lambda: log_in(password))
+
+    sim, run = start(flow, check_replays=False)
+    settings["password"] = "new"
+    assert (replayed(sim, run).phase, len(keys)) == ("completed", 2)
+
+
+async def loops_over_a_set(w):
+    for name in {"a", "b"}:
+        await w.run("pay", lambda: name)
+
+
+async def captures_a_random_default(w):
+    order = Order()
+    await w.run("pay", lambda: order.id)
+
+
+@pytest.mark.parametrize("flow", [loops_over_a_set, captures_a_random_default])
+def test_the_simulation_compares_captured_values(start, flow):
+    with pytest.raises(Failure, match=f"another value of (name|order) .* in {flow.__name__}"):
+        start(flow)
+
+
+async def under_finally(w, work, note):
+    try:
+        await work()
+    except troupe.StepFailed:
+        return
+    finally:
+        with w.shielded():
+            await w.run("release", note, "release")
+
+
+@contextlib.asynccontextmanager
+async def held(w, note):
+    try:
+        yield
+    finally:
+        await w.run("release", note, "release")
+
+
+async def under_with(w, work, note):
+    async with held(w, note):
+        await work()
+
+
+async def in_a_branch(w, work, note):
+    one = asyncio.Semaphore()
+    async with one:
+        await asyncio.gather(under_finally(w, work, note), asyncio.sleep(1))
+
+
+async def beside_a_sibling(w, work, note):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(under_finally(w, lambda: asyncio.sleep(1), note))
+        group.create_task(work())
+
+
+@pytest.mark.parametrize("shape", [under_finally, under_with, in_a_branch,
+                                   pytest.param(beside_a_sibling, marks=needs_groups)])
+def test_a_bug_starts_no_cleanup_step_so_that_a_fix_continues_the_run(start, shape):
+    code, done = {}, []
+
+    async def flow(w):
+        async def work():
+            await w.run("pay", done.append, code["typo"])
+
+        await shape(w, work, done.append)
+
+    sim, run = start(flow)
+    assert "KeyError" in replayed(sim, run).error and not done
+    code["typo"] = "pay"
+    assert (replayed(sim, run).phase, sorted(done)) == ("completed", ["pay", "release"])
+
+
+def test_cleanup_steps_run_for_an_exception_that_is_caught(start):
+    done = []
+
+    @contextlib.contextmanager
+    def forgiving():
+        try:
+            yield
+        except KeyError:
+            pass
+
+    async def flow(w):
+        def fail():
+            return under_finally(w, lambda: throw(KeyError()), done.append)
+
+        async def stream():
+            try:
+                await asyncio.create_task(fail())
+            except KeyError:
+                yield
+
+        try:
+            await asyncio.gather(fail())
+        except (OSError, LookupError):
+            await under_with(w, lambda: w.run("fall back", int), done.append)
+        with contextlib.suppress(KeyError):
+            await fail()
+        with forgiving():
+            await fail()
+        async for _ in stream():
+            pass
+        await asyncio.gather(fail(), return_exceptions=True)
+        await asyncio.wait([task := asyncio.create_task(fail())])
+        return task.exception()
+
+    assert (start(flow)[1].result(), len(done)) == ("KeyError()", 7)
+
+
+def test_a_fix_that_omits_a_compensation_is_told_the_first_cause(start):
+    code = {}
+
+    async def flow(w):
+        try:
+            await w.run("ship", str, code["typo"])
+        except Exception:
+            await w.run("refund", int)
+            raise
+
+    sim, run = start(flow)
+    code["typo"] = ""
+    assert "was started to handle KeyError: 'typo'" in replayed(sim, run).error
+
+
+async def undoes_with_the_result(w):
+    room = None
+    room = await w.run("reserve", str).undo(lambda: room)
+
+
+async def branches_on_a_step(w):
+    if not w.run("check", bool):
+        return "declined"
+
+
+async def compares_a_winner(w):
+    return await w.race(w.run("ask", str), w.sleep(MINUTE)) == "yes"
+
+
+@pytest.mark.parametrize("flow, problem", [
+    (undoes_with_the_result, "before room is assigned"), (branches_on_a_step, "as a condition"),
+    (compares_a_winner, "never equals 'yes'")])
+def test_a_certain_mistake_makes_the_run_stuck(start, flow, problem):
+    error = start(flow, check_replays=False)[1].status().error
+    assert problem in error and f"in {flow.__name__})" in error
+
+
+async def changes_an_argument(w):
+    await w.run("pay", lambda order: setattr(order, "status", "paid"), Order("o"))
+
+
+async def assigns_a_variable(w):
+    total = 0
+
+    async def add():
+        nonlocal total
+        total += 1
+
+    await w.run("add", add)
+
+
+async def fills_a_list_after_undo(w):
+    done = []
+    await w.run("open", int).undo(lambda: done)
+    done.append(1)
+
+
+async def assigns_after_undo(w):
+    room = None
+    step = w.run("reserve", str).undo(lambda: room)
+    room = await step
+
+
+async def never_awaits(w):
+    is_ok = w.run("check", bool)
+    return "approved" if is_ok else "declined"
+
+
+@pytest.mark.parametrize("flow, problem", [
+    (changes_an_argument, "changes its argument 1"), (assigns_a_variable, "changes total"),
+    (fills_a_list_after_undo, "sees done as it was"), (assigns_after_undo, "sees room as it was"),
+    (never_awaits, "never awaited")])
+def test_a_likely_mistake_fails_only_the_checks(start, flow, problem):
+    sim, run = start(flow, check_replays=False)
+    run.result()
+    sim.close()
+    with pytest.raises(Failure, match=rf"{problem}.*\(test_workflow_habits.py:"):
+        start(flow)
+
+
+def test_correct_code_that_resembles_those_mistakes_passes(start):
+    def pay(order: Order) -> Order:
+        order.status = "paid"
+        return order
+
+    async def flow(w):
+        order, counts, cycle, step = Order("o"), collections.defaultdict(int), [], None
+        cycle += [cycle, cycle, object()]
+        await w.run("read", lambda: counts["a"] + len(cycle)).undo(lambda: order.id)
+        order.status = (await w.run("pay", pay, order)).status
+        for name in "abc":
+            if step:
+                await step
+            if name != "c":
+                step = w.run("hold", str, name).undo(lambda: name)
+        for name in "de":
+            await w.run("mail", lambda: name)
+        return await w.race(step) in [None, w.sleep(MINUTE), step]
+
+    assert start(flow)[1].result() == "True"
+
+
+class Declined(troupe.Reject, ConnectionError):
+    amount = decimal.Decimal(0)
+
+    def __init__(self, code, amount):
+        super().__init__()
+        self.code, self.amount = code, amount
+
+    def __str__(self):
+        return f"declined {self.amount}"
+
+
+def test_a_rejection_keeps_its_class_and_attributes_in_a_replay(start):
+    async def flow(w):
+        class Expired(Declined):
+            pass
+
+        step = w.run("pay", lambda: throw(Expired(54, decimal.Decimal(5))))
+        (error,) = await asyncio.gather(step, return_exceptions=True)
+        seen = [isinstance(error, Expired), isinstance(error, troupe.StepFailed), str(error),
+                error.code, hasattr(error, "amount")]
+        with contextlib.suppress(troupe.Reject):
+            await w.run("plain", lambda _: throw(troupe.Reject()), seen)
+        await w.signal(Go)
+        return seen
+
+    assert replayed(*start(flow)).result == "[True, True, 'declined 5', 54, False]"
+
+
+def test_a_recorded_name_selects_only_a_loaded_subclass_of_reject():
+    classes = [["this", "Gone"], ["builtins", "KeyError"], ["moved", "Declined"]]
+    error = rejections.rebuild("no", {"classes": classes, "attributes": {}}, list)
+    assert isinstance(error, Declined) and "this" not in sys.modules
+
+
+def test_a_task_that_is_created_just_before_the_end_starts_its_step(start):
+    sent = []
+
+    async def flow(w):
+        async def mail():
+            await w.run("mail", sent.append, 1)
+
+        asyncio.create_task(mail())
+
+    assert (start(flow)[1].result(), sent) == ("None", [1])
+
+
+class Color(str, enum.Enum):
+    RED = "red"
+
+
+Level = enum.IntEnum("Level", "LOW")
+Point = collections.namedtuple("Point", "x y")
+
+
+def test_a_result_without_a_hint_keeps_tuples_and_enums(start):
+    value = (Color.RED, [Level.LOW, Point(decimal.Decimal(1), ())], {"$tuple": [(1,)]})
+    assert start(lambda w: w.run("get", lambda: value))[1].result() == repr(value)
+
+
+def test_a_workflow_and_its_steps_round_as_the_program_does(start, monkeypatch):
+    def rounded() -> int:
+        return int(decimal.Decimal("2.5").quantize(1))
+
+    async def flow(w):
+        return rounded(), await w.run("round", rounded)
+
+    monkeypatch.setattr(_variables, "_decimal", None)
+    with decimal.localcontext(decimal.Context(rounding=decimal.ROUND_HALF_UP)):
+        assert start(flow)[1].result() == "(3, 3)"
+
+
+def third_attempt() -> int:
+    if troupe.attempt().number < 3:
+        raise troupe.Retry(2 * MINUTE)
+    return troupe.attempt().number
+
+
+def test_the_timeline_shows_one_end_although_a_step_outlasts_it(start):
+    async def flow(w):
+        w.run("late", third_attempt)
+
+    sim, _ = start(flow)
+    sim.advance(10 * MINUTE)
+    text = "\n".join(sim.timeline)
+    assert "attempt 3" in text and text.count("completes") == 1
+
+
+@pytest.mark.parametrize("minutes_stuck", [0, 10])
+def test_a_parallel_step_between_retries_continues_after_resume(start, minutes_stuck):
+    code = {}
+
+    async def flow(w):
+        step = w.run("flaky", third_attempt)
+        await asyncio.sleep(10)
+        return code["typo"] + await step
+
+    sim, run = start(flow)
+    sim.advance(minutes_stuck * MINUTE)
+    assert run.status().phase == "stuck" and "attempt 2" not in "".join(sim.timeline)
+    code["typo"] = 0
+    run.resume()
+    assert run.result() == "3"
