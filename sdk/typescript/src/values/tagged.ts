@@ -3,10 +3,27 @@
 // Only what is inside {"$tagged":…} is read that way, because the schema may once have been plain.
 
 import { InvalidValue } from "../errors.js";
-import { deeper, inside, isPlainObject, writeArray, writeJson, writeMembers } from "./json.js";
+import {
+  deeper, inside, isPlainObject, writeArray, writeJson, writeMembers, writeString,
+} from "./json.js";
 import { BYTES, DOUBLE, type Format } from "./scalars.js";
 
-function write(value: unknown, depth: number): string {
+/** Like `writeMembers`, but in the object's own order. */
+const writeInOrder: typeof writeMembers = (value, depth, write) => {
+  const below = deeper(depth);
+  let text = "";
+  for (const [key, member] of Object.entries(value)) {
+    try {
+      if (member !== undefined) text += `${text && ","}${writeString(key)}:${write(member, below)}`;
+    } catch (error) {
+      throw inside(key, error);
+    }
+  }
+  return `{${text}}`;
+};
+
+function writeTagged(value: unknown, depth: number, writeObject: typeof writeMembers): string {
+  const write = (one: unknown, below: number): string => writeTagged(one, below, writeObject);
   if (value === undefined) return '{"$undefined":null}';
   if (typeof value === "bigint") return `{"$bigint":"${value}"}`;
   if (typeof value === "number" && !Number.isFinite(value)) return `{"$number":"${value}"}`;
@@ -20,7 +37,7 @@ function write(value: unknown, depth: number): string {
   if (Array.isArray(value)) return writeArray(value, depth, write);
   if (!isPlainObject(value)) return writeJson(value, depth);
   const members = Object.entries(value).map(([key, one]) => [key.replace(/^\$/, "$$$$"), one]);
-  return writeMembers(Object.fromEntries(members) as object, depth, write);
+  return writeObject(Object.fromEntries(members) as object, depth, write);
 }
 
 const READERS: Record<string, (json: never) => unknown> = {
@@ -48,8 +65,8 @@ function read(json: unknown): unknown {
   }
 }
 
-function wrap(value: unknown, depth: number): string {
-  const text = write(value, deeper(depth));
+function wrap(value: unknown, depth: number, writeObject = writeMembers): string {
+  const text = writeTagged(value, deeper(depth), writeObject);
   return text.includes('"$') ? `{"$tagged":${text}}` : text;
 }
 
@@ -67,6 +84,25 @@ export function writeUntyped(value: unknown): string {
   return wrap(value, 0);
 }
 
+function writePlain(value: unknown, depth: number): string {
+  if (value === undefined) throw new InvalidValue("needs a tag");
+  if (Array.isArray(value)) return writeArray(value, depth, writePlain);
+  return isPlainObject(value) ? writeInOrder(value, depth, writePlain) : writeJson(value, depth);
+}
+
+/**
+ * Like `writeUntyped`, but keeps the order of keys, and `undefined` in arrays. By itself that
+ * becomes null, because `within` gives `undefined` for a timeout.
+ */
+export function writeResult(value: unknown): string {
+  try {
+    if (!isWrapped(value)) return writePlain(value ?? null, 0);
+  } catch (error) {
+    if (!(error instanceof InvalidValue)) throw error;
+  }
+  return wrap(value, 0, writeInOrder);
+}
+
 export function readUntyped(json: unknown): unknown {
   return isWrapped(json) ? read(json.$tagged) : json;
 }
@@ -77,6 +113,6 @@ export function tagged(empty: () => unknown = () => null): Format {
     type: "json",
     zero: () => wrap(empty(), 0),
     read: (json) => (json === null ? empty() : readUntyped(json)),
-    write: wrap,
+    write: (value, depth) => wrap(value, depth),
   };
 }

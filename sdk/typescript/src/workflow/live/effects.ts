@@ -27,6 +27,7 @@ import { watchIfEqual } from "./closures.js";
 import { Execution, type RunView } from "./execution.js";
 import type { Entry } from "./journal.js";
 import { watchChanges } from "./lost-changes.js";
+import { rejectionOf } from "./rejection.js";
 import type { Action, Effect, LiveStep } from "./step.js";
 
 /** A step that has an effect and a record. */
@@ -367,6 +368,9 @@ export class Effects {
 
   #afterException(step: EffectStep, error: unknown): void {
     if (error instanceof Reject) {
+      const { number, outcome, rejection: earlier } = step.entry;
+      const rejection = rejectionOf(error);
+      if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
       return this.#end(step, { state: "failed", text: shorten(error.message) });
     }
     if (step.undone && error instanceof ReferenceError && /before init/.test(error.message)) {

@@ -23,6 +23,7 @@ import { driver } from "./driver.js";
 import { describeRequest, type Delivery, type Journal, type Notice } from "./journal.js";
 import { LateVariables } from "./late-variables.js";
 import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
+import { restoreRejection } from "./rejection.js";
 import { LiveStep, type Action, type Effect, type Plan } from "./step.js";
 import { Undoing } from "./undoing.js";
 import { Waits, type Candidate } from "./waits.js";
@@ -495,6 +496,7 @@ export class Execution {
       throw new StepUncertain(`${step.label} has an unknown outcome: ${text}`);
     }
     const error = new StepFailed(text);
+    if (step.entry?.rejection) restoreRejection(error, step.entry.rejection);
     if (threw) bugs.add(error);
     throw error;
   }

@@ -7,6 +7,7 @@ import { shorten, writeJson } from "../../values/json.js";
 import type { RunRecord } from "../../worker/protocol.js";
 import type { StepEnd } from "../code.js";
 import type { Cancellation } from "../context.js";
+import type { Rejection } from "./rejection.js";
 
 /** `order` counts up as this owner learns of arrivals. */
 export interface Arrival {
@@ -63,6 +64,8 @@ export class Entry {
   lastError = "";
   /** How often a `repeat` has asked for a new key. */
   keyChanges = 0;
+  /** Of the attempt that has failed it. */
+  rejection: Rejection | undefined;
 
   constructor(
     readonly number: number,
@@ -72,6 +75,17 @@ export class Entry {
   ) {
     this.isReady = !isLimited;
   }
+}
+
+/** The text of an `options` record. */
+interface Options {
+  cancellation?: Cancellation;
+  /** A value with defaults that are not constant: the input, or the signal in `record`. */
+  text?: string;
+  record?: number;
+  /** Precedes the result of `step`. */
+  rejection?: Rejection;
+  step?: number;
 }
 
 /** A later owner recognizes timeouts by their error. */
@@ -198,11 +212,8 @@ export class Journal {
     this.#write(JSON.stringify({ kind: "event", step, attempt, text }));
   }
 
-  /**
-   * Fixes the rule for cancellation, or a value with defaults that are not constant: the `text` of
-   * the input, or of the signal in `record`.
-   */
-  fix(options: { cancellation?: Cancellation; record?: number; text?: string }): void {
+  /** Fixes these for all replays. */
+  fix(options: Options): void {
     const text = JSON.stringify(options);
     this.#readOptions(text);
     this.#write(JSON.stringify({ kind: "options", text }));
@@ -254,7 +265,10 @@ export class Journal {
   }
 
   #readOptions(json: string): void {
-    const { cancellation, record, text } = JSON.parse(json) as Parameters<Journal["fix"]>[0];
+    const { cancellation, record, text, rejection, step = 0 } = JSON.parse(json) as Options;
+    const entry = this.steps[step - 1];
+    if (entry) entry.rejection = rejection;
+    this.bytes += json.length;
     this.cancellation = cancellation ?? this.cancellation;
     const value = record === undefined ? this.input : this.#notices.get(record);
     if (value && text !== undefined) value.text = text;
@@ -297,7 +311,7 @@ export class Journal {
       if (entry.delivery) entry.delivery.isVoid = true;
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
-      entry.outcome = entry.delivery = undefined;
+      entry.outcome = entry.delivery = entry.rejection = undefined;
       entry.attempts = entry.timeouts = 0;
       entry.hasLostAttempt = false;
       entry.isReady = !entry.isLimited;

@@ -3,7 +3,7 @@
 import type * as z from "zod";
 import { checkOptions, type Actor } from "../../actor.js";
 import { parseJson, writeString } from "../../values/json.js";
-import { readUntyped, writeUntyped } from "../../values/tagged.js";
+import { readUntyped, writeResult } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import type { Workflow } from "../../workflow.js";
 import {
@@ -50,7 +50,7 @@ export function planEffect(
     throw new RangeError(`retries must be a number from 0, not ${retries}`);
   }
   const codec = result && resultCodec(result);
-  const encode = codec ? (value: unknown) => codec.encode(value) : writeUntyped;
+  const encode = codec ? (value: unknown) => codec.encode(value) : writeResult;
   return {
     request: { do: "effect", name },
     members: limit === undefined ? "" : limitMember(limit),
