@@ -402,8 +402,11 @@ export class Effects {
     const text = `attempt ${attempts} timed out after ${this.#timeoutOf(step)} ms`;
     running.span?.end("timeout");
     if (!this.#close(step, running, text)) return;
-    this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
-    const isFinal = step.plan.effect.options.atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
+    const { atMostOnce, retries } = step.plan.effect.options;
+    const advice = retries === 0 && atMostOnce === undefined
+      ? "; retries counts only exceptions, so set atMostOnce if it must not be repeated" : "";
+    this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}${advice}`);
+    const isFinal = atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
     this.#retry(step, text, isFinal, 0);
   }
 

@@ -121,6 +121,7 @@ export class Execution {
   #hasReturned = false;
   #isLogging = false;
   #isStopping = false;
+  #hasSkipped = false;
   #cancellations = 0;
   #stepsBeforeSlice = 0;
   #lastOrder = 0;
@@ -241,6 +242,7 @@ export class Execution {
     }
     const step = new LiveStep(this, plan, isShielded);
     step.isCancelled = mayAct;
+    if (mayAct && this.#cancellations > 0) this.#reportSkipped(step);
     return step;
   }
 
@@ -259,7 +261,8 @@ export class Execution {
     if (!entry || !isSame || (known.check ?? "") !== (request.check ?? "")) {
       const change = isSame ? "now has other arguments" : `is now ${describeRequest(request)}`;
       const label = `step ${this.steps.length + 1}${known ? ` (${describeRequest(known)})` : ""}`;
-      this.stick(describe(new Error(divergence(`${label} ${change}`)), this.run.code.location));
+      const error = new Error(this.#divergence(`${label} ${change}`));
+      this.stick(describe(error, this.run.code.location));
       return new LiveStep(this, plan, isShielded);
     }
     const step = new LiveStep(this, plan, isShielded, entry);
@@ -378,8 +381,38 @@ export class Execution {
       if (!this.#mayAct()) return;
       const error = causeOf(thrown);
       if (failsRun(error)) this.#finish({ kind: "failed", text: error.message });
-      else this.stick(isFromStep(error) ? error.message : describe(error, location));
+      else if (isFromStep(error)) this.stick(error.message);
+      else this.#stickAtBug(describe(error, location));
     }
+  }
+
+  #stickAtBug(text: string): void {
+    const { journal } = this.run;
+    const steps = this.steps.length;
+    const isNew = !this.#finder && steps === journal.steps.length;
+    if (isNew && steps > (journal.bug?.steps ?? 0)) {
+      journal.fix({ bug: { text: shorten(text), steps } });
+    }
+    this.stick(text);
+  }
+
+  /** The language does not show that a step starts while an exception is on its way out. */
+  #divergence(difference: string): string {
+    const { bug, steps } = this.run.journal;
+    if (bug?.steps !== steps.length) return divergence(difference);
+    return `${divergence(difference)}. The run was first stuck on ${bug.text}. If a finally or ` +
+      "catch block took that step after this error, the cleanup has run: terminate the run and " +
+      "start another, and prefer step.undo, which a bug does not trigger";
+  }
+
+  /** For a step that starts after a RunCancelled, and so is probably a cleanup. */
+  #reportSkipped({ kind, plan }: LiveStep): void {
+    if (this.#hasSkipped || !this.#isLogging || kind === "sleep" || kind === "signal") return;
+    this.#hasSkipped = true;
+    const { log, label, code } = this.run;
+    log.warn(`troupe: ${label} was cancelled, so it skips ${describeRequest(plan.request)}; to ` +
+      "clean up, put the step in w.shielded(() => …), or use step.undo " +
+      `(${locationIn(new Error().stack) ?? code.location})`);
   }
 
   #finish(ending: Ending): void {
@@ -450,7 +483,7 @@ export class Execution {
   #stickBehindJournal(): void {
     const missing = this.run.journal.steps[this.steps.length];
     const step = missing && `step ${missing.number} (${describeRequest(missing.request)})`;
-    this.stick(divergence(`it did not reach ${step}`));
+    this.stick(this.#divergence(`it did not reach ${step}`));
   }
 
   #wait<T>(

@@ -86,6 +86,13 @@ interface Options {
   /** Precedes the result of `step`. */
   rejection?: Rejection;
   step?: number;
+  bug?: Bug;
+}
+
+/** An exception that has left the function, and the number of steps by then. */
+interface Bug {
+  text: string;
+  steps: number;
 }
 
 /** A later owner recognizes timeouts by their error. */
@@ -117,6 +124,7 @@ export class Journal {
   /** No worker has written to it. */
   isFresh = true;
   isCancelRequested = false;
+  bug: Bug | undefined;
   readonly steps: Entry[] = [];
   readonly deliveries: Delivery[] = [];
   /** About the memory that it takes. */
@@ -265,7 +273,8 @@ export class Journal {
   }
 
   #readOptions(json: string): void {
-    const { cancellation, record, text, rejection, step = 0 } = JSON.parse(json) as Options;
+    const { cancellation, record, text, rejection, step = 0, bug } = JSON.parse(json) as Options;
+    this.bug = bug ?? this.bug;
     const entry = this.steps[step - 1];
     if (entry) entry.rejection = rejection;
     this.bytes += json.length;

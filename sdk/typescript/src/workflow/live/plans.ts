@@ -49,6 +49,10 @@ export function planEffect(
   if (!(typeof retries === "number" && retries >= 0)) {
     throw new RangeError(`retries must be a number from 0, not ${retries}`);
   }
+  if (options.retries === 0 && options.timeoutMs && options.atMostOnce === undefined) {
+    throw new TypeError("retries: 0 does not keep a timeout or crash from repeating the step; " +
+      "add atMostOnce: true, or atMostOnce: false to allow that");
+  }
   const codec = result && resultCodec(result);
   const encode = codec ? (value: unknown) => codec.encode(value) : writeResult;
   return {
