@@ -9,6 +9,7 @@ import { describe } from "../worker/location.js";
 import type { Handler, Implementation } from "../worker/turn.js";
 import type { Workflow } from "../workflow.js";
 import type { Attempt, Cancellation, WorkflowFunction } from "./context.js";
+import type { Frame } from "./live/awaiters.js";
 import type { Execution } from "./live/execution.js";
 import type { Action, LiveStep } from "./live/step.js";
 
@@ -18,6 +19,13 @@ export interface Probe {
   attempt(step: LiveStep, attempt: Attempt, action: Action): unknown;
   /** The function must wait, or has ended. Returns true if this has begun a slice. */
   review(execution: Execution): boolean;
+  /** Fails the test, for a mistake that a real worker only logs. */
+  fail(text: string): void;
+  readonly branches: {
+    /** Called while the code that starts the step is on the stack. */
+    noteStart(step: LiveStep): void;
+    isForgotten(step: LiveStep, awaiters: Frame[]): boolean;
+  };
 }
 
 export interface WorkflowCode {

@@ -4,7 +4,7 @@ import { checkOptions } from "../../actor.js";
 import { messageOf } from "../../errors.js";
 import type { App } from "../../worker/app.js";
 import { locationIn } from "../../worker/location.js";
-import { isAssertion, Nondeterminism } from "../simulation/probe.js";
+import { isAssertion, Nondeterminism, WorkflowMistake } from "../simulation/probe.js";
 import type { SimulationOptions } from "../simulation/simulation.js";
 import { Simulator, SimulatorError } from "../simulation/simulator.js";
 import { Broken, FoundBySimulator, Misuse, Trial } from "./trial.js";
@@ -44,6 +44,7 @@ function verdictOf(error: unknown): object {
   if (error instanceof Misuse || error instanceof SimulatorError) return { misuse: detail };
   if (error instanceof Broken) return { what: `breaks ${JSON.stringify(error.check)}`, detail };
   if (error instanceof Nondeterminism) return { what: "has a workflow that cannot replay", detail };
+  if (error instanceof WorkflowMistake) return { what: "has a mistake in a workflow", detail };
   const location = error instanceof Error && locationIn(error.stack);
   const name = error instanceof Error ? error.name : "a value";
   const what = isAssertion(error) ? "fails an assertion" : `throws ${name}`;

@@ -14,6 +14,7 @@ import { copyAction } from "../../workflow/live/lost-changes.js";
 import type { Action, LiveStep } from "../../workflow/live/step.js";
 import { currentActivity, observing, type Activities } from "./activities.js";
 import type { Fault, Faults, StubAttempt } from "./faults.js";
+import { ForgottenBranches } from "./forgotten-branches.js";
 import { Reader, type Read } from "./reads.js";
 import { ReplayCheck } from "./replay-check.js";
 import type { Process } from "./world.js";
@@ -32,6 +33,11 @@ export interface Observer {
 /** A workflow's function would not take the same steps again. */
 export class Nondeterminism extends Error {
   override name = "Nondeterminism";
+}
+
+/** A workflow loses a signal, a step or a change. */
+export class WorkflowMistake extends Error {
+  override name = "WorkflowMistake";
 }
 
 /** A library's clock shows another day, hour and second in a replay. */
@@ -54,6 +60,7 @@ export function sleepIn(process: Process, ms: number): Promise<void> {
 }
 
 export class WorkerProbe extends Reader implements Probe {
+  readonly branches = new ForgottenBranches();
   readonly #process: Process;
   readonly #activities: Activities;
   readonly #faults: Faults;
@@ -84,6 +91,10 @@ export class WorkerProbe extends Reader implements Probe {
       this.#libraryReads.set(run, read);
     }
     return world.timeMs + (read && isReplica ? REPLAY_SHIFT_MS : 0);
+  }
+
+  fail(text: string): void {
+    this.#process.world.fail(new WorkflowMistake(text));
   }
 
   review(execution: Execution): boolean {

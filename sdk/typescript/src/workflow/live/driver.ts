@@ -4,6 +4,7 @@
 
 import { AsyncResource, createHook } from "node:async_hooks";
 import { origin } from "../../worker/rejections.js";
+import type { Races } from "./races.js";
 
 export interface Job {
   /** The turn to blame if a slice blocks the event loop. */
@@ -42,7 +43,13 @@ function stoppingLosers(name: "race" | "any"): Combinator {
   return function (values) {
     const stops: (() => void)[] = [];
     function* contenders(): Iterable<unknown> {
-      for (const value of values) yield value instanceof Contender ? value.contend(stops) : value;
+      const all = [...values];
+      const races = all.some((value) => value instanceof Promise) && driver.current?.races;
+      for (const value of all) {
+        if (!(value instanceof Contender)) yield races ? races.enter(value, stops) : value;
+        // As late as the others.
+        else yield races ? value.contend(stops).then() : value.contend(stops);
+      }
     }
     const winner = native[name].call(this, contenders());
     return stops.length > 0 ? winner.finally(() => stops.forEach((stop) => stop())) : winner;
@@ -62,7 +69,7 @@ function observe(isOn: boolean): void {
 /** There is one, because all workers of a process share its queue of promise callbacks. */
 class Driver {
   /** What may run in this slice. */
-  current: object | undefined;
+  current: { readonly races: Races } | undefined;
   /** With the function that learns which turn is running. */
   readonly #jobs = new Map<Job, (turnId: string) => void>();
   /** No job sees what another has put into an AsyncLocalStorage. */

@@ -18,12 +18,16 @@ import type { Logger } from "../../worker/context.js";
 import { describe, locationIn } from "../../worker/location.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
 import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode } from "../code.js";
+import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
 import { describeRequest, type Delivery, type Journal, type Notice } from "./journal.js";
 import { LateVariables } from "./late-variables.js";
+import { reportLeftovers, suspect } from "./leftovers.js";
 import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
+import { Races } from "./races.js";
 import { restoreRejection } from "./rejection.js";
+import { SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Action, type Effect, type Plan } from "./step.js";
 import { Undoing } from "./undoing.js";
 import { Waits, type Candidate } from "./waits.js";
@@ -59,7 +63,6 @@ export type Finder = (index: number, name: string, action: Action) => void;
 
 /** A function that ignores this many RunCancelled is not woken again. */
 const CANCELLATIONS_MAX = 100;
-const NAMED_STEPS_MAX = 5;
 
 /** The failures of calls whose handler had a bug. */
 const bugs = new WeakSet<object>();
@@ -89,6 +92,12 @@ function isFromStep(error: unknown): error is Error {
   return error instanceof Reject || error instanceof RunCancelled || error instanceof StepUncertain;
 }
 
+/** Of a class that the app or a library has declared, and so probably meant to be caught. */
+function isDeclared(error: unknown): boolean {
+  return error instanceof Error && !(error instanceof TypeError) &&
+    !(error.constructor.name in globalThis) && error.name !== "AssertionError";
+}
+
 export class Execution {
   readonly steps: LiveStep[] = [];
   /** Of the run, after any undo steps. */
@@ -101,8 +110,10 @@ export class Execution {
   actions = 0;
   /** The actions that may still need an attempt, by their index. */
   readonly openEffects = new Map<number, Effect>();
+  readonly races = new Races();
   readonly #finder: Finder | undefined;
   readonly #waits = new Waits();
+  readonly #takers = new SignalTakers(this.races, this.#waits);
   readonly #undoing = new Undoing(this);
   /** Only without a `finder`. */
   readonly #lateVariables: LateVariables | undefined;
@@ -110,6 +121,8 @@ export class Execution {
   readonly #recordedSteps: number;
   /** Failures of steps in branches that nothing has awaited yet. */
   readonly #unread = new Map<Promise<unknown>, Error>();
+  /** The same for errors of declared classes. They are bugs if the function ends without them. */
+  readonly #uncaught = new Map<Promise<unknown>, string>();
   /** The steps whose outcomes are delivered before any RunCancelled. */
   readonly #inFlight = new Set<LiveStep>();
   /** The index of the next delivery in the journal. */
@@ -168,6 +181,7 @@ export class Execution {
       this.ending ??= ending || undefined;
       if (this.ending) break;
       const isRecorded = this.#position < this.run.journal.deliveries.length;
+      if (this.#examineLosers()) return true;
       if (!isRecorded && !this.#recordDelivery()) break;
       if (this.#deliver(this.run.journal.deliveries[this.#position++] as Delivery, isRecorded)) {
         return true;
@@ -237,6 +251,7 @@ export class Execution {
     if (mayAct && !isDeadline) this.moves++;
     if (mayAct && (isShielded || !this.#isStopping)) {
       const step = this.record(plan, isShielded);
+      if (!this.#finder && !isDeadline) this.run.code.probe?.branches.noteStart(step);
       if (plan.effect && this.mayAttempt(step)) this.#lateVariables?.addEffect(plan.effect);
       return step;
     }
@@ -416,6 +431,8 @@ export class Execution {
   }
 
   #finish(ending: Ending): void {
+    const [uncaught] = this.#uncaught.values();
+    if (uncaught) return this.stick(uncaught);
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
     const mustUndo = ending.kind === "failed" ||
@@ -425,15 +442,11 @@ export class Execution {
 
   #reportBranches(): void {
     if (!this.#isLogging) return;
-    const { log, label } = this.run;
     const { all } = this.#waits;
     this.#hasReturned = true;
     // Node.js reports only after the slice that a rejection has got a handler.
     if (this.#unread.size > 0) setImmediate(() => this.#reportUnread());
-    if (all.size === 0) return;
-    const steps = [...all].slice(0, NAMED_STEPS_MAX).map((wait) => wait.steps[0]?.label).join(", ");
-    log.warn(`troupe: ${label} has returned, so ${all.size} of its branches will never continue ` +
-      `after ${steps}; await them (${this.run.code.location})`);
+    if (all.size > 0) void reportLeftovers(this, [...all]);
   }
 
   #reportUnread(): void {
@@ -451,8 +464,16 @@ export class Execution {
       // The function may await that branch only days later.
       this.#unread.set(promise, error);
       if (this.#hasReturned) this.#reportUnread();
+    } else if (isDeclared(error) && !this.#isOver) {
+      const { log, label, code } = this.run;
+      const text = describe(error, code.location);
+      watchHandlers(promise, () => this.#uncaught.delete(promise));
+      this.#uncaught.set(promise, text);
+      log.warn(`troupe: ${label} has yet to await a branch that threw ${text}`);
     } else {
-      this.stick(describe(error, this.run.code.location));
+      const advice = this.#isOver ? "" : "a branch threw before it was awaited (if that is " +
+        "expected, throw a Reject or your own class of Error): ";
+      this.stick(advice + describe(error, this.run.code.location));
       this.run.wake();
     }
   }
@@ -474,6 +495,8 @@ export class Execution {
   }
 
   #stickAtForeignAwait(): void {
+    const [uncaught] = this.#uncaught.values();
+    if (uncaught) return this.stick(uncaught);
     const { location = this.run.code.type.name } = this.run.code;
     const line = locationIn(this.#resource?.stack) ?? locationIn(new Error().stack) ?? location;
     this.stick("the workflow awaits something that is not a step; do I/O in w.run, and wait " +
@@ -506,11 +529,12 @@ export class Execution {
       };
       let first: LiveStep | undefined;
       for (const step of steps) {
+        if (step.kind === "signal") this.#takers.noteWait(step);
         const hasEnded = (isRace ? step.endedAs : step.deliveredAs) > 0 && !step.isCancelled;
         if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
       }
       if (first) return end(steps.indexOf(first));
-      const wait = { steps, isRace, resolve: end, reject };
+      const wait = { steps, isRace, settle: resolve, resolve: end, reject };
       this.#waits.add(wait);
       stops?.push(() => this.#waits.remove(wait));
     });
@@ -583,6 +607,25 @@ export class Execution {
     return this.#position === journal.deliveries.length && journal.first("resume") !== undefined;
   }
 
+  /** Begins a slice that runs none of the function's code, or returns false if none is needed. */
+  #examineLosers(): boolean {
+    if (this.#finder) return false;
+    if (this.#takers.mayHaveSwallowed) {
+      void this.#takers.findSwallowed(({ label }) => this.#isLogging && suspect(this.run,
+        `waits for a signal that ${label} has already taken, in a branch that had lost its race; ` +
+        "start that branch once and pass the same promise to each race, or race w.signal itself"));
+      return true;
+    }
+    if (this.races.pending === 0) return false;
+    const recorded = this.run.journal.deliveries[this.#position];
+    const { notice, step } = recorded
+      ? { notice: recorded.notice, step: this.steps[(recorded.step ?? 0) - 1] }
+      : this.#waits.earliest(this.run.journal) ?? {};
+    if (!notice || !step || this.#takers.takerOf(notice)) return false;
+    void this.#takers.choose(notice, step, recorded !== undefined);
+    return true;
+  }
+
   /** Returns false if there is nothing to deliver. */
   #recordDelivery(): boolean {
     const { journal } = this.run;
@@ -606,6 +649,7 @@ export class Execution {
     const notice = journal.first("resume") ?? journal.first("near_limit");
     if (notice) return { order: 0, timeMs: notice.timeMs, notice };
     const first = this.#waits.earliest(journal);
+    if (first?.notice) first.step = this.#takers.takerOf(first.notice) ?? first.step;
     const cancel = journal.first("cancel");
     const isDue = cancel && !this.#isOver &&
       (journal.cancellation === "stop" || this.#waits.isInterruptible) &&
@@ -633,6 +677,7 @@ export class Execution {
   /** Returns true if it has begun a slice. */
   #deliver(delivery: Delivery, isRecorded: boolean): boolean {
     const { timeMs, step: number, notice, isPeek = false, isVoid } = delivery;
+    this.#takers.noteDelivery(notice);
     if (isVoid) return false;
     this.nowMs = timeMs;
     const isNew = !isRecorded || this.#isLastAfterResume();

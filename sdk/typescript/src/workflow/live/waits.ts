@@ -9,6 +9,8 @@ export interface Wait {
   readonly steps: readonly LiveStep[];
   /** It needs only the index of that step, and no result. */
   readonly isRace: boolean;
+  /** The function that resolves its promise. */
+  readonly settle: (value: never) => void;
   resolve(index: number): void;
   reject(error: unknown): void;
 }
@@ -20,6 +22,12 @@ export interface Candidate {
   notice?: Notice;
   /** Why a signal is dropped. */
   error?: string;
+}
+
+/** The steps that wait for signals of one name. Those in `last` were found in a race's loser. */
+interface Takers {
+  readonly first: Set<LiveStep>;
+  readonly last: Set<LiveStep>;
 }
 
 function isInterruptible({ steps }: Wait): boolean {
@@ -68,7 +76,7 @@ export class Waits {
   readonly losers = new Set<LiveStep>();
   readonly #arrivals = new Arrivals();
   /** The signal steps that are awaited, by name. */
-  readonly #signals = new Map<string, Set<LiveStep>>();
+  readonly #signals = new Map<string, Takers>();
   #uninterruptible = 0;
 
   /** The function waits only for sleeps, signals and children that are not shielded. */
@@ -82,7 +90,7 @@ export class Waits {
     for (const step of wait.steps) {
       step.waits.add(wait);
       if (step.isCancelled) this.cancelled.add(wait);
-      else if (step.kind === "signal") this.#awaiting(step).add(step);
+      else if (step.kind === "signal") this.takers(step.plan.request.name).first.add(step);
       else if (step.waits.size === 1) this.offer(step);
     }
   }
@@ -94,7 +102,7 @@ export class Waits {
     for (const step of wait.steps) {
       step.waits.delete(wait);
       if (step.kind !== "signal" || step.waits.size > 0) continue;
-      this.#awaiting(step).delete(step);
+      this.#removeTaker(step);
       if (step.deliveredAs === 0 && !wait.isRace) this.losers.add(step);
     }
   }
@@ -110,7 +118,7 @@ export class Waits {
 
   cancel(step: LiveStep): void {
     step.isCancelled = true;
-    if (step.kind === "signal") this.#awaiting(step).delete(step);
+    if (step.kind === "signal") this.#removeTaker(step);
     for (const wait of step.waits) this.cancelled.add(wait);
   }
 
@@ -135,7 +143,8 @@ export class Waits {
     const arrivals = this.#arrivals;
     while (arrivals.first?.step && !this.#isWanted(arrivals.first.step)) arrivals.pop();
     let { first } = arrivals;
-    for (const [name, [step]] of this.#signals) {
+    for (const [name, takers] of this.#signals) {
+      const [step] = takers.first.size > 0 ? takers.first : takers.last;
       const notice = step && journal.first("signal", name);
       if (notice && notice.order < (first?.order ?? Infinity)) {
         first = { order: notice.order, timeMs: notice.timeMs, step, notice };
@@ -144,13 +153,19 @@ export class Waits {
     return first;
   }
 
+  takers(name: string): Takers {
+    let takers = this.#signals.get(name);
+    if (!takers) this.#signals.set(name, (takers = { first: new Set(), last: new Set() }));
+    return takers;
+  }
+
   #isWanted(step: LiveStep): boolean {
     return step.deliveredAs === 0 && !step.isCancelled && (step.isWatched || step.waits.size > 0);
   }
 
-  #awaiting({ plan: { request: { name } } }: LiveStep): Set<LiveStep> {
-    let steps = this.#signals.get(name);
-    if (!steps) this.#signals.set(name, (steps = new Set()));
-    return steps;
+  #removeTaker(step: LiveStep): void {
+    const { first, last } = this.takers(step.plan.request.name);
+    first.delete(step);
+    last.delete(step);
   }
 }
