@@ -21,6 +21,8 @@ export interface Probe {
   review(execution: Execution): boolean;
   /** Fails the test, for a mistake that a real worker only logs. */
   fail(text: string): void;
+  /** The `this` of an arrow function. */
+  receiverOf(target: object): unknown;
   readonly branches: {
     /** Called while the code that starts the step is on the stack. */
     noteStart(step: LiveStep): void;

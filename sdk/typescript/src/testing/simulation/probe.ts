@@ -16,6 +16,7 @@ import { currentActivity, observing, type Activities } from "./activities.js";
 import type { Fault, Faults, StubAttempt } from "./faults.js";
 import { ForgottenBranches } from "./forgotten-branches.js";
 import { Reader, type Read } from "./reads.js";
+import { receiverOf } from "./receivers.js";
 import { ReplayCheck } from "./replay-check.js";
 import type { Process } from "./world.js";
 
@@ -61,6 +62,7 @@ export function sleepIn(process: Process, ms: number): Promise<void> {
 
 export class WorkerProbe extends Reader implements Probe {
   readonly branches = new ForgottenBranches();
+  readonly receiverOf = receiverOf;
   readonly #process: Process;
   readonly #activities: Activities;
   readonly #faults: Faults;

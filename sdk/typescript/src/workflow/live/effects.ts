@@ -26,7 +26,7 @@ import type { UndoAttempt } from "../context.js";
 import { watchIfEqual } from "./closures.js";
 import { Execution, type RunView } from "./execution.js";
 import type { Entry } from "./journal.js";
-import { watchChanges } from "./lost-changes.js";
+import { lostChange, watchChanges } from "./lost-changes.js";
 import { rejectionOf } from "./rejection.js";
 import type { Action, Effect, LiveStep } from "./step.js";
 
@@ -49,11 +49,6 @@ const UNSENT_CHARACTERS_MAX = 16 * 1024 * 1024;
 
 function abort(running: Running, reason: string): void {
   (running.controller ??= new AbortController()).abort(new Error(reason));
-}
-
-function lostChange(label: string, path: string, location = "unknown"): string {
-  return `${label} has changed ${path}, which a replay would lose; return the value from the ` +
-    `action, and change ${path} outside it (${location})`;
 }
 
 export class Effects {
@@ -288,12 +283,13 @@ export class Effects {
       rejected: (reason) => this.#run.log.error(`troupe: ${this.#labelOf(step)} did not await a ` +
         `promise that was rejected: ${inspect(reason)}`),
     };
-    const findChange = watchChanges(this.#run, effect, action);
+    const findChange = watchChanges(this.#run, effect, action, () => step.label);
     const conclude = (record: () => void): void => {
       const close = (lost?: string): void => {
         if (!this.#close(step, running)) return;
         record();
-        if (lost) step.execution.stick(lostChange(step.label, lost, this.#run.code.location));
+        const { location = "unknown" } = this.#run.code;
+        if (lost) step.execution.stick(`${step.label} ${lostChange(lost)} (${location})`);
         this.#run.wake();
       };
       if (findChange && this.#attempts.get(step) === running) findChange(close);

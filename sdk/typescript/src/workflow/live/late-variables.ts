@@ -50,6 +50,11 @@ export class LateVariables {
   addEffect(effect: Effect): void {
     const { action } = effect;
     const uses = Uses.of(this.#execution.run.code.run, action);
+    const { probe } = this.#execution.run.code;
+    // Its `this` can only be found now.
+    if (probe && uses.checksLeft.indirect > 0) {
+      uses.lookIndirectly(action, (target) => probe.receiverOf(target));
+    }
     this.#last = uses.checksLeft.earlyChanges-- > 0
       ? { action, uses, effect, seen: uses.look(action, "read") }
       : undefined;

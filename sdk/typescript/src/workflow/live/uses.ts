@@ -24,7 +24,7 @@ const CALLS_MAX = 2;
 
 const NAME = String.raw`[$_\p{ID_Start}][$\p{ID_Continue}]*`;
 const PATH = new RegExp(
-  String.raw`(?<![$\p{ID_Continue}]|(?<!\.\.)\.)${NAME}(?:\??\.${NAME})*`, "gu");
+  String.raw`(?<![$\p{ID_Continue}]|(?<!\.\.)\.)${NAME}(?:\??\.#?${NAME})*`, "gu");
 const DECLARES = /\b(const|let|var)\s+$/;
 const WRITES_BEFORE = /(\+\+|--|\bdelete\s+|Object\.assign\(\s*)$/;
 const WRITES_AFTER = /^(\[[^\]]*\][.\w]*)*\s*([-+*/%|&^?]{0,2}=(?![=>])|\+\+|--)/;
@@ -37,7 +37,13 @@ export class Uses {
   /** Such as "order.id". */
   readonly paths = { read: new Set<string>(), write: new Set<string>() };
   /** How many more actions are watched for each kind of mistake. */
-  readonly checksLeft = { lateReads: CHECKS_MAX, earlyChanges: CHECKS_MAX, writes: CHECKS_MAX };
+  readonly checksLeft = {
+    lateReads: CHECKS_MAX, earlyChanges: CHECKS_MAX, writes: CHECKS_MAX, indirect: CHECKS_MAX,
+  };
+  /** Paths of `lookIndirectly` that need no more watching. */
+  readonly settled = new Set<string>();
+  /** Such as "save" and "this.save". */
+  readonly #callees = new Set<string>();
 
   private constructor(readonly source: string) {
     for (const { 0: text, index } of source.matchAll(PATH)) {
@@ -45,6 +51,8 @@ export class Uses {
       const after = source.slice(index + text.length, index + text.length + 200);
       if (DECLARES.test(before) || (/[{,]\s*$/.test(before) && after.startsWith(":"))) continue;
       const names = text.split(/\??\./);
+      const isNear = names.length === (names[0] === "this" ? 2 : 1);
+      if (isNear && after.startsWith("(")) this.#callees.add(names.join("."));
       const mutates = names.length > 1 && after.startsWith("(") && MUTATOR.test(names.at(-1) ?? "");
       const writes = mutates || WRITES_BEFORE.test(before) || WRITES_AFTER.test(after);
       this.paths[writes ? "write" : "read"].add(names.slice(0, mutates ? -1 : undefined).join("."));
@@ -84,6 +92,37 @@ export class Uses {
     }
     return all;
   }
+
+  /** What it may write through `this`, its methods, and the functions in its variables. */
+  lookIndirectly(
+    action: object, receiverOf: (target: object) => unknown, calls = 0,
+  ): Map<string, Seen> {
+    const writes = calls > 0 && this.paths.write.size > 0;
+    const all = writes ? this.look(action, "write") : new Map<string, Seen>();
+    for (const path of this.paths.write) {
+      const [root, name] = path.split(".");
+      const self = root === "this" && receiverOf(action);
+      if (self && name) all.set(`this.${name}`, see(memberOf(self, name)));
+    }
+    if (calls === CALLS_MAX) return all;
+    let variables: Map<string, unknown> | undefined;
+    for (const path of this.#callees) {
+      const [root = "", name] = path.split(".");
+      const self = name && receiverOf(action);
+      const callee = name ? memberOf(self, name) : (variables ??= outerVariables(action)).get(root);
+      if (typeof callee !== "function") continue;
+      Uses.of(this, callee).lookIndirectly(callee, name ? () => self : receiverOf, calls + 1)
+        .forEach((seen, inner) => all.set(inner, seen));
+    }
+    return all;
+  }
+}
+
+/** Calls no getter. */
+function memberOf(owner: unknown, name: string): unknown {
+  if (!(owner instanceof Object) || types.isProxy(owner)) return undefined;
+  const own = Object.getOwnPropertyDescriptor(owner, name);
+  return own ? own.value : memberOf(Object.getPrototypeOf(owner), name);
 }
 
 /** A container, and no client or other instance of a class. */

@@ -1,0 +1,89 @@
+// Reads the `this` of an arrow function. Only a paused debugger shows it, in the frame that has
+// made the function. That is too slow for a real worker.
+
+import type { Debugger, Runtime, Session } from "node:inspector";
+import { createRequire } from "node:module";
+
+const BOX = 'globalThis[Symbol.for("troupe")]';
+const receivers = new WeakMap<object, unknown>();
+const box: { value?: unknown } = {};
+let session: Session | undefined;
+
+function post<T>(method: string, params: object = {}): Partial<T> {
+  let reply: object | undefined;
+  session?.post(method, params, (_, value) => (reply = value));
+  return reply ?? {};
+}
+
+function isInOrder(one?: Debugger.Location, other?: Debugger.Location): boolean {
+  return one !== undefined && one.scriptId === other?.scriptId &&
+    (one.lineNumber - other.lineNumber || (one.columnNumber ?? 0) - (other.columnNumber ?? 0)) <= 0;
+}
+
+/** Not while a user's debugger may be attached, which would stop at each pause. */
+function connect(): Session | undefined {
+  if (session || !process.features.inspector) return session;
+  const inspector = createRequire(process.execPath)("node:inspector") as
+    { Session: typeof Session; url(): string | undefined };
+  if (inspector.url()) return undefined;
+  session = new inspector.Session();
+  session.connect();
+  post("Debugger.enable");
+  return session;
+}
+
+function idOf(value: unknown): string | undefined {
+  box.value = value;
+  return post<Runtime.EvaluateReturnType>(
+    "Runtime.evaluate", { expression: `${BOX}.value`, objectGroup: "troupe" }).result?.objectId;
+}
+
+function propertiesOf(value: unknown, kind: "internal" | "private"): Runtime.PropertyDescriptor[] {
+  return post<Record<string, Runtime.PropertyDescriptor[]>>("Runtime.getProperties",
+    { objectId: idOf(value), ownProperties: true })[`${kind}Properties`] ?? [];
+}
+
+function findOnStack(target: object): unknown {
+  const place = propertiesOf(target, "internal").find(({ name }) => name === "[[FunctionLocation]]")
+    ?.value?.value as Debugger.Location | undefined;
+  const encloses = ({ type, startLocation, endLocation }: Debugger.Scope): boolean =>
+    type === "local" && isInOrder(startLocation, place) && isInOrder(place, endLocation);
+  box.value = undefined;
+  session?.once("Debugger.paused", ({ params: { callFrames } }) => {
+    const { callFrameId } = callFrames.find((frame) => frame.scopeChain.some(encloses)) ?? {};
+    const expression = `void (${BOX}.value = this)`;
+    if (callFrameId) post("Debugger.evaluateOnCallFrame", { callFrameId, expression });
+    post("Debugger.resume");
+  });
+  post("Debugger.setSkipAllPauses", { skip: false });
+  post("Runtime.evaluate", { expression: "debugger" });
+  post("Debugger.setSkipAllPauses", { skip: true });
+  session?.removeAllListeners("Debugger.paused");
+  return box.value;
+}
+
+/** Inherits from the object, and has the current values of its private fields, as in "#id". */
+function viewOf(receiver: object): object {
+  const view = Object.create(receiver) as object;
+  for (const { name, value } of propertiesOf(receiver, "private")) {
+    post("Runtime.callFunctionOn", {
+      objectId: idOf(view),
+      functionDeclaration: "function (name, value) { this[name] = value; }",
+      arguments: [{ value: name }, value ?? {}],
+    });
+  }
+  return view;
+}
+
+/** The first call for a function must come while the method that has made it is on the stack. */
+export function receiverOf(target: object): object | undefined {
+  if (!connect()) return undefined;
+  Reflect.set(globalThis, Symbol.for("troupe"), box);
+  if (!receivers.has(target)) receivers.set(target, findOnStack(target));
+  const receiver = receivers.get(target);
+  const view = receiver instanceof Object ? viewOf(receiver) : undefined;
+  post("Runtime.releaseObjectGroup", { objectGroup: "troupe" });
+  Reflect.deleteProperty(globalThis, Symbol.for("troupe"));
+  box.value = undefined;
+  return view;
+}
