@@ -4,6 +4,7 @@ import asyncio
 import dataclasses
 import os
 import random
+import weakref
 from datetime import timedelta
 from typing import Annotated
 
@@ -12,7 +13,7 @@ import pytest
 
 import troupe
 from in_memory import run_turn
-from troupe import _rows
+from troupe import _held_rows, _rows
 from troupe.testing import explore
 
 needs_nodes = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -205,6 +206,66 @@ def test_a_later_version_moves_a_field_into_rows_and_reads_retired_ones(troupe_s
         chat.call(Chat.say)
 
 
+@dataclasses.dataclass
+class Card:
+    tags: list[int]
+
+
+def writes_of(action):
+    """Of a handler that follows one which has put the rows 0 to 9."""
+    other = troupe.App("other")
+
+    @other.actor
+    class Deck:
+        cards: troupe.Table[int, Card]
+
+        @troupe.api
+        def fill(self, c: troupe.Context) -> None:
+            for key in range(10):
+                self.cards.put(key, Card([]))
+
+        @troupe.api
+        def act(self, c: troupe.Context) -> None:
+            action(self.cards)
+
+    result = run_turn(other, "Deck", {}, [{"name": "fill"}, {"name": "act"}])[1]
+    return result.get("error") or sorted(
+        ((each.get("row", -1), each.get("value", each["do"])) for each in result["actions"]),
+        key=lambda each: each[0])
+
+
+def test_only_the_rows_that_are_changed_in_place_are_stored():
+    def act(cards):
+        cards.get(0).tags.append(1)
+        for _, card in cards.scan()[:3]:
+            card.tags.append(2)
+        cards.erase(2)
+        cards.erase(3)
+        cards.put(3, card := Card([]))
+        card.tags.append(3)
+        assert cards.get(3) is card
+
+    assert writes_of(act) == [(0, {"tags": [1, 2]}), (1, {"tags": [2]}), (2, "erase"),
+                              (3, "erase"), (3, {"tags": [3]})]
+    assert writes_of(lambda cards: (cards.get(0).tags.append(1), cards.clear())) == [(-1, "clear")]
+    assert "cards[0].tags" in writes_of(lambda cards: cards.get(0).tags.append("a"))
+
+
+def test_a_long_scan_releases_only_the_rows_that_the_handler_has_dropped(monkeypatch):
+    monkeypatch.setattr(_held_rows, "_BYTES_MAX", 0)
+
+    def act(cards):
+        tags = cards.get(0).tags
+        cards.get(1).tags.append(1)
+        dropped = weakref.ref(cards.get(1))
+        for key in range(2, 10):
+            cards.scan(start=key, limit=1)
+        assert dropped() is None and cards.get(1).tags == [1]
+        tags.append(0)
+
+    assert writes_of(act) == [(0, {"tags": [0]}), (1, {"tags": [1]})]
+
+
 def error_of(action, is_async=False, kind="call"):
     other = troupe.App("other")
 
@@ -239,6 +300,7 @@ def reject_if_found(box):
     (lambda box: box.rows.put("é" * 513, 1), {}, "more than 1024 bytes"),
     (lambda box: box.rows.erase(1), {}, "a key of rows: expected a str"),
     (lambda box: box.rows.scan(limit=-1), {}, "limit must be"),
+    (lambda box: "a" in box.rows, {}, "use get"),
     (lambda box: not box.rows, {}, "use its count"),
     (lambda box: setattr(box, "rows", {}), {}, "cannot be assigned")])
 def test_a_misuse_fails_the_handler(action, options, text):

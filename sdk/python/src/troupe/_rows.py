@@ -4,9 +4,12 @@ Keys and values are in their JSON form. A read is a generator that yields its re
 their results, so that plain and `async` handlers share it.
 """
 
+import functools
 import inspect
 from collections.abc import Coroutine, Generator
 from typing import Any, NamedTuple, Protocol, TypeVar
+
+from ._held_rows import HeldRows, RowType
 
 T = TypeVar("T")
 Steps = Generator[dict[str, Any], dict[str, Any], T]
@@ -41,6 +44,8 @@ class _Writes:
     def __init__(self, is_cleared: bool = False) -> None:
         self.is_cleared = is_cleared
         self.rows: dict[Any, Any] = {}  # An erased one is ABSENT.
+        # A put alone would keep the fields that a later version has stored in the row.
+        self.erased: set[Any] = set()
 
 
 class Rows:
@@ -48,10 +53,12 @@ class Rows:
         self.is_stale = False
         self.is_running = False
         self.may_write = False
+        self.reads_in_flight = 0
         self._turn = turn
         self._reader = reader
         self._kept: dict[str, _Writes] = {}  # Of the handlers that have succeeded.
         self._own: dict[str, _Writes] = {}
+        self._held: dict[str, HeldRows] = {}
         self._counts: dict[str, int] = {}  # Of the stored rows.
         self._is_stored: dict[tuple[str, Any], bool] = {}
         self._awaitables: list[tuple[str, Coroutine[Any, Any, Any]]] = []
@@ -77,14 +84,25 @@ class Rows:
                 return f"the handler has not awaited {what}"
         return ""
 
+    def held(self, table: str, declared: RowType) -> HeldRows:
+        if table not in self._held:
+            self._held[table] = HeldRows(declared, functools.partial(self.change, table))
+        return self._held[table]
+
+    def store_changes(self) -> None:
+        for held in self._held.values():
+            held.store_changes()
+
     def actions(self) -> list[dict[str, Any]]:
         actions: list[dict[str, Any]] = []
         for table, writes in self._own.items():
             if writes.is_cleared:
                 actions.append({"do": "clear", "table": table})
-            actions += [{"do": "erase", "table": table, "row": key} if value is ABSENT
-                        else {"do": "put", "table": table, "row": key, "value": value}
-                        for key, value in writes.rows.items()]
+            for key, value in writes.rows.items():
+                if key in writes.erased:
+                    actions.append({"do": "erase", "table": table, "row": key})
+                if value is not ABSENT:
+                    actions.append({"do": "put", "table": table, "row": key, "value": value})
         return actions
 
     def keep(self) -> None:
@@ -96,7 +114,7 @@ class Rows:
 
     def end(self) -> None:
         self.is_running = self.may_write = False
-        self._own = {}
+        self._own, self._held = {}, {}
         for _, read in self._awaitables:
             if inspect.getcoroutinestate(read) == inspect.CORO_CREATED:
                 read.close()
@@ -105,7 +123,10 @@ class Rows:
     # Writes.
 
     def change(self, table: str, key: Any, value: Any) -> None:
-        self._own.setdefault(table, _Writes()).rows[key] = value
+        writes = self._own.get(table) or self._own.setdefault(table, _Writes())
+        writes.rows[key] = value
+        if value is ABSENT:
+            writes.erased.add(key)
 
     def clear(self, table: str) -> None:
         self._own[table] = _Writes(is_cleared=True)

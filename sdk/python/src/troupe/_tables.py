@@ -2,11 +2,12 @@
 
 import asyncio
 from collections.abc import Coroutine
-from typing import Any, Generic, NoReturn, TypeVar, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar, cast, get_args, get_origin
 
 from pydantic_core import core_schema
 
 from ._errors import DefinitionError
+from ._held_rows import HeldRows
 from ._rows import ABSENT, Range, Rows, Steps
 from ._values import VOID, Mismatch, Types, check_name, text
 
@@ -48,10 +49,11 @@ class TableType:
             raise error.inside(f"a key of {self.name}") from None
         return key
 
-    def encode(self, key: Any, value: Any) -> Any:
+    def encode(self, key: Any, value: Any, validates: bool = True) -> Any:
         try:
             encoded = self._encode(value)
-            self._validate(encoded)
+            if validates:
+                self._validate(encoded)
         except Mismatch as error:
             raise error.inside(f"{self.name}[{key!r:.60}]") from None
         return encoded
@@ -60,8 +62,8 @@ class TableType:
 class Table(Generic[K, V]):
     """`messages: troupe.Table[int, Message]` in an actor declares ordered rows, for state that is
     too large for its fields. Reads see the handler's own writes, which commit with its other
-    changes. They return copies, so `put` a row again after changing it. An `async` handler awaits
-    `aget`, `acount` and `ascan` instead."""
+    changes. As in a dict, a row that is changed in place after `get`, `scan` or `put` is stored
+    too. An `async` handler awaits `aget`, `acount` and `ascan` instead."""
 
     _is_table = True
 
@@ -79,18 +81,28 @@ class Table(Generic[K, V]):
     def __bool__(self) -> NoReturn:
         raise TypeError(f"to test whether {self._type.name} is empty, use its count")
 
+    if not TYPE_CHECKING:  # Type checkers still reject these.
+        def _not_a_dict(self, *_: object) -> NoReturn:
+            raise TypeError(f"{self._type.name} is a table, not a dict; use get, which returns "
+                            "None for a missing key, or put, erase, count or scan")
+
+        __contains__ = __getitem__ = __setitem__ = __delitem__ = __iter__ = __len__ = _not_a_dict
+
     def put(self, key: K, value: V) -> None:
-        declared = self._type
-        self._writable().change(declared.name, declared.checked_key(key),
-                                declared.encode(key, value))
+        declared, rows = self._type, self._writable()
+        encoded = declared.encode(declared.checked_key(key), value)
+        rows.change(declared.name, key, encoded)
+        self._held().replace(key, value, encoded)
 
     def erase(self, key: K) -> None:
         """Does nothing if there is no such row."""
         self._writable().change(self._type.name, self._type.checked_key(key), ABSENT)
+        self._held().replace(key)
 
     def clear(self) -> None:
         """Erases all rows in constant time."""
         self._writable().clear(self._type.name)
+        self._held().clear()
 
     def get(self, key: K) -> V | None:
         return self._run("get", self._get(key))
@@ -118,8 +130,12 @@ class Table(Generic[K, V]):
         return self._start("ascan", self._scan(Range(start, after, before, prefix), reverse, limit))
 
     def _get(self, key: K) -> Steps[V | None]:
-        value = yield from self._open().get(self._type.name, self._type.checked_key(key))
-        return None if value is ABSENT else self._type.decode(value)
+        rows, held = self._open(), self._held()
+        began = held.writes
+        if row := held.rows.get(self._type.checked_key(key)):
+            return cast(V, row[0])
+        value = yield from self._fetch(rows.get(self._type.name, key))
+        return None if value is ABSENT else held.read(key, value, began, rows.may_write)
 
     def _scan(self, wanted: Range, reverse: bool, limit: int | None) -> Steps[list[tuple[K, V]]]:
         declared = self._type
@@ -130,9 +146,24 @@ class Table(Generic[K, V]):
         for bound in wanted:
             if bound is not None:
                 declared.checked_key(bound)
-        rows = yield from self._open().scan(declared.name, declared.key, wanted, bool(reverse),
-                                            limit)
-        return [(key, declared.decode(value)) for key, value in rows]
+        rows, held = self._open(), self._held()
+        began = held.writes
+        found = yield from self._fetch(
+            rows.scan(declared.name, declared.key, wanted, bool(reverse), limit))
+        return [(key, held.read(key, value, began, rows.may_write)) for key, value in found]
+
+    def _fetch(self, steps: Steps[T]) -> Steps[T]:
+        rows = self._open()
+        if not rows.reads_in_flight:
+            self._held().trim()
+        rows.reads_in_flight += 1
+        try:
+            return (yield from steps)
+        finally:
+            rows.reads_in_flight -= 1
+
+    def _held(self) -> HeldRows:
+        return self._open().held(self._type.name, self._type)
 
     def _run(self, method: str, steps: Steps[T]) -> T:
         rows = self._open()

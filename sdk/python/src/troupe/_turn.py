@@ -213,6 +213,8 @@ class Turn:
             result = {"value": self._result.encode(value)}
         except Mismatch as error:
             raise Mismatch(f"{error}; check the handler's return type hint", "result") from None
+        if rows:
+            rows.store_changes()
         state = self._state
         if context._item["kind"] != "query":
             state = self._type.save(self._actor)

@@ -211,8 +211,13 @@ export class ItemContext {
     return type.message(name, "api", "internal").params.encode(params ?? {});
   }
 
-  #add(action: string): void {
+  mayAct(): boolean {
     if (this.closed) throw new Error(this.closed);
+    return true;
+  }
+
+  #add(action: string): void {
+    if (!this.mayAct()) return;
     this.actions += `${this.actions && ","}{"do":${action}}`;
   }
 }

@@ -25,6 +25,8 @@ interface Writes {
   isCleared: boolean;
   /** JSON text; undefined for an erased row. */
   readonly rows: Map<Key, string | undefined>;
+  /** A put alone would keep the fields that a later version has stored in the row. */
+  erased?: Set<Key>;
 }
 
 type Page = Extract<ReadResult, { rows: unknown }>;
@@ -68,10 +70,11 @@ export class Rows {
 
   /** Of the current handler, as JSON objects. */
   get actions(): string[] {
-    return [...this.#own].flatMap(([table, { isCleared, rows }]) => [
+    return [...this.#own].flatMap(([table, { isCleared, rows, erased = [] }]) => [
       ...(isCleared ? [`{"do":"clear","table":"${table}"}`] : []),
-      ...[...rows].map(([key, value]) => `{"table":"${table}","row":${JSON.stringify(key)},` +
-        (value === undefined ? '"do":"erase"}' : `"do":"put","value":${value}}`)),
+      ...[...erased].map((key) => `{"do":"erase","table":"${table}","row":${JSON.stringify(key)}}`),
+      ...[...rows].filter(([, value]) => value !== undefined).map(([key, value]) =>
+        `{"do":"put","table":"${table}","row":${JSON.stringify(key)},"value":${value}}`),
     ]);
   }
 
@@ -91,9 +94,10 @@ export class Rows {
   }
 
   change(table: string, key: Key, value: string | undefined): void {
-    const writes = this.#own.get(table) ?? { isCleared: false, rows: new Map() };
+    const writes: Writes = this.#own.get(table) ?? { isCleared: false, rows: new Map() };
     this.#own.set(table, writes);
     writes.rows.set(key, value);
+    if (value === undefined) (writes.erased ??= new Set()).add(key);
   }
 
   clear(table: string): void {

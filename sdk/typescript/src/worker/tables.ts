@@ -4,9 +4,10 @@
 import type * as z from "zod";
 import { checkOptions, type Given, type TableDeclarations, type TableType } from "../actor.js";
 import { writeString } from "../values/json.js";
+import { HeldRows } from "./held-rows.js";
 import type { Key, Rows, ScanOptions } from "./rows.js";
 
-/** Reads return copies, and the handler must await each. */
+/** The handler must await each read. */
 export interface ReadonlyTable<K, V> {
   get(key: K): Promise<V | undefined>;
   /** The number of rows, without reading them. */
@@ -15,7 +16,10 @@ export interface ReadonlyTable<K, V> {
   scan(options?: ScanOptions<K>): Promise<[key: K, value: V][]>;
 }
 
-/** Reads see the handler's own writes, which commit with its other changes. */
+/**
+ * Reads see the handler's own writes, which commit with its other changes. As in a Map, a row that
+ * is changed in place after `get`, `scan` or `put` is stored too.
+ */
 export interface Table<K, V, Put = V> extends ReadonlyTable<K, V> {
   put(key: K, value: Put): void;
   /** Does nothing if there is no such row. */
@@ -74,11 +78,14 @@ export interface HandlerStatus {
   /** Why writes are not possible at the moment. */
   readonly closed: string | undefined;
   readonly hasEnded: boolean;
+  /** Throws or reports why not. */
+  mayAct(): boolean;
 }
 
 /** The tables for one run of one item. */
 export class ItemTables {
   readonly byName: Readonly<Record<string, Table<Key, unknown>>>;
+  readonly held: HeldRows[] = [];
   readonly #rows: Rows;
   readonly #handler: HandlerStatus;
   readonly #reads = new Set<Read<unknown>>();
@@ -99,24 +106,48 @@ export class ItemTables {
     return undefined;
   }
 
+  /** Adds the cause to the language's error about a frozen row. */
+  explain(error: unknown): void {
+    if (error instanceof TypeError && /read only|not extensible|delete/.test(error.message) &&
+        this.held.some((one) => one.hasFrozen)) {
+      error.message += "; a long scan has frozen the rows of its earlier pages, so get it again";
+    }
+  }
+
   #tableOf(type: TableType): Table<Key, unknown> {
     const { name, value: codec } = type;
-    const rows = this.#rows;
-    const decode = (json: unknown): unknown => codec.readWithRetired(json, { are: "shown" });
-    const writable = (): Rows => {
-      if (this.#handler.closed) throw new Error(this.#handler.closed);
-      return rows;
-    };
+    const [rows, handler] = [this.#rows, this.#handler];
+    const held = new HeldRows(codec, (key, text) => rows.change(name, key, text));
+    this.held.push(held);
     return {
-      put: (key, value) => writable().change(name, checkedKey(type, key), codec.encode(value)),
-      erase: (key) => writable().change(name, checkedKey(type, key), undefined),
-      clear: () => writable().clear(name),
-      get: (key) => this.#start(`${name}.get()`, () => rows.get(name, checkedKey(type, key))
-        .then((json) => (json === undefined ? undefined : decode(json)))),
+      put(key, value) {
+        if (!handler.mayAct()) return;
+        rows.change(name, checkedKey(type, key), codec.encode(value));
+        held.replace(key, value);
+      },
+      erase(key) {
+        if (!handler.mayAct()) return;
+        rows.change(name, checkedKey(type, key), undefined);
+        held.replace(key);
+      },
+      clear() {
+        if (!handler.mayAct()) return;
+        rows.clear(name);
+        held.clear();
+      },
+      get: (key) => this.#start(`${name}.get()`, () => {
+        const [known, began] = [held.find(checkedKey(type, key)), held.writes];
+        return known ? Promise.resolve(known) : rows.get(name, key).then((json) =>
+          (json === undefined ? undefined : held.read(key, json, began, !handler.closed, false)));
+      }),
       count: () => this.#start(`${name}.count()`, () => rows.count(name)),
-      scan: (options = {}) => this.#start(`${name}.scan()`,
-        () => rows.scan(name, checkedScan(type, options))
-          .then((found) => found.map(([key, json]): [Key, unknown] => [key, decode(json)]))),
+      scan: (options = {}) => this.#start(`${name}.scan()`, () => {
+        const began = held.writes;
+        held.trim();
+        return rows.scan(name, checkedScan(type, options)).then((found) => found.map(
+          ([key, json]): [Key, unknown] =>
+            [key, held.read(key, json, began, !handler.closed, true)]));
+      }),
     };
   }
 

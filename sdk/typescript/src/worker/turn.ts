@@ -215,6 +215,7 @@ export class TurnRun implements TurnScope {
     if (this.rows?.isStale) throw new Error("the handler has caught the failure of a read");
     const unfinished = c.usedTables?.unfinishedRead(true);
     if (unfinished) throw unfinished;
+    c.usedTables?.held.forEach((rows) => rows.storeChanges());
     const { kind, name } = c.item;
     const hasValue = kind === "call" || kind === "request" || kind === "query";
     const value = hasValue ? this.type.messages.get(name)?.result.encode(returned) : undefined;
@@ -254,6 +255,7 @@ export class TurnRun implements TurnScope {
       this.#isOver = true;
       return this.#add(c, `{"retry_ms":${Math.ceil(error.afterMs)}}`);
     }
+    c.usedTables?.explain(error);
     const text = describe(error, this.#code.location);
     const isPlain = error instanceof InvalidValue || !(error instanceof Error);
     this.log.error(`troupe: ${this.label} failed: ${text}${isPlain ? "" : `\n${inspect(error)}`}`);

@@ -4,6 +4,7 @@ import type { App, Logger } from "troupe";
 import { realClock as clock } from "#lib/clock.js";
 import { parseJson } from "#lib/values/json.js";
 import type { Item, Turn } from "#lib/worker/protocol.js";
+import type { Reader } from "#lib/worker/rows.js";
 import { TurnRun } from "#lib/worker/turn.js";
 
 interface Action {
@@ -53,6 +54,7 @@ export class Turns {
   messages: Pending[] = [];
   timers: Pending[] = [];
   nowMs = 1000;
+  read: Reader | undefined;
   /** By default a turn never counts as slow, however loaded the machine is. */
   began = Infinity;
 
@@ -65,7 +67,8 @@ export class Turns {
     const turn = { id: "", type, key, state, state_version: 0, now_ms: this.nowMs, items, ...more };
     return new Promise((resolve) => {
       const finish = (_: TurnRun, text: string) => resolve(parseJson(`[${text}]`) as Result[]);
-      new TurnRun(turn, code, { types, version, clock, log: recorder(this.log), finish })
+      const { read } = this;
+      new TurnRun(turn, code, { types, version, clock, read, log: recorder(this.log), finish })
         .start(this.began);
     });
   }
