@@ -16,6 +16,7 @@ import conformance_app
 import troupe
 from conformance_app import Color, Counter, Store
 from in_memory import run_turn
+from troupe._values import codec_of
 from troupe._values import Types
 
 EMPTY = {"answer": "", "count": 0, "label": ""}
@@ -343,3 +344,57 @@ def test_validators_change_a_message_but_no_stored_value(stored, version, kept):
     assert run_turn(app, "User", state, [add], state_version=version) == [{"value": [], "state": {
         "logins": [{"password": kept}, {"password": "h(b)"}],
         "prices": [{"cents": 110}, {"cents": 210}], "level": 1}}]
+
+
+def test_a_value_in_an_attribute_that_is_not_stored_is_reported(caplog):
+    @dataclasses.dataclass
+    class Cart:
+        total: int = dataclasses.field(init=False, default=0)
+        cache: int = dataclasses.field(init=False, default=0, compare=False)
+
+    class Session(pydantic.BaseModel):
+        _hits: int = 0
+
+    cart, session = Cart(), Session()
+    cart.cache = session._hits = 1
+    for value in cart, session, session:
+        assert codec_of(type(value)).encode(value) == {}
+    assert [each.split()[0] for each in caplog.messages] == ["Session._hits"]
+    cart.total = 30
+    with pytest.raises(ValueError, match="total: would be lost"):
+        codec_of(Cart).encode(cart)
+
+
+def test_a_secret_and_an_ambiguous_union_get_their_own_advice():
+    paid, declined = (dataclasses.make_dataclass(name, [("id", str)]) for name in "PD")
+    with pytest.raises(ValueError, match="a tag"):
+        codec_of(paid | declined).encode(declined("x"))
+    with pytest.raises(ValueError, match="asterisks"):
+        codec_of(pydantic.SecretStr).encode(pydantic.SecretStr("x"))
+
+
+@pytest.mark.parametrize("base", [object, pydantic.BaseModel])
+def test_a_migration_cannot_compare_an_unknown_retired_value_with_none(base):
+    app = troupe.App("a", version=4)
+
+    @dataclasses.dataclass(frozen=True, slots=True)
+    class Home:
+        town: Annotated[str | None, troupe.Retired] = None
+
+    @app.actor
+    class Person(base):
+        home: Home
+        town: Annotated[str | None, troupe.Retired] = None
+
+        def migrate(self, c, version):
+            self.home = dataclasses.replace(self.home)
+            assert version == 3 or (self if version == 1 else self.home).town is not None
+
+        @troupe.api
+        def touch(self, c) -> None:
+            pass
+
+    results = [run_turn(app, "Person", {"home": {}}, [{"name": "touch"}], state_version=version)[0]
+               for version in (1, 2, 3)]
+    assert all("uses the retired field town" in each["error"] for each in results[:2])
+    assert results[2] == {"value": None, "state": {"home": {}}}

@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 
 import pydantic
 
+from . import _retired
 from ._errors import DefinitionError, misdeclared
 from ._rows import Rows
 from ._tables import Table, TableType, is_table
@@ -254,6 +255,7 @@ class ActorType:
         record = self._state_with_retired.get("state_with_retired" in turn)
         values = record.decode(record.with_defaults(state)) if record else self.state.decode(state)
         old = self._construct(self._with_tables(values, rows))
+        _retired.guard(old, values)
         self.migrate(old, context, turn["state_version"])
         if not record:
             return old

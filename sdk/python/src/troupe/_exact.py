@@ -178,5 +178,15 @@ class ExactForm:
     def verify(self, value: Any, encoded: Any) -> None:
         loaded = self.load(encoded)
         if not _is_same(value, loaded):
-            raise Mismatch(f"{value!r:.100} would come back as {loaded!r:.100}; use a type hint "
-                           "that describes all of it")
+            raise Mismatch(f"{value!r:.100} would come back as {loaded!r:.100}; "
+                           + self._advice(encoded))
+
+    def _advice(self, encoded: Any) -> str:
+        schema = str(self.json_schema)
+        if "'writeOnly': True" in schema and "**********" in str(encoded):
+            return ("Pydantic writes a secret as asterisks, so pass its name instead, or a plain "
+                    "str if the cluster may store it")
+        advice = "use a type hint that describes all of it"
+        if "'anyOf': [{'$ref'" in schema:
+            advice += ', and give each class of a union a tag, such as kind: Literal["paid"]'
+        return advice

@@ -21,12 +21,12 @@ from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
-from typing import Annotated, Any, ClassVar, Literal, NamedTuple, NoReturn, get_args, get_origin
+from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
 from uuid import UUID
 
 import pydantic
 
-from . import _unset
+from . import _retired, _unset, _unstored
 from ._errors import DefinitionError, log, misdeclared
 from ._errors import Mismatch as Mismatch
 from ._exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
@@ -36,26 +36,13 @@ ZERO: Any = object()  # As a default: the type's zero, which the server supplies
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MILLISECOND = timedelta(milliseconds=1)
-LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
+LOST = _unstored.LOST
 is_replaying = ContextVar("troupe.is_replaying", default=False)
 
 
 class Retired:
     """`old: Annotated[int, Retired] = 0` marks a field or parameter that is no longer stored.
     `migrate` can still read the field."""
-
-
-class _UnknownRetiredValue:
-    """Takes the place of a value that the node has not sent, and fails any use."""
-
-    def __init__(self, name: str) -> None:
-        self._name = name
-
-    def _fail(self, *_: object) -> NoReturn:
-        raise RuntimeError(f"migrate uses the retired field {self._name}, but a node of an earlier "
-                           "release sends no retired fields; upgrade every node")
-
-    __getattr__ = __bool__ = __eq__ = __hash__ = __iter__ = __len__ = __repr__ = _fail
 
 
 class Exact:
@@ -509,7 +496,7 @@ class Record:
                 self._defaults[field.name] = (described["default"] if "default" in described
                                               else known.zero(codec.type))
                 self._decoders.append((field.name, codec.decode if known.retired == "read"
-                                       else lambda _: _UnknownRetiredValue(field.name)))
+                                       else lambda _: _retired.Unknown(field.name)))
         else:
             self._encoders.append((field.name, codec.encode))
             self._decoders.append((field.name, codec.decode))
@@ -717,11 +704,14 @@ class Types:
         check = _instance(cls, f"a {cls.__name__}")
         is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
         is_model = issubclass(cls, pydantic.BaseModel)
+        check_unstored = None if self._is_one_way else _unstored.check_for(cls)
 
         def encode(value: Any) -> dict[str, Any]:
             if (is_open or type(value) is not cls) and not self._is_one_way:
                 _check_nothing_is_lost(cls, check(value))
             encoded = record.encode_attributes(check(value))
+            if check_unstored:
+                check_unstored(value)
             if is_model and not self._is_one_way:
                 if unset := encoded.keys() - value.__pydantic_fields_set__:
                     self._mark_unset(encoded, unset, record.schema)
@@ -731,7 +721,9 @@ class Types:
             if self._is_strict and (lost := encoded.keys() - {*record.schema, _unset.LISTED}):
                 raise Mismatch(f"is no longer a field of {cls.__name__}", min(lost))
             whole = record.with_defaults(encoded) if self.is_registered else encoded
-            value = construct(record.decode(whole))
+            value = construct(values := record.decode(whole))
+            if self.retired == "unknown":
+                _retired.guard(value, values)
             if is_model and (len(whole) > len(encoded) or _unset.LISTED in encoded):
                 value.__pydantic_fields_set__.difference_update(
                     whole.keys() - encoded.keys(), encoded.get(_unset.LISTED, ()))
