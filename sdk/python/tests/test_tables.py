@@ -315,3 +315,24 @@ def test_an_invalid_declaration_is_an_error(hint):
     other.actor(type("Box", (), {"__annotations__": {"rows": hint}}))
     with pytest.raises(troupe.DefinitionError, match="rows"):
         other.schema()
+
+
+def test_a_write_after_destroy_is_reported(caplog):
+    other = troupe.App("other")
+
+    @other.actor
+    class Box:
+        count: int
+        rows: troupe.Table[int, int]
+
+        @troupe.api
+        def reset(self, c: troupe.Context, puts: bool) -> None:
+            c.destroy()
+            self.count = 1
+            if puts:
+                self.rows.put(1, 1)
+
+    put, _ = run_turn(other, "Box", {"count": 0},
+                      [{"name": "reset", "params": {"puts": each}} for each in (True, False)])
+    assert "use clear instead" in put["error"]
+    assert "changes its state after c.destroy()" in caplog.text

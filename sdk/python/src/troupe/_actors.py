@@ -144,6 +144,7 @@ class ActorType:
         self.cls = cls
         self.name = check_name(name)
         self.migrate: Callable[..., None] | None = getattr(cls, "migrate", None)
+        self.has_warned_of_destroy = False
         self._known = known
         self._event = event
         self._options: dict[str, Any] = {"indexes": list(indexes)}

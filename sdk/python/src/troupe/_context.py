@@ -103,7 +103,8 @@ class Request(Generic[R]):
 class Context:
     """The second parameter of every handler. It is valid until the handler returns."""
 
-    __slots__ = ("_app", "_type", "_turn", "_item", "_actions", "_is_destroyed", "_is_open")
+    __slots__ = ("_app", "_type", "_turn", "_item", "_actions", "_is_destroyed", "_is_open",
+                 "_on_destroy")
 
     def __init__(self, app: "App", actor_type: ActorType, turn: dict[str, Any],
                  item: dict[str, Any]) -> None:
@@ -114,6 +115,7 @@ class Context:
         self._actions: list[dict[str, Any]] = []
         self._is_destroyed = False
         self._is_open = True
+        self._on_destroy: Callable[[], None] | None = None
 
     @property
     def key(self) -> str:
@@ -214,6 +216,8 @@ class Context:
         """Deletes the actor's fields, tables and timers, also those that this handler sets."""
         self._act({"do": "destroy"})
         self._is_destroyed = True
+        if self._on_destroy:
+            self._on_destroy()
 
     def _send(self, actor: str, key: str, name: str, params: dict[str, Any]) -> dict[str, Any]:
         return self._act({"do": "send", "type": actor, "key": checked_key(key), "name": name,

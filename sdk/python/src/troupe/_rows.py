@@ -53,6 +53,7 @@ class Rows:
         self.is_stale = False
         self.is_running = False
         self.may_write = False
+        self.is_destroyed = False
         self.reads_in_flight = 0
         self._turn = turn
         self._reader = reader
@@ -75,6 +76,7 @@ class Rows:
 
     def begin(self) -> None:
         self.is_running = self.may_write = True
+        self.is_destroyed = False
 
     def unfinished_read(self, has_returned: bool) -> str:
         """A handler that raises may leave reads behind, if it has awaited them."""

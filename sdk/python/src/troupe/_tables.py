@@ -90,6 +90,9 @@ class Table(Generic[K, V]):
 
     def put(self, key: K, value: V) -> None:
         declared, rows = self._type, self._writable()
+        if rows.is_destroyed:
+            raise RuntimeError(f"c.destroy() would also delete this row of {declared.name}; to "
+                               "start again, use clear instead")
         encoded = declared.encode(declared.checked_key(key), value)
         rows.change(declared.name, key, encoded)
         self._held().replace(key, value, encoded)

@@ -1,6 +1,7 @@
 """Runs the items of one turn and encodes their results. Does no I/O and starts no threads."""
 
 import asyncio
+import contextlib
 import contextvars
 import time
 import types
@@ -76,11 +77,12 @@ class Turn:
 
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
-                 "_function", "_result", "_awaited", "_variables", "_rows", "_span")
+                 "_function", "_result", "_awaited", "_variables", "_rows", "_span", "_destroyed")
     may_trace = True
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
+    _destroyed: dict[str, Any] | None  # The state at `c.destroy()`.
     _variables: contextvars.Context
 
     def __init__(self, app: "App", turn: dict[str, Any], reader: Reader | None = None) -> None:
@@ -156,7 +158,8 @@ class Turn:
     def _call_handler(self) -> None:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
-        self._function = None
+        context._on_destroy = self._note_destroy
+        self._function = self._destroyed = None
         if rows := self._rows:
             rows.begin()
         try:
@@ -192,6 +195,13 @@ class Turn:
         except BaseException as error:  # Even sys.exit() fails only this item.
             self._fail(error)
 
+    def _note_destroy(self) -> None:
+        if self._rows:
+            self._rows.is_destroyed = True
+        if self._actor is not None and not self._type.has_warned_of_destroy:
+            with contextlib.suppress(Mismatch):
+                self._destroyed = self._type.save(self._actor)
+
     def _response(self, item: dict[str, Any]) -> tuple[Callable[..., Any], Response[Any]]:
         name, _, note = item["tag"].partition(":")
         if name not in self._type.responses:
@@ -218,6 +228,9 @@ class Turn:
         state = self._state
         if context._item["kind"] != "query":
             state = self._type.save(self._actor)
+            if self._destroyed not in (None, state):  # Released programs may rely on that.
+                self._type.has_warned_of_destroy = True
+                log.warning("%s changes its state after c.destroy(), which deletes that too", self)
             # Python finds 1, 1.0 and True equal, but JSON does not.
             if self._is_outdated or state != self._state or to_json(state) != to_json(self._state):
                 self._type.check(state)
@@ -255,6 +268,7 @@ class Turn:
 
     def _end(self, result: bytes, is_last: bool = False) -> None:
         self._context._is_open = False
+        self._context._on_destroy = None
         if self._span:
             self._span.end()
             if self._context._item.get("wants_span"):

@@ -1,12 +1,16 @@
 // What a handler sees of its actor and message, and how it records its actions.
 
+import { setImmediate } from "node:timers";
+import { inspect } from "node:util";
 import {
   checkOptions, type Actor, type ActorDeclaration, type Args, type EventIn, type Names,
   type ResponseValue, type ResultOut, type State,
 } from "../actor.js";
 import type { TroupeError } from "../errors.js";
 import { writeString } from "../values/json.js";
+import { describe } from "./location.js";
 import type { Item, Turn } from "./protocol.js";
+import { origin } from "./rejections.js";
 import type { Rows } from "./rows.js";
 import { ItemTables, type ReadonlyTables, type Tables } from "./tables.js";
 
@@ -120,6 +124,8 @@ function scheduleOf(when: Schedule): string {
   throw new TypeError("a timer needs exactly one of afterMs, at, everyMs and cron");
 }
 
+const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
+
 /** The untyped implementation of Context, for one run of one item. */
 export class ItemContext {
   /** JSON objects, separated by commas. */
@@ -130,10 +136,30 @@ export class ItemContext {
   /** Once the handler has used them. */
   usedTables: ItemTables | undefined;
   hasEnded = false;
+  /** It was a command, and has succeeded. */
+  hasCommitted = false;
+  /** The state's JSON at `destroy`, if it was valid. */
+  destroyedState: string | undefined;
+  /** Set in a simulation. */
+  failTest: ((error: Error) => void) | undefined;
   readonly #scope: TurnScope;
+  #state: unknown;
+  #isComparing = false;
+  #hasReported = false;
 
-  constructor(scope: TurnScope, readonly item: Item, public state: unknown) {
+  constructor(scope: TurnScope, readonly item: Item, state: unknown) {
     this.#scope = scope;
+    this.#state = state;
+  }
+
+  get state(): unknown {
+    if (this.hasCommitted) this.#compareSoon();
+    return this.#state;
+  }
+
+  set state(value: unknown) {
+    if (this.hasCommitted) this.#compareSoon();
+    this.#state = value;
   }
 
   get key(): string { return this.#scope.turn.key; }
@@ -198,6 +224,7 @@ export class ItemContext {
   destroy(): void {
     this.#add('"destroy"');
     this.isDestroyed = true;
+    this.destroyedState = this.stateText();
   }
 
   /** `rest` is the JSON text of the params, and of any further members. */
@@ -211,9 +238,49 @@ export class ItemContext {
     return type.message(name, "api", "internal").params.encode(params ?? {});
   }
 
+  /** Undefined while the state is invalid. */
+  stateText(): string | undefined {
+    try {
+      return this.#scope.type.state.write(this.#state);
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Differs after a change of the state or of a row. */
+  fingerprint(): string {
+    const rows = this.usedTables?.held.map(({ values }) => values);
+    return (this.stateText() ?? inspect(this.#state, WHOLE)) + inspect(rows, WHOLE);
+  }
+
   mayAct(): boolean {
-    if (this.closed) throw new Error(this.closed);
-    return true;
+    if (!this.closed) return true;
+    const from = origin.getStore();
+    if (!this.hasEnded || (from && "c" in from && !from.c.hasEnded)) throw new Error(this.closed);
+    // No handler would catch an exception, which in a timer's callback ends the process.
+    if (this.hasCommitted || this.item.kind === "query") this.reportLate("an action");
+    return false;
+  }
+
+  /** `place` has the stack of the user's code. */
+  reportLate(what: string, place = new Error()): void {
+    if (this.#hasReported) return;
+    this.#hasReported = true;
+    place.message = `${this.#scope.type.name}.${this.item.name} of ${JSON.stringify(this.key)} ` +
+      `has already returned, so ${what} is lost; await all its work, or use c.setTimer`;
+    this.log.error(`troupe: ${describe(place)}`);
+    this.failTest?.(new Error(describe(place)));
+  }
+
+  /** Work that outlives its handler may read the state, but not change it. */
+  #compareSoon(): void {
+    if (this.#isComparing || this.#hasReported) return;
+    this.#isComparing = true;
+    const [before, place] = [this.stateText(), new Error()];
+    setImmediate(() => {
+      this.#isComparing = false;
+      if (this.stateText() !== before) this.reportLate("a change", place);
+    });
   }
 
   #add(action: string): void {

@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { inspect } from "node:util";
 import { Reject, StepUncertain } from "../errors.js";
 import type { ItemContext } from "./context.js";
+import { describe } from "./location.js";
 
 export interface Origin {
   readonly c: ItemContext;
@@ -55,6 +56,10 @@ export function report(reason: unknown, promise: Promise<unknown>): void {
   if (from && !(from.isReplay && isFailedStep)) {
     const { c, type, step = `${type}.${c.item.name} of ${JSON.stringify(c.key)}` } = from;
     c.log.error(`troupe: ${step} did not await a promise that was rejected: ${inspect(reason)}`);
+    if (reason instanceof Reject && c.hasCommitted) {
+      c.failTest?.(new Error(`${step} has succeeded, because it did not await a promise that ` +
+        `was rejected: ${describe(reason)}`));
+    }
   } else if (!from && isFatal()) {
     throw reason;
   }

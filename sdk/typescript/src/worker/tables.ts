@@ -78,6 +78,7 @@ export interface HandlerStatus {
   /** Why writes are not possible at the moment. */
   readonly closed: string | undefined;
   readonly hasEnded: boolean;
+  readonly isDestroyed: boolean;
   /** Throws or reports why not. */
   mayAct(): boolean;
 }
@@ -122,6 +123,10 @@ export class ItemTables {
     return {
       put(key, value) {
         if (!handler.mayAct()) return;
+        if (handler.isDestroyed) {
+          throw new Error(`c.destroy() would also delete this row of ${name}; to start again, ` +
+            "use clear instead");
+        }
         rows.change(name, checkedKey(type, key), codec.encode(value));
         held.replace(key, value);
       },
@@ -152,7 +157,9 @@ export class ItemTables {
   }
 
   #start<T>(label: string, read: () => Promise<T>): Promise<T> {
-    if (this.#handler.hasEnded) throw new Error(this.#handler.closed);
+    if (this.#handler.hasEnded && !this.#handler.mayAct()) {
+      return Promise.reject(new Error(this.#handler.closed));
+    }
     const started = new Read(label, read(), (done) => this.#reads.delete(done));
     this.#reads.add(started);
     return started;

@@ -51,6 +51,8 @@ const TURN_CHARACTERS_MAX = 256 * 1024;
 const RESULT_BYTES_MAX = 12 * 1024 * 1024;
 const RESULT_VALUES_MAX = 900_000;
 
+const warnedOfDestroy = new WeakSet<Implementation>();
+
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
 }
@@ -234,7 +236,17 @@ export class TurnRun implements TurnScope {
     this.#saved = saved;
     this.#mustMigrate = false;
     this.rows?.keep(c.isDestroyed);
+    c.hasCommitted = kind !== "query" && !this.#code.isReplay;
+    if (c.isDestroyed && c.hasCommitted) this.#checkDestroyed(c);
     this.#add(c, `${result}}`);
+  }
+
+  /** Only warns, because released programs may rely on it. */
+  #checkDestroyed(c: ItemContext): void {
+    if (warnedOfDestroy.has(this.#code) || c.stateText() === c.destroyedState) return;
+    warnedOfDestroy.add(this.#code);
+    this.log.warn(
+      `troupe: ${this.label} changes its state after c.destroy(), which deletes that too`);
   }
 
   #fail(c: ItemContext, thrown: unknown): void {

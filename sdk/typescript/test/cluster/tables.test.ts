@@ -33,10 +33,13 @@ async function simulate(t: TestContext, app: App): Promise<Simulation> {
 
 async function edit(table: Table<string, number>, steps: z.output<typeof Step>[], end: () => void) {
   const results: string[] = [];
+  let isDestroyed = false;
   for (const { verb, key, number } of steps) {
     const [name = "", reverse] = verb.split(" ");
     if (verb === "reject") throw new Reject("no");
+    isDestroyed ||= verb === "destroy";
     if (verb === "destroy") end();
+    else if (verb === "put" && isDestroyed) assert.throws(() => table.put(key, number), /destroy/);
     else if (verb === "put") table.put(key, number);
     else if (verb === "erase" || verb === "clear") table[verb](key);
     else if (verb === "get" || verb === "count") results.push(String(await table[verb](key)));
@@ -86,8 +89,11 @@ test("reads agree with a map across handlers and turns", async (t) => {
     for (const [index, steps] of calls.entries()) {
       const changed = new Map(model);
       let isDestroyed = false;
-      const expected = await edit(modelOf(changed), steps, () => (isDestroyed = true))
-        .catch(() => "rejected");
+      const table = modelOf(changed);
+      const expected = await edit(table, steps, () => {
+        isDestroyed = true;
+        table.put = () => assert.fail("destroyed");
+      }).catch(() => "rejected");
       assert.deepEqual(results[index], expected);
       if (expected !== "rejected") model = isDestroyed ? new Map<string, number>() : changed;
     }

@@ -80,10 +80,24 @@ test("a migration is stored once, with the first item that succeeds", async () =
   assert.deepEqual(results, [{ reject: "no" }, { value: 2, state: { all: [9] } }, { value: 3 }]);
 });
 
-test("a context cannot be used after its handler has returned", async () => {
-  let kept: C | undefined;
-  await turns((c) => ((kept = c), 1)).run("List", "a", calls(1));
-  assert.throws(() => kept?.destroy(), /already returned/);
+test("a change or action after the handler has returned is logged, and a read is not", async () => {
+  const uses = [(c: C) => c.state.all.length, (c: C) => c.state.all.push(1), (c: C) => c.destroy()];
+  for (const use of uses) {
+    let kept: C | undefined;
+    const worker = turns((c) => ((kept = c), 1));
+    await worker.run("List", "a", calls(1));
+    use(kept!);
+    await new Promise(setImmediate);
+    assert.match(worker.log.join(), use === uses[0] ? /^$/ : /already returned.*turn\.test\.ts/);
+    const [other] = await turns(() => kept?.destroy()).run("List", "b", calls(1));
+    assert.match(other!.error!, /already returned/);
+  }
+});
+
+test("a change of the state after a destroy is logged once", async () => {
+  const worker = turns((c) => (c.destroy(), c.state.all.push(1)));
+  await worker.run("List", "a", calls(1, 2));
+  assert.deepEqual(worker.log.map((line) => line.includes("after c.destroy()")), [true]);
 });
 
 test("a message that the cluster would reject fails at the line that sends it", async () => {
