@@ -80,6 +80,7 @@ class App:
         self.shards = shards
         self._key_ttl_ms = milliseconds(idempotency_key_ttl)
         self._retention_ms = milliseconds(workflow_retention)
+        self._endpoints: set[str] = set()  # Of its workers in this process.
         self._known = Types()
         self._types: dict[str, ActorType] = {}
         self._workflows: dict[str, WorkflowType[..., Any]] = {}

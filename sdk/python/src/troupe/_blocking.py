@@ -16,6 +16,7 @@ from . import _forks
 from ._access import Token
 from ._client import (TIMEOUT, TOKEN_LIFETIME, AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent,
                       RunStatus)
+from ._client_use import check_not_in_workflow
 from ._connection import Access
 from ._context import Context
 from ._tokens import IssuedToken, Permission
@@ -156,7 +157,7 @@ class Client:
     def issue_token(self, subject: str, *permissions: Permission,
                     lifetime: timedelta = TOKEN_LIFETIME) -> IssuedToken:
         """For an end user of one app. This client needs these permissions and `issue`."""
-        return self._wait(self._client.issue_token(subject, *permissions, lifetime=lifetime))
+        return self._run(self._client.issue_token(subject, *permissions, lifetime=lifetime))
 
     def with_token(self, token: Token) -> Self:
         """Another client of the same cluster, such as an end user's. Close it too."""
@@ -174,6 +175,14 @@ class Client:
         """Like `keys`, and gives each key with a copy of its actor's fields."""
         return self._iterate(self._client.states(actor, prefix=prefix, **indexed))
 
+    def _run(self, work: Coroutine[Any, Any, R]) -> R:
+        try:
+            check_not_in_workflow()
+        except RuntimeError:
+            work.close()
+            raise
+        return self._wait(work)
+
     def _wait(self, work: Coroutine[Any, Any, R]) -> R:
         return self._running.run(work)
 
@@ -183,7 +192,7 @@ class Client:
                 return [value]
             return []
 
-        while found := self._wait(following()):
+        while found := self._run(following()):
             yield found[0]
 
 
@@ -212,11 +221,12 @@ class Ref(Generic[A]):
     def call(self, handler: str, /, **kwargs: Any) -> Any: ...
 
     def call(self, handler: Any, /, *args: Any, **kwargs: Any) -> Any:
-        return self._client._wait(self._ref.call(handler, *args, **kwargs))
+        self._ref._check_not_own(handler)
+        return self._client._run(self._ref.call(handler, *args, **kwargs))
 
     def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
              *args: P.args, **kwargs: P.kwargs) -> None:
-        self._client._wait(self._ref.send(handler, *args, **kwargs))
+        self._client._run(self._ref.send(handler, *args, **kwargs))
 
     @overload
     def read(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
@@ -230,7 +240,7 @@ class Ref(Generic[A]):
     def read(self, query: str, /, **kwargs: Any) -> Observed[Any]: ...
 
     def read(self, query: Any, /, *args: Any, **kwargs: Any) -> Observed[Any]:
-        return self._client._wait(self._ref.read(query, *args, **kwargs))
+        return self._client._run(self._ref.read(query, *args, **kwargs))
 
     def watch(self, cursor: str | None = None) -> Iterator[Observed[Any]]:
         return self._client._iterate(self._ref.watch(cursor))
@@ -244,22 +254,22 @@ class Run(Generic[P, R]):
         self._run = run
 
     def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        self._client._wait(self._run.start(*args, **kwargs))
+        self._client._run(self._run.start(*args, **kwargs))
 
     def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
-        self._client._wait(self._run.signal(signal, idempotency_key=idempotency_key))
+        self._client._run(self._run.signal(signal, idempotency_key=idempotency_key))
 
     def cancel(self) -> None:
-        self._client._wait(self._run.cancel())
+        self._client._run(self._run.cancel())
 
     def resume(self) -> None:
-        self._client._wait(self._run.resume())
+        self._client._run(self._run.resume())
 
     def status(self) -> RunStatus[R]:
-        return self._client._wait(self._run.status())
+        return self._client._run(self._run.status())
 
     def result(self, timeout: timedelta | None = None) -> R:
-        return self._client._wait(self._run.result(timeout))
+        return self._client._run(self._run.result(timeout))
 
     def watch(self, cursor: str | None = None) -> Iterator[Observed[RunEvent]]:
         return self._client._iterate(self._run.watch(cursor))

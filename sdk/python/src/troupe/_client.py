@@ -20,6 +20,7 @@ from ._access import Token
 from ._actors import ActorType, type_of
 from ._batches import Batches
 from ._calls import Address, Call, Caller, segment
+from ._client_use import check_not_in_workflow, check_not_own_command
 from ._connection import EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply, is_transient
 from ._context import Context, checked_key
 from ._errors import Error
@@ -39,6 +40,7 @@ _FIRST_ATTEMPT_SECONDS = 2.0
 # For an endpoint whose last response was no_leader. A proxy may choose the same node again.
 _SHORT_ATTEMPT_SECONDS = 0.5
 _WATCH_SECONDS = 10
+_EXPLAIN_SECONDS = 1.0  # After a timeout, for finding out its cause.
 # The codes that also say what became of earlier attempts.
 _DECISIVE = ("refused", "invalid_argument", "too_large")
 # Waiting for the end of a run that has just started saves a query. But it may have ended already.
@@ -219,6 +221,7 @@ class AsyncClient:
 
     async def _request(self, send: Attempt, timeout: float, is_query: bool) -> Reply:
         """`send` makes one attempt at an endpoint, with a timeout."""
+        check_not_in_workflow()
         system = self._connection.system
         first = system.monotonic()
         deadline = first + timeout
@@ -293,6 +296,7 @@ class AsyncRef(Generic[A]):
 
     async def call(self, handler: Any, /, *args: Any, **kwargs: Any) -> Any:
         """Runs a command or query and returns its result."""
+        self._check_not_own(handler)
         return (await self._call(handler, args, kwargs)).value
 
     async def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
@@ -322,6 +326,10 @@ class AsyncRef(Generic[A]):
             while True:
                 for event in await watch.next():
                     yield Observed(decode(event["value"]), event["cursor"])
+
+    def _check_not_own(self, handler: object) -> None:
+        check_not_own_command(self._client._connection.endpoints, self._target.path, self.key,
+                              handler)
 
     def _watch(self, cursor: str | None) -> Watch:
         client = self._client
@@ -362,6 +370,7 @@ class AsyncRef(Generic[A]):
 
     async def _send(self, name: str, message: dict[str, Any], headers: dict[str, str],
                     is_query: bool, timeout: float, wait: float = 0) -> Reply:
+        check_not_in_workflow()
         if self._traceparent:
             headers["traceparent"] = self._traceparent
         address = Address(self._target.path, segment(self.key), segment(name))
@@ -442,7 +451,7 @@ class AsyncRun(Generic[P, R]):
             left = deadline - system.monotonic()
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
-                                   + (f": {status.error}" if status.error else ""))
+                                   + await self._explain(status))
             if wait and status.phase:
                 client._holds_status = was_held
             # A node may also end the wait early, and this must not become a busy loop.
@@ -458,6 +467,18 @@ class AsyncRun(Generic[P, R]):
                     yield Observed(RunEvent(value.get("phase", ""), value.get("error", ""),
                                             value.get("step", 0), value.get("attempt", 0),
                                             value.get("data")), event["cursor"])
+
+    async def _explain(self, status: RunStatus[Any]) -> str:
+        if status.error or not status.waiting_for:
+            return status.error and f": {status.error}"
+        if effects := [each["number"] for each in status.waiting_for if each["kind"] == "effect"]:
+            with contextlib.suppress(Error):  # The caller may lack the permission for this query.
+                page = await self._ref._send("steps", {"from": effects[0]}, {}, True,
+                                             _EXPLAIN_SECONDS)
+                for step in page.body["steps"]:
+                    if step["state"] == "pending" and step["error"]:
+                        return f", and waits for step {step['name']}: {step['error']}"
+        return ", and waits for {kind} {name}".format_map(status.waiting_for[0]).rstrip()
 
     async def _wait_for_event(self, cursor: str, wait: float, left: float) -> None:
         try:

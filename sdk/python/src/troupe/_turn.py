@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from pydantic_core import to_json
 
 from . import _tracing
+from ._client_use import note_handler
 from ._context import Context, Response
 from ._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
 from ._rows import Reader, Rows, Stale
@@ -127,6 +128,7 @@ class Turn:
                 self._begin()
                 continue
             awaited, self._awaited = self._awaited, None
+            self._variables.run(note_handler, self._context)
             try:
                 self._succeed(await await_through(self._variables.run, awaited))
             except BaseException as error:
@@ -158,6 +160,7 @@ class Turn:
     def _call_handler(self) -> None:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
+        note_handler(context)
         context._on_destroy = self._note_destroy
         self._function = self._destroyed = None
         if rows := self._rows:

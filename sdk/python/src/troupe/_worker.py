@@ -83,6 +83,7 @@ class Worker:
                  grace_seconds: float, max_bytes: int | None, keep_runs: bool) -> None:
         self._app = app
         self._connection = connection
+        app._endpoints.update(connection.endpoints)
         system = self._system = connection.system
         self.clock = system.monotonic
         self._concurrency = concurrency

@@ -8,6 +8,7 @@ import { pause } from "../clock.js";
 import { TroupeError } from "../errors.js";
 import { errorTypeOf, startCall } from "../tracing.js";
 import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
+import { type Awaited, guard } from "./guard.js";
 import type { Goal, Network } from "./network.js";
 import type { Reply, RequestOptions, Transport } from "./transport.js";
 
@@ -33,6 +34,8 @@ export interface Observed<T> {
 
 const POLL_MS = 10_000;
 const STATUS_PAUSE_MS = 250;
+/** After a timeout, for finding out its cause. */
+const EXPLAIN_MS = 1000;
 const CALL_OPTIONS = ["idempotencyKey", "traceparent", "timeoutMs", "signal"];
 
 /** As a header has it, with U+FFFD for an unpaired surrogate. */
@@ -45,6 +48,7 @@ function headerValue(text: string, name: string): string {
 
 export class ActorRef<D extends ActorDeclaration> {
   readonly #transport: Transport;
+  readonly #address: Awaited;
   readonly #path: string;
   readonly #callPath: string;
   readonly #query: Record<string, string>;
@@ -60,6 +64,7 @@ export class ActorRef<D extends ActorDeclaration> {
     // URL parsers remove these from a path.
     const isDots = key === "." || key === "..";
     this.#transport = transport;
+    this.#address = { endpoints: transport.endpoints, base, type: type.name, key };
     this.#callPath = `${base}/${type.name}/${encodeURIComponent(key)}`;
     this.#path = isDots ? `${base}/${type.name}/-` : this.#callPath;
     this.#query = isDots ? { key } : {};
@@ -152,16 +157,18 @@ export class ActorRef<D extends ActorDeclaration> {
   }
 
   /** @internal */
-  protected timedOut(what: string, timeoutMs: number): TroupeError {
+  protected timedOut(what: string, timeoutMs: number, why = ""): TroupeError {
     const actor = `${this.type.name}/${this.key}`;
-    return new TroupeError("read_timed_out", `${actor} ${what} within ${timeoutMs} ms`);
+    return new TroupeError("read_timed_out", `${actor} ${what} within ${timeoutMs} ms${why}`);
   }
 
   /** @internal */
   protected async request(
     name: string, params: unknown, options: CallOptions = {},
   ): Promise<Observed<unknown>> {
-    const { result } = this.type.message(name, "api", "queries");
+    const { kind, result } = this.type.message(name, "api", "queries");
+    const checking = kind === "api" ? guard.checkCommand?.(this.#address) : undefined;
+    if (checking) await checking;
     const { json, cursor } = await this.#post(name, params, options, { ...result.headers });
     return { value: result.decode(json), cursor };
   }
@@ -243,8 +250,13 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     let holds = !this.network.hasFewConnections;
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - clock.now()) {
       const seconds = holds ? Math.floor(Math.min(leftMs, POLL_MS) / 1000) : 0;
-      const { value, cursor, hasWaited } =
-        await this.hold("status", seconds, { timeoutMs: leftMs, signal });
+      const read = await this.hold("status", seconds, { timeoutMs: leftMs, signal })
+        .catch((error) => {
+          // The last query may have had too little time.
+          if (!goal.status || leftMs > EXPLAIN_MS || signal?.aborted) throw error;
+        });
+      if (!read) break;
+      const { value, cursor, hasWaited } = read;
       const status = value as Status<W>;
       goal.status = value as Status<unknown>;
       // eslint-disable-next-line @typescript-eslint/no-unsafe-return -- Zod's generic output type
@@ -254,7 +266,22 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
       const waitMs = Math.min(deadline - clock.now(), 6 * POLL_MS);
       if (!await this.#nextPhase(cursor, waitMs, signal)) holds = true;
     }
-    throw this.timedOut("did not end", timeoutMs);
+    throw this.timedOut("did not end", timeoutMs, await this.#explain(goal.status, signal));
+  }
+
+  async #explain(status: Status<unknown> | undefined, signal?: AbortSignal): Promise<string> {
+    if (!status) return "";
+    const state = `; it is ${status.phase || "not started"}`;
+    if (status.error) return `${state}: ${status.error}`;
+    const from = status.waiting_for.find(({ kind }) => kind === "effect")?.number;
+    // The caller may lack the permission for this query.
+    const page = from === undefined ? undefined
+      : await this.request("steps", { from }, { timeoutMs: EXPLAIN_MS, signal }).catch(() => {});
+    const { steps = [] } = (page?.value ?? {}) as { steps?: Record<string, string>[] };
+    const failing = steps.find((step) => step.state === "pending" && step.error);
+    if (failing) return `${state}, and waits for step ${failing.name}: ${failing.error}`;
+    const [first] = status.waiting_for;
+    return first ? `${state}, and waits for ${first.kind} ${first.name}`.trim() : state;
   }
 
   /** False without the permission to watch, which the status does not need. */

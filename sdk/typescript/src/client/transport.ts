@@ -7,6 +7,7 @@ import {
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import { Call, Caller, type CallRequest } from "./call.js";
+import { guard } from "./guard.js";
 import { type Network, NETWORK_ALLOWANCE_MS, realNetwork, wasNotSent } from "./network.js";
 import type { Page } from "./streams.js";
 import { Watch, Watcher } from "./watch.js";
@@ -48,7 +49,7 @@ const SHORT_ATTEMPT_MS = 500;
 const ATTEMPT_MS_MAX = 60_000;
 
 export class Transport {
-  readonly #endpoints: string[];
+  readonly endpoints: string[];
   readonly #credentials: Credentials;
   readonly #caller: Caller;
   readonly #watcher: Watcher;
@@ -59,18 +60,20 @@ export class Transport {
     readonly timeoutMs: number,
     readonly network: Network = realNetwork(authorityOf(options)),
   ) {
-    this.#endpoints = endpointsOf(options);
+    this.endpoints = endpointsOf(options);
     this.#credentials = new Credentials(options);
     this.#caller = new Caller(network);
     this.#watcher = new Watcher(network, this.#caller.batches);
   }
 
   send(request: Request): Promise<Reply> {
+    guard.checkUse?.();
     return this.network.wait(() => this.#retry(request));
   }
 
   /** A command or query, which may share a request with others. */
   call(request: Request & CallRequest): Promise<Reply> {
+    guard.checkUse?.();
     return this.network.wait(async () => {
       const timeoutMs = request.timeoutMs ?? this.timeoutMs;
       const call = new Call(this.#caller, request, this.network.clock.now(), timeoutMs);
@@ -84,6 +87,7 @@ export class Transport {
 
   /** `alone` is a poll of the watch's own route, without a cursor. `path` always has the key. */
   watch(alone: Request, path: string, first: string | undefined): Watch {
+    guard.checkUse?.();
     return new Watch(this.#watcher, {
       path, prefer: alone.headers?.Prefer, cursor: first, signal: alone.signal,
       poll: async (cursor, attempts) => {
@@ -106,7 +110,7 @@ export class Transport {
     for (let failures = 0; ; failures++) {
       request.signal?.throwIfAborted();
       const index = this.#current;
-      const endpoint = this.#endpoints[index] ?? "";
+      const endpoint = this.endpoints[index] ?? "";
       const began = clock.now();
       let token: string | undefined;
       let failure: TroupeError;
@@ -133,7 +137,7 @@ export class Transport {
       }
       mayHaveRun ||= failure.code === "outcome_unknown" && request.isCommand === true;
       if (RETRIED.has(failure.code)) {
-        this.#current = (index + 1) % this.#endpoints.length;
+        this.#current = (index + 1) % this.endpoints.length;
         if (failure.code === "no_leader") {
           leaderless.add(endpoint);
         } else if (!leaderless.delete(endpoint) && clock.now() - began >= attemptMs) {
@@ -143,7 +147,7 @@ export class Transport {
           attemptMs = Math.min(isWaiting ? Math.max(attemptMs, halfMs) : 2 * attemptMs,
             ATTEMPT_MS_MAX);
         }
-        const rounds = Math.floor((failures + 1) / this.#endpoints.length);
+        const rounds = Math.floor((failures + 1) / this.endpoints.length);
         const pauseMs = Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + network.random() / 2);
         if (clock.now() + pauseMs < deadline) {
           await pause(clock, pauseMs, request.signal);

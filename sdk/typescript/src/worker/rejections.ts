@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { inspect } from "node:util";
+import type { Awaited } from "../client/guard.js";
 import { Reject, StepUncertain } from "../errors.js";
 import type { ItemContext } from "./context.js";
 import { describe } from "./location.js";
@@ -9,6 +10,7 @@ import { describe } from "./location.js";
 export interface Origin {
   readonly c: ItemContext;
   readonly type: string;
+  readonly app?: Pick<Awaited, "base" | "endpoints">;
   /** Set while the function of a step runs. */
   readonly step?: string;
   /** A workflow may await a failed branch only days later. */

@@ -12,7 +12,7 @@ import type { WorkflowCode } from "../workflow/code.js";
 import { ItemContext, type Logger, type Response, type TurnScope } from "./context.js";
 import { describe } from "./location.js";
 import type { Item, Turn } from "./protocol.js";
-import { origin } from "./rejections.js";
+import { type Origin, origin } from "./rejections.js";
 import { type Reader, Rows } from "./rows.js";
 
 export type Handler = (c: ItemContext, input: unknown) => unknown;
@@ -38,6 +38,7 @@ export interface TurnHost {
   hasLiveRuns?: boolean;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly app?: Origin["app"];
   readonly read?: Reader;
   readonly mayTrace?: boolean;
   /** `results` are JSON objects, separated by commas. */
@@ -137,10 +138,11 @@ export class TurnRun implements TurnScope {
         if (this.#host.mayTrace) this.#span = startWork(this.type.name, this.turn.key, item);
         if (this.#span?.traceparent) item.traceparent = this.#span.traceparent;
         // No item sees what another has put into an AsyncLocalStorage with `enterWith`.
-        const from = { c, type: this.type.name, isReplay: this.#code.isReplay };
+        const { isReplay } = this.#code;
+        const from = { c, type: this.type.name, app: this.#host.app, isReplay };
         const returned = new AsyncResource("troupe")
           .runInAsyncScope(() => origin.run(from, () => within(this.#span, () => this.#begin(c))));
-        if (isThenable(returned)) return void this.#await(c, returned);
+        if (isThenable(returned)) return void this.#awaitHandler(c, returned);
         this.#succeed(c, returned);
       } catch (error) {
         this.#fail(c, error);
@@ -149,7 +151,8 @@ export class TurnRun implements TurnScope {
     this.#host.finish(this, this.#results);
   }
 
-  async #await(c: ItemContext, returned: PromiseLike<unknown>): Promise<void> {
+  /** client-use.ts looks for this name in stack traces. */
+  async #awaitHandler(c: ItemContext, returned: PromiseLike<unknown>): Promise<void> {
     try {
       this.#succeed(c, await returned);
     } catch (error) {

@@ -4,11 +4,14 @@
 
 import { checkOptions } from "../actor.js";
 import { type Clock, pause } from "../clock.js";
-import { CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
+import {
+  CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions, endpointsOf,
+} from "../connection.js";
 import { messageOf } from "../errors.js";
 import { needsLiveRuns } from "../workflow/code.js";
 import { loadInspector } from "../workflow/live/closures.js";
 import { LiveRuns } from "../workflow/live/runs.js";
+import { guardClients } from "./client-use.js";
 import type { Logger } from "./context.js";
 import type { Connection } from "./http.js";
 import { type LeaseList, partOf, RENEW_MS } from "./lease-list.js";
@@ -137,7 +140,9 @@ export class Worker {
     this.#log = logger;
     this.#concurrency = concurrency;
     this.#graceMs = graceMs;
+    guardClients();
     this.#host = {
+      app: { base: `/actors/v1/${program.name}`, endpoints: endpointsOf(options) },
       types: program.types,
       version: program.version,
       clock: platform.clock,

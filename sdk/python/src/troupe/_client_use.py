@@ -1,0 +1,41 @@
+"""Rejects a client call in a workflow's function, and one that waits for its own handler's end."""
+
+import asyncio
+import threading
+from collections.abc import Sequence
+from contextvars import ContextVar
+
+from ._context import Context
+from ._live.loop import RunLoop
+
+# With the task or thread that runs it. A call from another may just run after the handler.
+_handler: ContextVar[tuple[Context, object]] = ContextVar("troupe.handler")
+
+
+def _runner() -> object:
+    loop = asyncio._get_running_loop()
+    return loop and asyncio.current_task(loop) or threading.get_ident()
+
+
+def note_handler(context: Context) -> None:
+    _handler.set((context, _runner()))
+
+
+def check_not_in_workflow() -> None:
+    if isinstance(asyncio._get_running_loop(), RunLoop):
+        raise RuntimeError("a workflow's function cannot use a client, because every replay would "
+                           "repeat the request; use w.call or w.send, or use the client inside "
+                           "w.run")
+
+
+def check_not_own_command(endpoints: Sequence[str], path: str, key: str, method: object) -> None:
+    """`path` is that of the actor's type."""
+    c, runner = _handler.get((None, None))
+    if not (c and c._is_open and c.key == key and runner == _runner()
+            and path.endswith(f"/{c._app.name}/{c._type.name}")
+            and c._app._endpoints.intersection(endpoints)):
+        return
+    handler = c._type.handlers.get(str(getattr(method, "__name__", method)))
+    if handler and handler.kind != "query":
+        raise RuntimeError(f"{c._type.name}/{key} waits for a call to itself, but runs one command "
+                           f"at a time; use c.send, or self.{handler.name}(c)")

@@ -1,0 +1,82 @@
+"""Clients inside an app's own code, and their waits, in the simulation."""
+
+import asyncio
+import os
+from datetime import timedelta
+
+import pytest
+
+import troupe
+
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+app = troupe.App("uses")
+running = []
+
+
+@app.actor(event=int)
+class Counter:
+    count: int
+
+    @troupe.api
+    def add(self, c: troupe.Context) -> None:
+        self.count += 1
+        c.publish(self.count)
+
+    @troupe.query
+    def show(self, c: troupe.Context) -> int:
+        return self.count
+
+    @troupe.api
+    def block(self, c: troupe.Context) -> None:
+        running[0].client.ref("uses/Counter", c.key).call("add")
+
+    @troupe.api
+    async def wait(self, c: troupe.Context, key: str) -> None:
+        client = running[0].async_client
+        await client.ref(Counter, c.key).call(Counter.show)
+        running.append(asyncio.create_task(client.ref(Counter, c.key).call(Counter.add)))
+        await client.ref(Counter, key).call(Counter.add)
+
+
+@app.workflow
+async def calling(w: troupe.Workflow, blocks: bool) -> None:
+    if blocks:
+        running[0].client.ref(Counter, "a").call(Counter.add)
+    await running[0].async_client.ref(Counter, "a").call(Counter.add)
+
+
+@app.workflow(cancellation="stop")
+async def failing(w: troupe.Workflow) -> None:
+    await w.run("parse", lambda: int("many"))
+
+
+@pytest.fixture
+def sim(troupe_simulation):
+    running[:] = [troupe_simulation(app)]
+    return running[0]
+
+
+def test_a_handler_cannot_wait_for_its_own_actor(sim):
+    counter = sim.client.ref(Counter, "a")
+    for call in (Counter.block,), (Counter.wait, "a"):
+        with pytest.raises(troupe.Error, match="call to itself"):
+            counter.call(*call)
+    counter.call(Counter.wait, "b")
+    sim.advance(timedelta(seconds=1))
+    assert counter.call(Counter.show) == 2
+
+
+def test_a_workflow_cannot_use_a_client(sim):
+    for blocks in False, True:
+        run = sim.client.workflow(calling, str(blocks))
+        run.start(blocks)
+        with pytest.raises(TimeoutError, match=r"stuck.*w\.call.*test_client_use.py"):
+            run.result(timedelta(seconds=2))
+    assert sim.client.ref(Counter, "a").call(Counter.show) == 0
+
+
+def test_a_timeout_names_the_error_of_a_step_that_is_retried(sim):
+    run = sim.client.workflow(failing, "a")
+    run.start()
+    with pytest.raises(TimeoutError, match="parse.*ValueError.*many"):
+        run.result(timedelta(seconds=5))
