@@ -2,6 +2,7 @@
 
 import os
 from datetime import timedelta
+from unittest import mock
 
 import pytest
 from aiohttp import web
@@ -98,3 +99,28 @@ def test_an_end_user_has_a_caller_only_its_permissions_and_a_lasting_watch(troup
         first.ref(Order, "o-1").call(Order.show)
     sim.client.ref(Order, "o-1").call(Order.place)
     assert (next(events).value, len(issued)) == ("", 2)
+
+
+def test_a_watch_outlasts_several_tokens_unless_the_function_repeats_an_expired_one():
+    async def respond(request):
+        if request.headers["Authorization"] != "Bearer d":
+            return error(403, "forbidden", message="token expired!")
+        return web.json_response({"cursor": "c1", "events": [{"cursor": "c1", "value": 7}]})
+
+    async def first(token):
+        async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints[1],
+                                                                  token=token) as client:
+            return (await anext(client.ref("a/T", "k").watch())).value
+
+    assert run(first(list("dcba").pop)) == 7
+    with pytest.raises(troupe.Error, match="token expired"):
+        run(first(lambda: "a"))
+
+
+@pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+def test_a_token_function_that_keeps_raising_is_called_five_times_and_is_named(troupe_simulation):
+    token = mock.Mock(side_effect=OSError("signed out"))
+    order = troupe_simulation(app).client.with_token(token).ref(Order, "a")
+    with pytest.raises(troupe.Error, match="forbidden: the token function failed.*signed out"):
+        order.options(timeout=timedelta(seconds=10)).call(Order.show)
+    assert token.call_count == 5

@@ -13,6 +13,7 @@ from aiohttp import web
 
 import conformance_app
 import troupe
+from troupe._connection import _error_of
 
 
 def error(status, code, retriable=False, message=""):
@@ -532,3 +533,16 @@ def test_attempts_double_for_a_slow_query_and_shrink_after_a_node_without_a_lead
 
     assert run(call()) == "done"
     assert timeouts == [2000, 500, 2000, last]
+
+
+def test_an_error_of_a_proxy_is_logged_only_if_it_lasts_and_without_its_markup(caplog):
+    async def scenario():
+        worker = app._worker(1, timedelta(0), None, False, {"endpoints": "http://proxy"})
+        worker.loop.close()  # It sends nothing.
+        for number in 1, 2, 3:
+            failure = _error_of("http://proxy", 502, b"<h1>Bad Gateway %d</h1>\n" % number)
+            failure._status = 502
+            worker._on_failure("http://proxy", failure)
+
+    run(scenario())
+    assert [each.partition("HTTP ")[2] for each in caplog.messages] == ["502: Bad Gateway 3"]

@@ -31,6 +31,19 @@ export const CHECK_NODES = "location" in globalThis
 const LOCAL_NODES = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103";
 const SIGN_IN_TIMEOUT_MS = 5000;
 
+/** The user's token function has thrown something that a later call may not. */
+export class TokenFunctionFailed extends Error {}
+
+async function ask(token: () => string | Promise<string>): Promise<string> {
+  try {
+    return plain(await token());
+  } catch (cause) {
+    if (cause instanceof TroupeError) throw cause;
+    throw new TokenFunctionFailed("the token function failed",
+      { cause: cause instanceof Error ? cause : new Error(String(cause)) });
+  }
+}
+
 /** The path of the CA file, if there is one. */
 export function authorityOf(options: ConnectionOptions): string | undefined {
   const given = options.tlsAuthority ?? variable("TROUPE_TLS_AUTHORITY");
@@ -84,7 +97,9 @@ export function errorOf(status: number, body: string, token: string): TroupeErro
     401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large", 429: "overloaded",
   };
   const code = codes[status] ?? (status >= 500 ? "outcome_unknown" : "internal");
-  return new TroupeError(code, `HTTP ${status}: ${body.slice(0, 200)}`);
+  const text = /<title>([^<]*)/i.exec(body)?.[1] ?? body.slice(0, 2000).replace(/<[^<>]*>/g, " ");
+  const line = text.replace(/\s+/g, " ").trim();
+  return new TroupeError(code, `HTTP ${status}: ${line.slice(0, 200)}`);
 }
 
 function checkedToken(text: string): string {
@@ -153,7 +168,7 @@ export class Credentials {
     const account = given === 0 ? accountInVariables(this.#hasToken) : options.account;
     const send = fetchTrusting(authorityOf(options));
     if (account) this.#source = (endpoint) => this.#signIn(send, endpoint, account);
-    else if (typeof token === "function") this.#source = async () => plain(await token());
+    else if (typeof token === "function") this.#source = () => ask(token);
     this.#usesSource = this.#source !== undefined && !this.#hasToken;
   }
 

@@ -21,7 +21,8 @@ from ._actors import ActorType, type_of
 from ._batches import Batches
 from ._calls import Address, Call, Caller, segment
 from ._client_use import check_not_in_workflow, check_not_own_command
-from ._connection import EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply, is_transient
+from ._connection import (EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply,
+                          TokenFunctionFailed, is_transient)
 from ._context import Context, checked_key
 from ._errors import Error
 from ._streams import Streams
@@ -39,6 +40,8 @@ TOKEN_LIFETIME = timedelta(minutes=15)
 _FIRST_ATTEMPT_SECONDS = 2.0
 # For an endpoint whose last response was no_leader. A proxy may choose the same node again.
 _SHORT_ATTEMPT_SECONDS = 0.5
+# After the token function has failed. It doubles, because that may ask the app's backend.
+_TOKEN_PAUSE_SECONDS, _TOKEN_PAUSE_SECONDS_MAX = 0.5, 8.0
 _WATCH_SECONDS = 10
 _EXPLAIN_SECONDS = 1.0  # After a timeout, for finding out its cause.
 # The codes that also say what became of earlier attempts.
@@ -227,6 +230,7 @@ class AsyncClient:
         deadline = first + timeout
         uncertain: Error | None = None
         longest = _FIRST_ATTEMPT_SECONDS
+        token_pause = _TOKEN_PAUSE_SECONDS
         leaderless: set[str] = set()
         for attempt in itertools.count():
             endpoint = self._connection.endpoint
@@ -254,6 +258,8 @@ class AsyncClient:
                 self._connection.avoid(endpoint)
                 rounds = (attempt + 1) // len(self._connection.endpoints)
                 pause = min(rounds, 20) * system.uniform(0.01, 0.03)
+                if isinstance(error, TokenFunctionFailed):
+                    pause, token_pause = token_pause, min(2 * token_pause, _TOKEN_PAUSE_SECONDS_MAX)
                 if system.monotonic() + pause >= deadline:
                     # One attempt that may have been applied outweighs any that were not.
                     raise uncertain or error from None

@@ -3,6 +3,7 @@
 import asyncio
 import errno
 import inspect
+import re
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple, TypeVar
 
@@ -25,6 +26,10 @@ EXACT_JSON = {"Prefer": "exact-json"}
 # Added to a request's timeout. The node's own should come first, since its error says more.
 NETWORK_SECONDS = 0.5
 _SIGN_IN_SECONDS = 5
+
+
+class TokenFunctionFailed(Error):
+    """The user's token function has raised something that a later call may not."""
 
 
 class Reply(NamedTuple):
@@ -109,7 +114,14 @@ class Connection:
                     self._signed_in = ""  # If this fails, the given token has its turn again.
                     self._signed_in = await (self._ask(credentials.function) if credentials.function
                                              else self._sign_in(endpoint))
-        return await send(self._signed_in or credentials.token())
+        renewed = self._signed_in or credentials.token()
+        try:
+            return await send(renewed)
+        except Error as error:
+            # A request that waits or is retried can outlast any number of tokens.
+            if error.code == "forbidden" and "token expired" in error.message and renewed != token:
+                raise Error(error.code, error.message, retriable=True) from None
+            raise
 
     async def _ask(self, function: Callable[[], str | Awaitable[str]]) -> str:
         """A function that fails is called again in the next attempt."""
@@ -122,7 +134,8 @@ class Connection:
         except Exception as error:
             if isinstance(error, Error) and not is_transient(error):
                 raise
-            raise Error("unreachable", f"the token function failed: {error!r}", True) from error
+            raise TokenFunctionFailed("forbidden", f"the token function failed: {error!r}",
+                                      retriable=True) from error
         if not isinstance(token, str):
             raise TypeError(f"the token function must return a str, not {type(token).__name__}")
         return checked_token(plain(token))
@@ -208,7 +221,10 @@ def _error_of(endpoint: str, status: int, content: bytes) -> Error:
         pass  # From a proxy, or from the sign-in route.
     code = {401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large",
             429: "overloaded"}.get(status, "outcome_unknown" if status >= 500 else "internal")
-    return Error(code, f"{endpoint}: HTTP {status}: {content[:200].decode(errors='replace')}",
+    text = content[:2000].decode(errors="replace")
+    title = re.search("<title>([^<]*)", text, re.IGNORECASE)
+    words = (title[1] if title else re.sub("<[^<>]*>", " ", text)).split()
+    return Error(code, f"{endpoint}: HTTP {status}: {' '.join(words)[:200]}",
                  retriable=status == 429)
 
 

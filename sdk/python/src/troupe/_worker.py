@@ -51,6 +51,7 @@ _ALLOWANCE_SECONDS_MAX = 16.0
 _LARGE_BYTES = 1 << 17  # Each of these gets the allowance once more.
 _FORBIDDEN_PAUSE_SECONDS = 2.0
 _WARNING_SECONDS = 30.0
+_PROXY_FAILURES_MIN = 3  # Before a warning, because a proxy's next node may work.
 # Every node would say the same.
 _VERDICTS = ("invalid_argument", "refused", "superseded", "too_large")
 _RETIRING = ("in C++, with TROUPE_RETIRED_FIELDS", "with Annotated[T, troupe.Retired]")
@@ -489,6 +490,9 @@ class Worker:
         self._pause_until = now + min(rounds - 1, 10) * self._system.uniform(0.025, 0.05)
         if error.code == "forbidden" and rounds > 1:
             self._pause_until = now + _FORBIDDEN_PAUSE_SECONDS
+        is_from_proxy = error._status >= 500 and not error._is_from_node
+        if is_from_proxy and self._failures < _PROXY_FAILURES_MIN:
+            return
         if self._warned_at is None or now >= self._warned_at + _WARNING_SECONDS:
             self._warned_at, self._outage = now, error.code
             log.warning("no node accepts this worker, which keeps trying: %s", error)

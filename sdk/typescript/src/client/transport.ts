@@ -3,6 +3,7 @@
 import { pause } from "../clock.js";
 import {
   authorityOf, CHECK_NODES, Credentials, endpointsOf, errorOf, type ConnectionOptions,
+  TokenFunctionFailed,
 } from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
@@ -47,6 +48,9 @@ const FIRST_ATTEMPT_MS = 2000;
 /** For an endpoint whose last response was no_leader. A proxy may choose the same node again. */
 const SHORT_ATTEMPT_MS = 500;
 const ATTEMPT_MS_MAX = 60_000;
+/** After the token function has failed. It doubles, because that may ask the app's backend. */
+const TOKEN_PAUSE_MS = 500;
+const TOKEN_PAUSE_MS_MAX = 8000;
 
 export class Transport {
   readonly endpoints: string[];
@@ -106,7 +110,8 @@ export class Transport {
     let attemptMs = FIRST_ATTEMPT_MS;
     const leaderless = new Set<string>();
     let mayHaveRun = false;
-    let hasRenewed = false;
+    let rejected: string | undefined;
+    let tokenPauseMs = TOKEN_PAUSE_MS;
     for (let failures = 0; ; failures++) {
       request.signal?.throwIfAborted();
       const index = this.#current;
@@ -126,17 +131,24 @@ export class Transport {
         return { json: body, cursor, hasWaited: applied.startsWith("wait=") };
       } catch (error) {
         request.signal?.throwIfAborted();
-        const isUnknown = request.isCommand && token !== undefined && !wasNotSent(error);
-        failure = error instanceof TroupeError ? error : new TroupeError(
-          isUnknown ? "outcome_unknown" : "unreachable",
-          `${endpoint}: ${messageOf(error)}; ${CHECK_NODES}`, { cause: error });
+        if (error instanceof TokenFunctionFailed && clock.now() + tokenPauseMs < deadline) {
+          await pause(clock, tokenPauseMs, request.signal);
+          tokenPauseMs = Math.min(2 * tokenPauseMs, TOKEN_PAUSE_MS_MAX);
+          continue;
+        }
+        failure = failureOf(error, endpoint, request.isCommand === true && token !== undefined);
       }
-      if (failure.code === "forbidden" && token !== undefined && !hasRenewed) {
-        hasRenewed = true;
-        if (this.#credentials.discard(token)) continue;
+      let hasExpiredAgain = false;
+      if (failure.code === "forbidden" && token !== undefined) {
+        const before = rejected;
+        rejected = token;
+        if (before === undefined && this.#credentials.discard(token)) continue;
+        // A request that waits or is retried can outlast any number of tokens.
+        hasExpiredAgain = token !== before && failure.message.includes("token expired") &&
+          this.#credentials.discard(token);
       }
       mayHaveRun ||= failure.code === "outcome_unknown" && request.isCommand === true;
-      if (RETRIED.has(failure.code)) {
+      if (RETRIED.has(failure.code) || hasExpiredAgain) {
         this.#current = (index + 1) % this.endpoints.length;
         if (failure.code === "no_leader") {
           leaderless.add(endpoint);
@@ -161,6 +173,15 @@ export class Transport {
       throw failure;
     }
   }
+}
+
+function failureOf(error: unknown, endpoint: string, mayChange: boolean): TroupeError {
+  if (error instanceof TroupeError) return error;
+  if (error instanceof TokenFunctionFailed) {
+    return new TroupeError("forbidden", messageOf(error), { cause: error.cause });
+  }
+  return new TroupeError(mayChange && !wasNotSent(error) ? "outcome_unknown" : "unreachable",
+    `${endpoint}: ${messageOf(error)}; ${CHECK_NODES}`, { cause: error });
 }
 
 async function attempt(

@@ -62,6 +62,8 @@ const RENEWALS_MAX = 3;
 const FORBIDDEN_PAUSE_MS = 2000;
 /** The nodes give the turns of a worker that is silent for this long to another. */
 const SILENCE_MS = 8000;
+/** Before a warning, because a proxy's next node may work. */
+const PROXY_FAILURES_MIN = 3;
 const WARNING_MS = 30_000;
 /** After running handlers for this long, results are sent before further turns start. */
 const SLICE_MS = 5;
@@ -257,7 +259,9 @@ export class Worker {
   #noteFailure(node: Connection, error: unknown): number {
     this.#link.leave(node);
     const now = this.#clock.now();
-    if (++this.#failures >= this.#link.nodeCount && now >= this.#warnedAt + WARNING_MS) {
+    const isFromProxy = /HTTP 5\d\d/.test(messageOf(error));
+    const failuresMin = Math.max(this.#link.nodeCount, isFromProxy ? PROXY_FAILURES_MIN : 0);
+    if (++this.#failures >= failuresMin && now >= this.#warnedAt + WARNING_MS) {
       [this.#warnedAt, this.#isConnected] = [now, false];
       const advice = error instanceof Rejection ? "" : `; ${CHECK_NODES}`;
       this.#log.warn(`troupe: no node serves this worker, which keeps trying${advice}. ` +

@@ -149,3 +149,26 @@ test("a run's result is awaited with a held query, or else with its events", asy
   }
   assert.equal(await result, 7);
 });
+
+test("a watch outlasts several tokens, unless the function repeats an expired one", async (t) => {
+  const node = await FakeNode.start(t);
+  node.intercept = (request) => {
+    const page = { cursor: "c1", events: [{ cursor: "c1", value: 7 }] };
+    if (request.headers.authorization === "Bearer t4") request.respond(page);
+    else request.respond({ code: "forbidden", message: "token expired!" }, 403);
+    return true;
+  };
+  const first = (token: () => string) =>
+    clientOf(t, { endpoints: node.endpoint, token }).ref(Counter, "a").watch().next();
+  let issued = 0;
+  assert.equal((await first(() => `t${++issued}`)).value?.value, 7);
+  await assert.rejects(first(() => "t1"), /token expired/);
+});
+
+test("a token function that keeps throwing is called five times, and is named", async (t) => {
+  const token = t.mock.fn(() => Promise.reject(new Error("signed out")));
+  const client = clientOf(t, { endpoints: (await FakeNode.start(t)).endpoint, token });
+  await assert.rejects(client.ref(Counter, "a").call("add"),
+    { code: "forbidden", message: "the token function failed: signed out" });
+  assert.equal(token.mock.calls.length, 5);
+});

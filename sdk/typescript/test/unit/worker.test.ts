@@ -188,6 +188,18 @@ test("a worker without a node says so, and can be stopped", async (t) => {
   assert.match(log.join(), /^troupe: no node serves .* TROUPE_ENDPOINTS\. http:.*hang up$/);
 });
 
+test("a proxy's error is logged only if it lasts, and without its markup", async (t) => {
+  const only = await FakeNode.start(t);
+  const stop = new AbortController();
+  const started = start([only], { signal: stop.signal });
+  for (const n of [1, 2, 3]) (await only.next()).respond(`<h1>Bad Gateway ${n}</h1>\n`, 502);
+  await only.next();
+  stop.abort();
+  const { worker, log } = await started;
+  await worker.stopped;
+  assert.match(log[0]!, /HTTP 502: Bad Gateway 3$/);
+});
+
 test("a version without live runs is logged, and rejects the options that need them", async (t) => {
   const only = await FakeNode.start(t);
   only.intercept = (request) => {
