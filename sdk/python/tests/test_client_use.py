@@ -27,6 +27,11 @@ class Counter:
         return self.count
 
     @troupe.api
+    def abort(self, c: troupe.Context) -> None:
+        c.start(failing, c.key)
+        c.cancel(failing, c.key)
+
+    @troupe.api
     def block(self, c: troupe.Context) -> None:
         running[0].client.ref("uses/Counter", c.key).call("add")
 
@@ -80,3 +85,20 @@ def test_a_timeout_names_the_error_of_a_step_that_is_retried(sim):
     run.start()
     with pytest.raises(TimeoutError, match="parse.*ValueError.*many"):
         run.result(timedelta(seconds=5))
+
+
+def test_an_actor_cancels_a_run(sim):
+    sim.client.ref(Counter, "a").call(Counter.abort)
+    with pytest.raises(troupe.Error, match="cancelled"):
+        sim.client.workflow(failing, "a").result()
+
+
+def test_follow_gives_the_latest_result_after_events(sim):
+    counter = sim.client.ref(Counter, "a")
+    counts = counter.follow(Counter.show)
+    for expected in 0, 2, 4:
+        assert next(counts) == expected
+        counter.call(Counter.add)
+        counter.call(Counter.add)
+    with pytest.raises(TypeError, match="is a command"):
+        next(counter.follow(Counter.add))

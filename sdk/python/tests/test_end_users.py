@@ -7,8 +7,10 @@ from unittest import mock
 import pytest
 from aiohttp import web
 
+import conformance_app
 import troupe
 from test_exchanges import error, node, run
+from troupe.testing import Cluster
 
 app = troupe.App("shop")
 
@@ -124,3 +126,15 @@ def test_a_token_function_that_keeps_raising_is_called_five_times_and_is_named(t
     with pytest.raises(troupe.Error, match="forbidden: the token function failed.*signed out"):
         order.options(timeout=timedelta(seconds=10)).call(Order.show)
     assert token.call_count == 5
+
+
+@pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+def test_a_service_token_of_a_test_cluster_has_only_its_permissions():
+    with Cluster(1, auth=True) as cluster:
+        cluster.start_worker(conformance_app.__file__)
+        assert cluster.leader("conformance") is cluster.nodes[0]
+        token = cluster.service_token("till", {"@actor:conformance:Counter/a": ["w"]})
+        with cluster.client.with_token(token) as till:
+            assert till.ref("conformance/Counter", "a").call("add") == 1
+            with pytest.raises(troupe.Error, match="forbidden"):
+                till.ref("conformance/Counter", "b").call("add")

@@ -546,3 +546,15 @@ def test_an_error_of_a_proxy_is_logged_only_if_it_lasts_and_without_its_markup(c
 
     run(scenario())
     assert [each.partition("HTTP ")[2] for each in caplog.messages] == ["502: Bad Gateway 3"]
+
+
+def test_follow_reads_again_after_its_cursor_has_expired():
+    async def respond(request):
+        return error(410, "cursor_expired") if request.method == "GET" else web.json_response(7)
+
+    async def scenario():
+        async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints[1]) as client:
+            values = client.ref("a/T", "k").follow("show")
+            return [await anext(values), await anext(values)]
+
+    assert run(scenario()) == [7, 7]

@@ -242,6 +242,20 @@ class Ref(Generic[A]):
     def read(self, query: Any, /, *args: Any, **kwargs: Any) -> Observed[Any]:
         return self._client._run(self._ref.read(query, *args, **kwargs))
 
+    @overload
+    def follow(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+               *args: P.args, **kwargs: P.kwargs) -> Iterator[R]: ...
+
+    @overload
+    def follow(self, query: Callable[Concatenate[A, Context, P], R], /,
+               *args: P.args, **kwargs: P.kwargs) -> Iterator[R]: ...
+
+    @overload
+    def follow(self, query: str, /, **kwargs: Any) -> Iterator[Any]: ...
+
+    def follow(self, query: Any, /, *args: Any, **kwargs: Any) -> Iterator[Any]:
+        return self._client._iterate(self._ref.follow(query, *args, **kwargs))
+
     def watch(self, cursor: str | None = None) -> Iterator[Observed[Any]]:
         return self._client._iterate(self._ref.watch(cursor))
 

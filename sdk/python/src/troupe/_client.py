@@ -27,7 +27,7 @@ from ._context import Context, checked_key
 from ._errors import Error
 from ._streams import Streams
 from ._tokens import IssuedToken, Permission
-from ._values import JSON, encode_untyped, from_time_ms, same, seconds
+from ._values import JSON, VOID, encode_untyped, from_time_ms, same, seconds
 from ._watches import Attempt, Watch
 from ._workflow_types import WorkflowType
 
@@ -332,6 +332,36 @@ class AsyncRef(Generic[A]):
             while True:
                 for event in await watch.next():
                     yield Observed(decode(event["value"]), event["cursor"])
+
+    @overload
+    def follow(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+               *args: P.args, **kwargs: P.kwargs) -> AsyncGenerator[R, None]: ...
+
+    @overload
+    def follow(self, query: Callable[Concatenate[A, Context, P], R], /,
+               *args: P.args, **kwargs: P.kwargs) -> AsyncGenerator[R, None]: ...
+
+    @overload
+    def follow(self, query: str, /, **kwargs: Any) -> AsyncGenerator[Any, None]: ...
+
+    async def follow(self, query: Any, /, *args: Any, **kwargs: Any) -> AsyncGenerator[Any, None]:
+        """A query's result now, and again after the actor's events. It may skip a brief state, but
+        never the last. Waits through outages."""
+        if declared := self._target.declared:
+            if declared.event is VOID:
+                raise TypeError(f"{declared.name} has no events; declare @app.actor(event=TYPE)")
+            if not isinstance(query, str) and declared.handler(query).kind != "query":
+                raise TypeError(f"follow needs a query, but {query.__qualname__} is a command")
+        patient = replace(self, _timeout=math.inf)
+        while True:
+            read = await patient.read(query, *args, **kwargs)
+            yield read.value
+            try:
+                async with contextlib.aclosing(self.watch(read.cursor)) as events:
+                    await anext(events)
+            except Error as error:
+                if error.code != "cursor_expired":
+                    raise
 
     def _check_not_own(self, handler: object) -> None:
         check_not_own_command(self._client._connection.endpoints, self._target.path, self.key,

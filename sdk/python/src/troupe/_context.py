@@ -187,6 +187,10 @@ class Context:
         """Sends a signal to a run."""
         return Message(self._send(workflow.name, key, *workflow._signal(signal)))
 
+    def cancel(self, workflow: "WorkflowType[..., Any]", key: str) -> Message:
+        """Cancels a run. If it has not started or has ended, the message becomes a dead letter."""
+        return Message(self._send(workflow.name, key, "cancel", {}))
+
     def set_timer(self, name: str, when: timedelta | datetime | Every | Cron,
                   handler: Callable[Concatenate[Any, "Context", P], object], /,
                   *args: P.args, **kwargs: P.kwargs) -> None:

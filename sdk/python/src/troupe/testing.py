@@ -16,7 +16,6 @@ import sys
 import tempfile
 import time
 import urllib.error
-import urllib.request
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -25,6 +24,7 @@ from typing import TypeVar
 
 from typing_extensions import Self
 
+from ._accounts import Accounts, auth_variables, direct
 from ._blocking import Client
 from ._simulation.explorer import CallResult, Trial, explore
 from ._simulation.exports import StuckRun, check_runs
@@ -42,7 +42,6 @@ _TIMEOUT = timedelta(seconds=60)
 _GRPC_OFFSET = 1000  # A node also listens this far above its HTTP port.
 # A process is killed when the thread that started it ends. This one lasts as long as the program.
 _starter = ThreadPoolExecutor(1, "troupe-starter")
-_direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def wait_until(condition: Callable[[], T | None], timeout: timedelta = _TIMEOUT) -> T:
@@ -118,10 +117,11 @@ class Process:
 class Cluster:
     """Nodes with temporary data, and a `client` for them. The server is `trouped`, or the program
     that the variable TROUPED names, or the one on the PATH, or the one in the package
-    troupe-server. `flags` go to every node."""
+    troupe-server. `flags` go to every node. With `auth`, the nodes require credentials, and the
+    client and by default the workers have an administrator's."""
 
     def __init__(self, nodes: int = 3, *, trouped: str | os.PathLike[str] | None = None,
-                 flags: Sequence[str] = ()) -> None:
+                 flags: Sequence[str] = (), auth: bool = False) -> None:
         program = find_server(trouped or os.environ.get("TROUPED"))
         self.nodes: list[Process] = []
         self.workers: list[Process] = []
@@ -132,18 +132,21 @@ class Cluster:
                 tempfile.TemporaryDirectory(prefix="troupe-")))
             self._resources.callback(self._kill_all)
             self.endpoints = [self._reserve_address() for _ in range(nodes)]
+            self._accounts = Accounts(self.endpoints, _TIMEOUT.total_seconds())
+            env = self._environment() | (auth_variables() if auth else {})
             members = ",".join(f"{n + 1}={self._reserve_address()}" for n in range(nodes))
             for number, endpoint in enumerate(self.endpoints, 1):
                 self.nodes.append(Process(
                     [program, "--node-id", str(number), "--members", members, "--http", endpoint,
                      "--data-dir", str(self._directory / f"node-{number}"), *flags],
-                    self._environment(), self._directory / f"node-{number}.log",
-                    _readiness(endpoint)))
+                    env, self._directory / f"node-{number}.log", _readiness(endpoint)))
             for node in self.nodes:
                 node._wait_ready()
+            if auth:
+                self._accounts.create_administrator()
             self.client = self._resources.enter_context(
-                Client(endpoints=[f"http://{each}" for each in self.endpoints], token="", user="",
-                       timeout=_TIMEOUT))
+                Client(endpoints=[f"http://{each}" for each in self.endpoints],
+                       token=self._accounts.token, user="", timeout=_TIMEOUT))
             self._resources = self._resources.pop_all()
 
     def __enter__(self) -> Self:
@@ -162,6 +165,8 @@ class Cluster:
         when the worker has registered its app."""
         name = f"worker-{len(self.workers) + 1}"
         ready = self._directory / f"{name}.ready"
+        if self._accounts.token and not {"TROUPE_USER", "TROUPE_TOKEN_FILE"} & set(env or ()):
+            env = {"TROUPE_TOKEN": self._accounts.token, **(env or {})}
         worker = Process(
             [sys.executable, "-u", *map(str, arguments)],
             {**self._environment(), "TROUPE_ENDPOINTS": ",".join(self.endpoints),
@@ -171,12 +176,17 @@ class Cluster:
         worker._wait_ready()
         return worker
 
+    def service_token(self, account: str, permissions: Mapping[str, Sequence[str]]) -> str:
+        """Creates an account with actions on resources, as in `{"@actor:shop:*": ["r"]}`."""
+        return self._accounts.create(account, permissions)
+
     def leader(self, app: str, shard: int = 0) -> Process:
         """The node that leads this shard of the app. Waits until there is one."""
         def find() -> Process | None:
             for endpoint in self.endpoints:
                 try:
-                    with _direct.open(f"http://{endpoint}/admin/v1/apps", timeout=5) as response:
+                    with direct.open(self._accounts.request(endpoint, "/admin/v1/apps"),
+                                     timeout=5) as response:
                         shards = {each["name"]: each["shards"]
                                   for each in json.load(response)["apps"]}
                 except OSError as error:
@@ -221,7 +231,7 @@ def _consume(path: Path) -> bool:
 def _readiness(endpoint: str) -> Callable[[Process], bool]:
     def is_ready(_: Process) -> bool:
         try:
-            _direct.open(f"http://{endpoint}/health/ready", timeout=5).close()
+            direct.open(f"http://{endpoint}/health/ready", timeout=5).close()
         except OSError:
             return False
         return True

@@ -97,6 +97,44 @@ export class ActorRef<D extends ActorDeclaration> {
 
   /** Yields every event in order, also across failovers, or throws `cursor_expired`. */
   async *watch({ cursor, signal }: WatchOptions = {}): AsyncGenerator<Observed<EventOut<D>>, void> {
+    for await (const events of this.#pages(cursor, signal)) {
+      for (const event of events) {
+        if (signal?.aborted) return;
+        yield { value: this.type.decodeEvent(event.value) as EventOut<D>, cursor: event.cursor };
+      }
+    }
+  }
+
+  /**
+   * Yields a query's result now, and again after the actor's events. It may skip a brief state, but
+   * never the last. Waits through outages.
+   */
+  follow<N extends Names<D, "queries">>(
+    name: N, ...args: Args<D, N, [options?: Pick<WatchOptions, "signal">]>
+  ): AsyncGenerator<ResultOut<D, N>, void>;
+  async *follow(
+    name: string, params?: unknown, { signal }: WatchOptions = {},
+  ): AsyncGenerator<unknown, void> {
+    this.type.message(name, "queries");
+    if (this.type.event.type === "void") throw new TypeError(`${this.type.name} declares no event`);
+    const read = () => this.request(name, params, { timeoutMs: Infinity, signal });
+    while (!signal?.aborted) {
+      let pages: AsyncGenerator<unknown, void> | undefined;
+      try {
+        const { value, cursor } = await read();
+        yield value;
+        pages = this.#pages(cursor, signal);
+        while (!(await pages.next()).done) yield (await read()).value;
+      } catch (error) {
+        const hasExpired = error instanceof TroupeError && error.code === "cursor_expired";
+        if (!hasExpired && !signal?.aborted) throw error;
+      } finally {
+        await pages?.return();
+      }
+    }
+  }
+
+  async *#pages(cursor?: string, signal?: AbortSignal): AsyncGenerator<Observed<unknown>[], void> {
     const goal = { what: `an event of ${this.type.name}/${this.key}`, deadline: Infinity };
     const watch = this.#transport.watch({
       path: `${this.#path}/events`,
@@ -107,19 +145,9 @@ export class ActorRef<D extends ActorDeclaration> {
       signal,
     }, `${this.#callPath}/events`, cursor);
     try {
-      for (;;) {
-        let events: Observed<unknown>[];
-        try {
-          events = await this.network.wait(() => watch.next(), goal);
-        } catch (error) {
-          if (signal?.aborted) return;
-          throw error;
-        }
-        for (const event of events) {
-          if (signal?.aborted) return;
-          yield { value: this.type.decodeEvent(event.value) as EventOut<D>, cursor: event.cursor };
-        }
-      }
+      for (;;) yield await this.network.wait(() => watch.next(), goal);
+    } catch (error) {
+      if (!signal?.aborted) throw error;
     } finally {
       watch.close();
     }

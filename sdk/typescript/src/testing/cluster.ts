@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { Client, type ClientOptions } from "../client/client.js";
+import { Accounts, authVariables } from "./accounts.js";
 import { TestProcess } from "./process.js";
 import { findServer } from "./server.js";
 
@@ -19,6 +20,8 @@ export interface TestClusterOptions {
    * package troupe-server.
    */
   trouped?: string;
+  /** Requires credentials. Clients and workers then have an administrator's by default. */
+  auth?: boolean;
   /** Further flags for every node. */
   flags?: readonly string[];
   /** How long a node or worker may take to become ready. Default: 30,000. */
@@ -63,14 +66,14 @@ interface ListedApp {
 }
 
 /** None if the node does not respond. */
-async function listApps(endpoint: string): Promise<ListedApp[]> {
-  try {
-    const signal = AbortSignal.timeout(5000);
-    const response = await fetch(`${endpoint}/admin/v1/apps`, { signal });
-    return ((await response.json()) as { apps?: ListedApp[] }).apps ?? [];
-  } catch {
-    return [];
-  }
+async function listApps(endpoint: string, token: string): Promise<ListedApp[]> {
+  const signal = AbortSignal.timeout(5000);
+  const headers = token ? { Authorization: `Bearer ${token}` } : undefined;
+  const response = await fetch(`${endpoint}/admin/v1/apps`, { headers, signal }).catch(() => {});
+  const body = await response?.json().catch(() => {}) as { apps?: ListedApp[] } | undefined;
+  if (response?.status !== 403) return body?.apps ?? [];
+  throw new Error("finding a leader needs an administrator (HTTP 403); start the cluster with " +
+    "{ auth: true } instead of the flag --auth");
 }
 
 /** Without the settings that are meant for a real cluster. */
@@ -85,10 +88,12 @@ export class TestCluster {
   readonly #workers: TestProcess[] = [];
   readonly #directory: string;
   readonly #timeoutMs: number;
+  readonly #accounts: Accounts;
 
   private constructor(directory: string, timeoutMs: number) {
     this.#directory = directory;
     this.#timeoutMs = timeoutMs;
+    this.#accounts = new Accounts(this.endpoints, timeoutMs);
   }
 
   /** Resolves when every node is ready. */
@@ -98,6 +103,7 @@ export class TestCluster {
       throw new RangeError(`nodes must be from 1 to 9, not ${nodes}`);
     }
     const { trouped = process.env.TROUPED || findServer() } = options;
+    const env = { ...neutralEnvironment(), ...(options.auth && authVariables()) };
     const taken = new Set<number>();
     const ids = Array.from({ length: nodes }, (_, index) => index + 1);
     const members = await Promise.all(ids.map(async (id) =>
@@ -112,12 +118,13 @@ export class TestCluster {
           command: trouped,
           args: ["--node-id", String(id), "--members", members.join(), "--http", address,
             "--data-dir", join(cluster.#directory, `node-${id}`), ...flags],
-          env: neutralEnvironment(),
+          env,
           timeoutMs,
           isReady: () => isReady(`http://${address}`),
         }));
       }
       await Promise.all(cluster.nodes.map((node) => node.restart()));
+      if (options.auth) await cluster.#accounts.createAdministrator();
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -143,6 +150,7 @@ export class TestCluster {
         ...neutralEnvironment(),
         TROUPE_ENDPOINTS: this.endpoints.join(),
         TROUPE_READY_FILE: readyFile,
+        TROUPE_TOKEN: env.TROUPE_USER ?? env.TROUPE_TOKEN_FILE ? undefined : this.#accounts.token,
         ...env,
       },
       timeoutMs: this.#timeoutMs,
@@ -155,8 +163,13 @@ export class TestCluster {
   }
 
   client(app: string, options: ClientOptions = {}): Client {
-    const token = options.account || options.tokenFile ? undefined : "";
+    const token = options.account || options.tokenFile ? undefined : this.#accounts.token;
     return new Client(app, { endpoints: this.endpoints, token, ...options });
+  }
+
+  /** Creates an account with actions on resources, as in `{ "@actor:shop:*": ["r", "issue"] }`. */
+  serviceToken(account: string, permissions: Record<string, readonly string[]>): Promise<string> {
+    return this.#accounts.create(account, permissions);
   }
 
   /** The node that leads this shard of the app. Waits until there is one. */
@@ -164,7 +177,8 @@ export class TestCluster {
     const deadline = performance.now() + this.#timeoutMs;
     while (performance.now() < deadline) {
       for (const endpoint of this.endpoints) {
-        const found = (await listApps(endpoint)).find(({ name }) => name === app)?.shards[shard];
+        const apps = await listApps(endpoint, this.#accounts.token);
+        const found = apps.find(({ name }) => name === app)?.shards[shard];
         if (found?.leads) return this.nodes[found.node - 1]!;
       }
       await sleep(25);

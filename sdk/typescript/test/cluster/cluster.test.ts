@@ -9,8 +9,16 @@ test("a missing server program is reported", async () => {
   await assert.rejects(TestCluster.start({ trouped: "./no-such-trouped" }), /set TROUPED/);
 });
 
+test("a search for the leader reports that it is forbidden", async (t) => {
+  const flags = ["--auth", "--auth-token-key", "k".repeat(64), "--auth-identity-key", "Peer",
+    "--auth-identity-value", "v".repeat(32)];
+  const cluster = await TestCluster.start({ nodes: 1, flags });
+  t.after(() => cluster.stop());
+  await assert.rejects(cluster.leader("bank"), /auth: true/);
+});
+
 test("an app on three nodes", async (t) => {
-  const cluster = await TestCluster.start();
+  const cluster = await TestCluster.start({ auth: true });
   t.after(() => cluster.stop());
   const worker = await cluster.startWorker(new URL("app.js", import.meta.url));
   const client = cluster.client("bank", { timeoutMs: 30_000 });
@@ -24,6 +32,14 @@ test("an app on three nodes", async (t) => {
     }
     assert.equal(await account("..").call("balance"), cents);
     assert.deepEqual((await account("..").watch({ cursor }).next()).value?.value, { cents });
+  });
+
+  await t.test("gives a service token only its permissions", async () => {
+    const token = await cluster.serviceToken("audit", { "@actor:bank:*": ["r"] });
+    const ref = client.withToken(token).ref(Account, "audited");
+    assert.equal(await ref.call("balance"), 0n);
+    await assert.rejects(ref.call("deposit", { cents: 1n }), { code: "forbidden" });
+    assert.ok(await cluster.leader("bank"));
   });
 
   await t.test("lists actors by an index", async () => {

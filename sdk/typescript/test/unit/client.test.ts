@@ -172,3 +172,17 @@ test("a token function that keeps throwing is called five times, and is named", 
     { code: "forbidden", message: "the token function failed: signed out" });
   assert.equal(token.mock.calls.length, 5);
 });
+
+test("follow reads again after a page of events, and after its cursor has expired", async (t) => {
+  const node = await FakeNode.start(t);
+  const Feed = actor("Feed", { event: z.int(), queries: { show: { result: z.int() } } });
+  const page = { cursor: "c2", events: [1, 2].map((value) => ({ cursor: `c${value}`, value })) };
+  const replies: [unknown, number?][] = [[0], [page], [2], [failure("cursor_expired"), 410], [9]];
+  node.intercept = (request) => (request.respond(...replies.shift()!), true);
+  const [stop, seen] = [new AbortController(), [] as number[]];
+  const feed = clientOf(t, { endpoints: node.endpoint }).ref(Feed, "a");
+  for await (const value of feed.follow("show", {}, { signal: stop.signal })) {
+    if (seen.push(value) === 3) stop.abort();
+  }
+  assert.deepEqual(seen, [0, 2, 9]);
+});
