@@ -1,7 +1,9 @@
 // Real nodes with authentication, two workers, the backend and Chromium.
 
 import assert from "node:assert/strict";
-import { execSync } from "node:child_process";
+import { execSync, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { chromium, type Page } from "playwright-core";
 import { launch, TIMEOUT_MS } from "../src/launch.js";
@@ -20,6 +22,16 @@ async function enter(page: Page, label: string, text: string): Promise<void> {
   await page.getByLabel(label).press("Enter");
 }
 
+test("Ctrl-C during the start prints no error", (t) => {
+  const folder = mkdtempSync(`${tmpdir()}/board-`);
+  t.after(() => rmSync(folder, { recursive: true }));
+  // As in a terminal, the signal reaches the program and ends its node.
+  writeFileSync(`${folder}/node`, "#!/bin/sh\nkill -INT $PPID\n", { mode: 0o755 });
+  const { status, stderr } = spawnSync(process.execPath, ["--no-warnings", "build/src/main.js"],
+    { env: { PORT: "0", TROUPED: `${folder}/node` }, encoding: "utf8" });
+  assert.deepEqual([status, stderr], [0, ""]);
+});
+
 test("the board on a cluster", async (t) => {
   const { url, cluster, workers, stop } = await launch(0);
   t.after(stop);
@@ -30,7 +42,7 @@ test("the board on a cluster", async (t) => {
   });
 
   await t.test("a non-member can neither read, watch nor change a board", async () => {
-    const anonymous = cluster.client("board", { timeoutMs: TIMEOUT_MS });
+    const anonymous = cluster.client("board", { token: "", timeoutMs: TIMEOUT_MS });
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     for (const client of [anonymous, await signIn("eve", "cy")]) {
       await assert.rejects(client.ref(Board, "cy").call("show"), forbidden);

@@ -1,6 +1,6 @@
 // Calls and watches the actors directly, with a token from the backend.
 
-import { Client, type Observed, TroupeError, type WatchOptions } from "troupe/client";
+import { Client, TroupeError } from "troupe/client";
 import {
   Board, type BoardState, type Card, Column, FREE_CARDS, PRICE_CENTS, Subscription, User,
 } from "../src/types.js";
@@ -26,24 +26,8 @@ const client = new Client("board", {
 const board = client.ref(Board, owner);
 const me = client.ref(User, user);
 
-/** Shows a query's result, and again after each event. The cursor ensures that none is missed. */
-async function follow<T>(
-  actor: { watch(options: WatchOptions): AsyncIterator<unknown> },
-  read: () => Promise<Observed<T>>,
-  show: (value: T) => void,
-): Promise<never> {
-  for (;;) {
-    const { value, cursor } = await read();
-    show(value);
-    const events = actor.watch({ cursor });
-    try {
-      while (!(await events.next()).done) show((await read()).value);
-    } catch (error) {
-      if (!(error instanceof TroupeError && error.code === "cursor_expired")) throw error;
-    } finally {
-      await events.return?.();
-    }
-  }
+async function showEach<T>(values: AsyncIterable<T>, show: (value: T) => void): Promise<void> {
+  for await (const value of values) show(value);
 }
 
 function edit(id: number, card: Card): void {
@@ -105,8 +89,8 @@ input("[name=user]").value = user;
 find("aside").hidden = owner !== user;
 onSubmit("#add", (title) => board.call("addCard", { title }));
 onSubmit("#share", (guest) => board.call("share", { user: guest }));
-follow(me, () => me.read("boards"), showLinks).catch(showError);
-follow(board, () => board.read("show"), showBoard).catch((error) => {
+showEach(me.follow("boards"), showLinks).catch(showError);
+showEach(board.follow("show"), showBoard).catch((error) => {
   const isForbidden = error instanceof TroupeError && error.code === "forbidden";
   find("main").hidden = true;
   showError(isForbidden ? "This board is not shared with you." : error);
