@@ -27,8 +27,9 @@ def _is_shared(owner: object, references_max: int) -> bool:
     """Whether anything else refers to a mutable object inside it. A weak reference would not do:
     it misses the parts of a row, and loses a change together with the object."""
     for part in gc.get_referents(owner):
-        if not isinstance(part, _IMMUTABLE) and part is not tuple() and (
-                sys.getrefcount(part) > references_max or _is_shared(part, references_max)):
+        if type(part) not in (dict, list) and (isinstance(part, _IMMUTABLE) or part is tuple()):
+            continue
+        if sys.getrefcount(part) > references_max or _is_shared(part, references_max):
             return True
     return False
 
@@ -80,7 +81,8 @@ class HeldRows:
     def trim(self) -> None:
         """No read may be in flight, because it would miss the changes that this stores."""
         if self._bytes_left < 0 and _UNSHARED:
-            for key in [key for key, row in self.rows.items() if not _is_shared(row, _UNSHARED)]:
+            for key in [key for key, row in self.rows.items()
+                        if not (row[1] and _is_shared(row, _UNSHARED))]:
                 self._store_if_changed(key)
                 del self.rows[key]
             kept = sum(_ROW_BYTES + len(text) for _, text in self.rows.values())

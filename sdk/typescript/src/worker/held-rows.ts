@@ -6,17 +6,17 @@ import type { Key } from "./rows.js";
 
 interface Held {
   value: unknown;
-  /** Its JSON when it was read. A row that was put, or that a query has read, has none. */
-  text?: string;
+  /** As it was read. A row that was put, or that a query has read, has none. */
+  before?: unknown[];
   isPut?: boolean;
   mayLackDefaults?: boolean;
 }
 
 /** Beyond this, the rows of earlier scans are released. */
 const SCANNED_BYTES_MAX = 32 << 20;
-/** Besides its JSON. */
-const ROW_BYTES = 200;
-/** A guess, because a query does not encode its rows. */
+/** Besides a string's characters. */
+const PART_BYTES = 32;
+/** A guess, because a query does not measure its rows. */
 const QUERY_ROW_BYTES = 16 << 10;
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
@@ -41,6 +41,25 @@ function collect(value: unknown, parts: object[]): boolean {
   return value instanceof Date ||
     (isContainer(value) && Object.values(value).every((one) => collect(one, parts)));
 }
+
+/** Appends a value's names, primitives and sizes. False if it has another kind of object. */
+function flatten(value: unknown, parts: unknown[]): boolean {
+  if (!isObject(value)) parts.push(value);
+  else if (value instanceof Date) parts.push(Date, value.getTime());
+  else if (Array.isArray(value)) {
+    parts.push(Array, value.length);
+    return value.every((one) => flatten(one, parts));
+  } else {
+    if (!isContainer(value)) return false;
+    const names = Object.keys(value);
+    parts.push(Object, names.length);
+    return names.every((name) => flatten(name, parts) && flatten(value[name], parts));
+  }
+  return true;
+}
+
+const addBytes = (sum: number, part: unknown): number =>
+  sum + PART_BYTES + (typeof part === "string" ? part.length : 0);
 
 function rejectChange(): never {
   throw new TypeError("this date is read only");
@@ -93,10 +112,10 @@ export class HeldRows {
     if (this.#rows.has(key)) return this.find(key);
     const value = this.#decode(json);
     if (!isObject(value)) return value;
-    const text = mayWrite ? this.#codec.write(value) : undefined;
-    this.#rows.set(key, { value, text });
+    const before = mayWrite ? this.#snapshot(value) : undefined;
+    this.#rows.set(key, { value, before });
     if (isScan) {
-      const bytes = text ? ROW_BYTES + text.length : QUERY_ROW_BYTES;
+      const bytes = before?.reduce(addBytes, 0) ?? QUERY_ROW_BYTES;
       this.#scanned.set(key, bytes);
       this.#scannedBytes += bytes;
     }
@@ -131,7 +150,7 @@ export class HeldRows {
       this.#pin(key);
       const [held, parts] = [this.#rows.get(key)!, [] as object[]];
       // A changed row may contain the program's other objects. The limits of a result bound these.
-      if (held.text && (this.#isChanged(held) || !collect(held.value, parts))) continue;
+      if (held.before && (this.#isChanged(held) || !collect(held.value, parts))) continue;
       for (const part of parts) {
         if (part instanceof Date) Reflect.setPrototypeOf(part, FROZEN_DATE);
         Object.freeze(part);
@@ -146,9 +165,17 @@ export class HeldRows {
     this.#scanned.delete(key);
   }
 
-  #isChanged({ value, text, isPut = false }: Held): boolean {
+  /** Unlike JSON, it shares the row's strings. */
+  #snapshot(value: unknown): unknown[] {
+    const parts: unknown[] = [];
+    return flatten(value, parts) ? parts : [this.#codec.write(value)];
+  }
+
+  #isChanged({ value, before, isPut = false }: Held): boolean {
+    if (!before) return isPut;
     try {
-      return text === undefined ? isPut : this.#codec.write(value) !== text;
+      const now = this.#snapshot(value);
+      return now.length !== before.length || now.some((part, at) => !Object.is(part, before[at]));
     } catch {
       return true;  // `encode` adds a missing default, or else reports the cause.
     }
