@@ -329,7 +329,7 @@ def test_virtual_time_waits_for_real_io_and_threads(troupe_simulation, service, 
         await event.wait()
         return " ".join(seen), round(loop.time() - began, 3)
 
-    assert one_step(troupe_simulation, step)[1].result() == "('ok ok ok', 20.0)"
+    assert one_step(troupe_simulation, step)[1].result() == "['ok ok ok', 20.0]"
     assert one_step(troupe_simulation, lambda: asyncio.run(asyncio.to_thread(fetch)))[1].result()
 
 

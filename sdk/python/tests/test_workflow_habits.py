@@ -371,13 +371,12 @@ class Color(str, enum.Enum):
     RED = "red"
 
 
-Level = enum.IntEnum("Level", "LOW")
-Point = collections.namedtuple("Point", "x y")
+def test_a_result_without_a_hint_is_plain_json_as_released_programs_expect(start):
+    async def flow(w):
+        row = await w.run("get", lambda: (Color.RED, 1))
+        return row + [str(row[0])]
 
-
-def test_a_result_without_a_hint_keeps_tuples_and_enums(start):
-    value = (Color.RED, [Level.LOW, Point(decimal.Decimal(1), ())], {"$tuple": [(1,)]})
-    assert start(lambda w: w.run("get", lambda: value))[1].result() == repr(value)
+    assert start(flow)[1].result() == "['red', 1, 'red']"
 
 
 def test_a_workflow_and_its_steps_round_as_the_program_does(start, monkeypatch):
