@@ -321,7 +321,7 @@ def test_correct_code_that_resembles_those_mistakes_passes(start):
     assert start(flow)[1].result() == "True"
 
 
-class Declined(troupe.Reject, ConnectionError):
+class Declined(troupe.Reject, ValueError):
     amount = decimal.Decimal(0)
 
     def __init__(self, code, amount):
@@ -341,12 +341,35 @@ def test_a_rejection_keeps_its_class_and_attributes_in_a_replay(start):
         (error,) = await asyncio.gather(step, return_exceptions=True)
         seen = [isinstance(error, Expired), isinstance(error, troupe.StepFailed), str(error),
                 error.code, hasattr(error, "amount")]
-        with contextlib.suppress(troupe.Reject):
+        with contextlib.suppress(troupe.StepFailed):
             await w.run("plain", lambda _: throw(troupe.Reject()), seen)
         await w.signal(Go)
         return seen
 
     assert replayed(*start(flow)).result == "[True, True, 'declined 5', 54, False]"
+
+
+class Unreachable(troupe.Reject, ConnectionError):
+    pass
+
+
+@pytest.mark.parametrize("error", [troupe.Reject(), Declined(1, 2), Unreachable()])
+def test_a_rejection_passes_the_handlers_for_the_workflows_own_errors(start, error):
+    async def flow(w):
+        try:
+            await w.run("pay", lambda: throw(error))
+        except (troupe.Reject, ValueError, OSError):
+            raise
+        except troupe.StepFailed:
+            return "compensated"
+
+    assert start(flow)[1].result() == "'compensated'"
+
+
+def test_the_private_attributes_of_a_rejection_are_not_recorded():
+    error = Declined(1, 2)
+    error._token = "secret"
+    assert "secret" not in str(rejections.describe(error))
 
 
 def test_a_recorded_name_selects_only_a_loaded_subclass_of_reject():

@@ -2,6 +2,9 @@
 
 The error is always built from the journal, so a replay gets the same. A recorded name only selects
 among the subclasses of Reject that exist: nothing is imported, and no constructor runs.
+
+It is neither a Reject nor of the class's other exception bases, such as ValueError. Programs catch
+those for the workflow's own errors, and rely on a step's failure reaching `except StepFailed`.
 """
 
 import contextlib
@@ -18,11 +21,21 @@ Frames = Callable[[], Iterable[FrameType]]
 _LOST = object()
 
 
+class _WithChosenBases(type):
+    """`except` ignores `__instancecheck__`, and tests only the method resolution order."""
+
+    def mro(cls) -> list[type]:
+        return [cls, _Rejected, StepFailed, *vars(cls)["_chosen"], *Exception.__mro__]
+
+
 class _Rejected(StepFailed):
     """The user's own methods might need attributes that were not recorded."""
 
+    __new__ = Exception.__new__
     __str__ = Exception.__str__
     __repr__ = Exception.__repr__
+    __eq__ = Exception.__eq__
+    __hash__ = Exception.__hash__
 
     def __init_subclass__(cls) -> None:
         """Keeps that of the user's class from running."""
@@ -30,7 +43,7 @@ class _Rejected(StepFailed):
     def __getattribute__(self, name: str) -> Any:
         if (value := super().__getattribute__(name)) is _LOST:
             raise AttributeError(f"the step's rejection has lost its attribute {name}, which is "
-                                 f"not plain JSON of up to {TEXT_BYTES_MAX} bytes")
+                                 f"private, or not plain JSON of up to {TEXT_BYTES_MAX} bytes")
         return value
 
 
@@ -40,6 +53,8 @@ def describe(error: Reject) -> Record:
                if issubclass(each, Reject) and each is not Reject]
     attributes = dict.fromkeys(vars(error), "")
     for name, value in vars(error).items():
+        if name.startswith("_"):
+            continue
         with contextlib.suppress(TypeError, ValueError, RecursionError):
             text = json.dumps(value, allow_nan=False, ensure_ascii=False).encode()
             if len(text) <= TEXT_BYTES_MAX and repr(json.loads(text)) == repr(value):
@@ -49,18 +64,15 @@ def describe(error: Reject) -> Record:
 
 def rebuild(message: str, described: Record, frames: Frames) -> StepFailed:
     """`frames` gives those of the run's function."""
-    for module, name in described.get("classes", ()):
+    for module, name in described["classes"]:
         if cls := _find(module, name, frames):
-            with contextlib.suppress(TypeError):  # Its metaclass forbids subclasses.
+            with contextlib.suppress(TypeError):  # Its layout differs, as OSError's does.
                 return _instance(cls, message, described["attributes"])
-    return _instance(Reject, message, described.get("attributes", {}))
+    return _instance(Reject, message, described["attributes"])
 
 
 def _instance(cls: type, message: str, attributes: dict[str, str]) -> StepFailed:
-    native = both = _as_step_failed(cls)
-    while native.__module__ != "builtins":
-        native = native.__base__
-    error: StepFailed = native.__new__(both)
+    error: StepFailed = Exception.__new__(_as_step_failed(cls))
     BaseException.__init__(error, message)
     vars(error).update({name: json.loads(text) if text else _LOST
                         for name, text in attributes.items()})
@@ -69,15 +81,17 @@ def _instance(cls: type, message: str, attributes: dict[str, str]) -> StepFailed
 
 @functools.lru_cache(maxsize=256)
 def _as_step_failed(cls: type) -> Any:
-    return type("StepFailed", (_Rejected, cls), {"__module__": StepFailed.__module__})
+    chosen = [each for each in cls.__mro__ if each not in Reject.__mro__
+              and (issubclass(each, Reject) or not issubclass(each, BaseException))]
+    return _WithChosenBases("StepFailed", (_Rejected,),
+                            {"__module__": StepFailed.__module__, "_chosen": chosen})
 
 
 def _subclasses(cls: type) -> Iterator[type]:
     each: type
     for each in cls.__subclasses__():
-        if not issubclass(each, _Rejected):
-            yield each
-            yield from _subclasses(each)
+        yield each
+        yield from _subclasses(each)
 
 
 def _find(module: str, name: str, frames: Frames) -> type | None:

@@ -132,9 +132,8 @@ class LiveStep(Step[T]):
             return StepUncertain(f"{self} has an unknown outcome: {result['error']}")
         if self._state != "failed":
             return None
-        if self._entry.record["do"] in ("effect", "call") and not result.get("threw"):
-            return rejections.rebuild(result["error"], self._entry.rejection or {},
-                                      self._function.frames)
+        if self._entry.rejection:
+            return rejections.rebuild(result["error"], self._entry.rejection, self._function.frames)
         error = StepFailed(result["error"])
         error._is_bug = bool(result.get("threw"))
         return error
