@@ -219,6 +219,42 @@ def test_cleanup_steps_run_for_an_exception_that_is_caught(start):
     assert (start(flow)[1].result(), len(done)) == ("KeyError()", 7)
 
 
+async def restarts_in_any_case(w):
+    try:
+        raise KeyError
+    finally:
+        await w.sleep(0.7 * MINUTE)
+        w.restart()
+
+
+async def rejects_through_a_function(w):
+    try:
+        raise KeyError
+    finally:
+        await w.run("release", int)
+        throw(troupe.Reject("no"))
+
+
+async def ends_an_iteration(w):
+    class Pages:
+        def __aiter__(self):
+            return self
+
+        async def __anext__(self):
+            async with held(w, str):
+                raise StopAsyncIteration
+
+    async for _ in Pages():
+        pass
+
+
+@pytest.mark.parametrize("flow, phase", [
+    (restarts_in_any_case, "running"), (rejects_through_a_function, "failed"),
+    (ends_an_iteration, "completed")])
+def test_cleanup_steps_run_for_an_exception_that_ends_without_a_handler(start, flow, phase):
+    assert start(flow)[1].status().phase == phase
+
+
 def test_a_fix_that_omits_a_compensation_is_told_the_first_cause(start):
     code = {}
 

@@ -23,12 +23,17 @@ from .loop import RunLoop, Task
 from .snapshots import nested
 
 _JUMPS = (ast.Return, ast.Break, ast.Continue, ast.Raise)
+# Any other call that is made for its effect may restart the run, or raise another exception.
+_PLAIN_CALLS = frozenset({"run", "call", "send", "child", "sleep", "within", "gather", "log",
+                          "print", "debug", "info", "warning", "error"})
 _WITH = (ast.With, ast.AsyncWith)
 Block = tuple[Any, str]  # A statement, and the name of one of its parts.
 
 
 def will_escape(error: BaseException, top: CodeType) -> bool:
     """Whether the error that is being handled will reach a frame of `top`."""
+    if isinstance(error, (StopIteration, StopAsyncIteration)):  # A loop catches these.
+        return False
     task: Any = asyncio.current_task()
     frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]
     try:
@@ -119,8 +124,16 @@ def _blocks(code: CodeType, line: int) -> tuple[Block, ...]:
     return tuple(inside(_definitions(code.co_filename)[code]))
 
 
-def _contains(nodes: list[ast.AST], kinds: tuple[type, ...]) -> bool:
-    return any(isinstance(each, kinds) for node in nodes for each in ast.walk(node))
+def _is_unknown_call(node: ast.AST) -> bool:
+    if not (isinstance(node, (ast.Expr, ast.Await)) and isinstance(node.value, ast.Call)):
+        return False
+    called = node.value.func
+    return getattr(called, "attr", getattr(called, "id", "")) not in _PLAIN_CALLS
+
+
+def _may_jump(nodes: list[ast.AST], kinds: tuple[type, ...]) -> bool:
+    return any(isinstance(each, kinds) or _is_unknown_call(each)
+               for node in nodes for each in ast.walk(node))
 
 
 def _may_stop(block: Block, frame: FrameType, error: BaseException) -> bool:
@@ -129,7 +142,7 @@ def _may_stop(block: Block, frame: FrameType, error: BaseException) -> bool:
         return any(_may_suppress(each.context_expr, frame) for each in node.items)
     # A task group on the way would wrap the error.
     kinds = [*map(type, (error, *leaves(error))), frame.f_builtins.get("ExceptionGroup", Exception)]
-    return _contains(getattr(node, "finalbody", []), _JUMPS) or part == "body" and any(
+    return _may_jump(getattr(node, "finalbody", []), _JUMPS) or part == "body" and any(
         handler.type is None or issubclass(kind, _value(handler.type, frame))
         for handler in getattr(node, "handlers", ()) for kind in kinds)
 
@@ -144,7 +157,7 @@ def _may_suppress(node: ast.expr, frame: FrameType) -> bool:
         exits = [maker.__wrapped__]
     else:
         return True
-    return _contains([_definitions(each.__code__.co_filename)[each.__code__] for each in exits],
+    return _may_jump([_definitions(each.__code__.co_filename)[each.__code__] for each in exits],
                      (*_JUMPS, *_WITH, ast.ExceptHandler))
 
 
