@@ -285,8 +285,7 @@ async def compares_a_winner(w):
 
 
 @pytest.mark.parametrize("flow, problem", [
-    (undoes_with_the_result, "before room is assigned"), (branches_on_a_step, "as a condition"),
-    (compares_a_winner, "never equals 'yes'")])
+    (undoes_with_the_result, "before room is assigned"), (branches_on_a_step, "as a condition")])
 def test_a_certain_mistake_makes_the_run_stuck(start, flow, problem):
     error = start(flow, check_replays=False)[1].status().error
     assert problem in error and f"in {flow.__name__})" in error
@@ -326,7 +325,7 @@ async def never_awaits(w):
 @pytest.mark.parametrize("flow, problem", [
     (changes_an_argument, "changes its argument 1"), (assigns_a_variable, "changes total"),
     (fills_a_list_after_undo, "sees done as it was"), (assigns_after_undo, "sees room as it was"),
-    (never_awaits, "never awaited")])
+    (never_awaits, "never awaited"), (compares_a_winner, "never awaited")])
 def test_a_likely_mistake_fails_only_the_checks(start, flow, problem):
     sim, run = start(flow, check_replays=False)
     run.result()
@@ -355,6 +354,17 @@ def test_correct_code_that_resembles_those_mistakes_passes(start):
         return await w.race(step) in [None, w.sleep(MINUTE), step]
 
     assert start(flow)[1].result() == "True"
+
+
+def test_a_winner_may_be_looked_up_among_results(start):
+    async def flow(w):
+        jobs = ["cached", w.run("get", str, "fresh")]
+        winner = await w.race(jobs[1])
+        index = jobs.index(winner)
+        jobs[index] = await winner
+        return jobs
+
+    assert start(flow)[1].result() == "['cached', 'fresh']"
 
 
 class Declined(troupe.Reject, ValueError):

@@ -280,7 +280,8 @@ class Function:
                 self.suspect(self.undo_variables.missed_change())
             for step, place in self.tested.items():
                 if not undoes and not step._was_awaited:
-                    self.suspect(f"a step is tested but never awaited{place}; {AWAIT_IT}")
+                    self.suspect(f"a step is tested but never awaited{place}; {AWAIT_IT}, or "
+                                 "compare it with `is`")
             if undoes and self._undos and self._is_open():
                 with self._loop.shielded():
                     end = await undo.run_all(self, self._undos, end)

@@ -37,6 +37,7 @@ class LiveStep(Step[T]):
         self._has_raised = False
         self._has_won = False  # A race.
         self._was_awaited = False
+        self._was_read = False
         self._watchers: list[Watcher] = []
 
     def __repr__(self) -> str:
@@ -53,13 +54,15 @@ class LiveStep(Step[T]):
         return True
 
     def __eq__(self, other: object) -> bool:
+        """Searching a list of steps and results also compares them, so this is only suspect."""
+        if type(other) is LiveStep:
+            return self is other
         is_colliding_key = type(other) is int and other == hash(self)
-        if other is not None and not is_colliding_key and outline(other, 0):
+        if other is not None and not is_colliding_key and not self._was_read and outline(other, 0):
             if self._has_won:
-                self._function.end_stuck(f"w.race returns a step, which never equals "
-                                         f"{other!r:.60}; {AWAIT_IT}")
+                self._was_awaited = False  # The race has not given its result.
             self._note_test()
-        return True if self is other else NotImplemented
+        return NotImplemented
 
     def _note_test(self) -> None:
         if not self._was_awaited and self._codec is not VOID:
@@ -125,6 +128,7 @@ class LiveStep(Step[T]):
     def exception(self) -> Exception | None:
         if not self.done():
             raise asyncio.InvalidStateError(f"{self} has no result yet; await it")
+        self._was_awaited = self._was_read = True
         if self._ends_with_cancellation():
             return RunCancelled(CANCELLED)
         result = self._entry.result or {}
