@@ -367,6 +367,25 @@ def test_a_winner_may_be_looked_up_among_results(start):
     assert start(flow)[1].result() == "['cached', 'fresh']"
 
 
+def test_a_step_may_change_its_argument_to_compute_its_result(start):
+    def median(numbers):
+        numbers.sort()
+        return numbers[len(numbers) // 2]
+
+    assert start(lambda w: w.run("median", median, [3, 1, 2]))[1].result() == "2"
+
+
+def test_a_worker_lets_an_undo_step_restore_the_earlier_value(start):
+    restored = []
+
+    async def flow(w):
+        plan = "basic"
+        plan = await w.run("upgrade", str, "gold").undo(lambda: restored.append(plan))
+        raise troupe.Reject("no")
+
+    assert (start(flow, check_replays=False)[1].status().phase, restored) == ("failed", ["basic"])
+
+
 class Declined(troupe.Reject, ValueError):
     amount = decimal.Decimal(0)
 

@@ -216,7 +216,10 @@ class Execution(Link):
             self._end_span()
             self._end("completed", text=text.decode())
             if self._inputs and (problem := self._inputs.lost_change(value)):
-                self._suspect(problem)
+                if value is None:
+                    self._suspect(problem)
+                else:  # The change may only serve the result, as sorting does for a median.
+                    suspicions.warn_once(self.run.address[0], problem)
 
     def _failed(self, error: BaseException) -> None:
         if self._was_cut_short():

@@ -52,7 +52,9 @@ def _assigned_below(action: FunctionType) -> frozenset[str]:
     code, offset = caller.f_code, caller.f_lasti
     if action.__code__ not in code.co_consts:
         return frozenset()
-    if (name := call_sites.assigned_by(code, offset)) in action.__code__.co_freevars:
+    cells = dict(zip(action.__code__.co_freevars, action.__closure__ or ()))
+    name = call_sites.assigned_by(code, offset)
+    if name in cells and cells[name].cell_contents is None:  # It may restore any other value.
         raise TypeError(f"an undo step sees the variables as they are at undo(), before {name} is "
                         "assigned; use troupe.attempt().result for the step's result, or pass the "
                         "earlier value as an argument")
