@@ -479,6 +479,17 @@ def test_a_workflow_and_its_steps_round_as_the_program_does(start, monkeypatch):
         assert start(flow)[1].result() == "(3, 3)"
 
 
+def test_a_step_with_a_timeout_and_no_retries_must_say_whether_it_may_repeat(start):
+    done = []
+
+    async def flow(w):
+        await w.run("pay", done.append, 1, retries=0)
+        await w.run("pay", done.append, 2, retries=0, timeout=MINUTE, at_most_once=False)
+        await w.run("pay", done.append, 3, retries=0, timeout=MINUTE)
+
+    assert "add at_most_once=True" in start(flow)[1].status().error and done == [1, 2]
+
+
 def third_attempt() -> int:
     if troupe.attempt().number < 3:
         raise troupe.Retry(2 * MINUTE)

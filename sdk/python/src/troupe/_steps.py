@@ -87,6 +87,9 @@ class Effect:
             raise ValueError(f"the timeout must be from 100 ms to 24 hours, not {made.timeout}")
         if not isinstance(made.limit, Limit | None):
             raise TypeError(f"the limit must be a troupe.Limit, not {made.limit!r:.60}")
+        if made.retries == 0 and made.timeout is not None and "at_most_once" not in options:
+            raise TypeError("retries=0 does not keep a timeout or crash from repeating the step; "
+                            "add at_most_once=True, or at_most_once=False to allow that")
         if made.at_most_once and made.retries is None:
             made.retries = 0
         return made
