@@ -431,6 +431,17 @@ def test_a_rejection_passes_the_handlers_for_the_workflows_own_errors(start, err
     assert start(flow)[1].result() == "'compensated'"
 
 
+def test_a_rejection_keeps_a_property_of_another_base():
+    class Coded(Exception):
+        code = property(lambda self: self._code)
+
+    class Late(Coded, troupe.Reject):
+        def __init__(self):
+            self._code = 7
+
+    assert rejections.rebuild("no", rejections.describe(Late()), list).code == 7
+
+
 def test_the_private_attributes_of_a_rejection_are_not_recorded():
     error = Declined(1, 2)
     error._token = "secret"

@@ -9,6 +9,7 @@ those for the workflow's own errors, and rely on a step's failure reaching `exce
 
 import contextlib
 import functools
+import inspect
 import json
 from collections.abc import Callable, Iterable, Iterator
 from types import FrameType
@@ -31,7 +32,7 @@ class _WithChosenBases(type):
 class _Rejected(StepFailed):
     """The user's own methods might need attributes that were not recorded."""
 
-    __new__ = Exception.__new__
+    __new__: Any = Exception.__new__
     __str__ = Exception.__str__
     __repr__ = Exception.__repr__
     __eq__ = Exception.__eq__
@@ -53,7 +54,7 @@ def describe(error: Reject) -> Record:
                if issubclass(each, Reject) and each is not Reject]
     attributes = dict.fromkeys(vars(error), "")
     for name, value in vars(error).items():
-        if name.startswith("_"):
+        if name.startswith("_") and not hasattr(type(error), name[1:]):  # No property shows it.
             continue
         with contextlib.suppress(TypeError, ValueError, RecursionError):
             text = json.dumps(value, allow_nan=False, ensure_ascii=False).encode()
@@ -83,8 +84,10 @@ def _instance(cls: type, message: str, attributes: dict[str, str]) -> StepFailed
 def _as_step_failed(cls: type) -> Any:
     chosen = [each for each in cls.__mro__ if each not in Reject.__mro__
               and (issubclass(each, Reject) or not issubclass(each, BaseException))]
+    inherited = {name: inspect.getattr_static(cls, name) for name in dir(cls)
+                 if not name.startswith("__") and not hasattr(_Rejected, name)}
     return _WithChosenBases("StepFailed", (_Rejected,),
-                            {"__module__": StepFailed.__module__, "_chosen": chosen})
+                            {**inherited, "__module__": StepFailed.__module__, "_chosen": chosen})
 
 
 def _subclasses(cls: type) -> Iterator[type]:
