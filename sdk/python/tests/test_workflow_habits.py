@@ -114,6 +114,19 @@ def test_a_captured_setting_may_change_and_its_step_keeps_its_key(start):
     assert (replayed(sim, run).phase, len(keys)) == ("completed", 2)
 
 
+def test_a_deployment_may_count_the_same_steps_from_another_number(start):
+    first = 0
+
+    async def flow(w):
+        for page in range(first, first + 3):
+            await w.run("get", (lambda: page) if first else (lambda: page + 1))
+        await w.signal(Go)
+
+    sim, run = start(flow, check_replays=False)
+    first = 1
+    assert replayed(sim, run).phase == "completed"
+
+
 async def loops_over_a_set(w):
     for name in {"a", "b"}:
         await w.run("pay", lambda: name)

@@ -4,7 +4,8 @@ A captured value may differ without harm: a password may change, and a fix may u
 So a difference alone is no divergence. But if all the values of a recorded step have moved to
 another of the same name, the run would repeat work or mix up results.
 
-A step's `check` has the hash of these values after a dot.
+A step's `check` has the hash of these values after a dot. It includes the function's bytecode,
+because the same values may mean something else to other code.
 """
 
 import hashlib
@@ -32,14 +33,14 @@ class Captures:
         self._left: dict[str, _Step] = {}  # The recorded checks that their steps no longer have.
         self._came: dict[str, _Step] = {}  # Those that they have instead.
 
-    def add(self, number: int, record: Record, variables: dict[str, Any],
+    def add(self, number: int, record: Record, variables: dict[str, Any], code: bytes,
             recorded: Entry | None) -> str:
         """Extends the step's check. Returns the divergence, if there is one."""
         data = {name: text for name, value in variables.items()
                 if (text := outline(value, _PARTS_MAX))}
         if not data:
             return ""
-        digest = hashlib.sha256(f"{self._seed} {record['name']} {data}".encode())
+        digest = hashlib.sha256(f"{self._seed} {record['name']} {data}".encode() + code)
         check = record["check"] = f"{record.get('check', '')}.{digest.hexdigest()[:16]}"
         if recorded is None:
             moves = [(self._left.get(check), _Step(number, None))]

@@ -556,9 +556,9 @@ class Function:
         self._diverge(difference + locate(traceback.walk_stack(inspect.currentframe())))
         raise Ended
 
-    def _capture(self, record: Record, variables: dict[str, Any]) -> None:
+    def _capture(self, record: Record, variables: dict[str, Any], code: bytes) -> None:
         number = self._steps + 1
-        if moved := self._captures.add(number, record, variables,
+        if moved := self._captures.add(number, record, variables, code,
                                        self._journal.entries.get(number)):
             self._diverge_here(moved)
 
@@ -569,7 +569,8 @@ class Function:
                 or function.__defaults__ or function.__kwdefaults__):
             if self._is_running() and not self._is_refused():
                 self.note_callers()
-                self._capture(record, self._scopes.variables(function))
+                code = function.__code__.co_code if type(function) is types.FunctionType else b""
+                self._capture(record, self._scopes.variables(function), code)
         return self.start_effect(record, effect.result(is_strict=True),
                                  lambda: self.plan(record, effect))
 

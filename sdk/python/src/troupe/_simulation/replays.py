@@ -64,7 +64,7 @@ class CapturingFunction(Function):
     def _captured(self) -> dict[int, dict[str, int]]:
         return {}
 
-    def _capture(self, record: Record, variables: dict[str, Any]) -> None:
+    def _capture(self, record: Record, variables: dict[str, Any], code: bytes) -> None:
         number = self._steps + 1
         own = {name: hash(outline(value, _PARTS_MAX)) for name, value in variables.items()}
         self._captured[number] = own
@@ -72,7 +72,7 @@ class CapturingFunction(Function):
         for name in own:
             if own[name] != first.get(name, own[name]):
                 self._diverge_here(f"step {number} ({label(record)}) has another value of {name}")
-        super()._capture(record, variables)
+        super()._capture(record, variables, code)
 
 
 def _facts(records: list[Record]) -> dict[tuple[object, ...], Record]:
