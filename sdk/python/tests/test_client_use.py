@@ -1,4 +1,4 @@
-"""Clients inside an app's own code, and their waits, in the simulation."""
+"""Clients inside an app's own code, and their waits."""
 
 import asyncio
 import os
@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 
 import troupe
+from troupe.testing import Cluster
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
 app = troupe.App("uses")
@@ -50,6 +51,12 @@ async def calling(w: troupe.Workflow, blocks: bool) -> None:
     await running[0].async_client.ref(Counter, "a").call(Counter.add)
 
 
+@app.workflow
+async def reading(w: troupe.Workflow) -> list[int]:
+    with troupe.Client(timeout=timedelta(minutes=1)) as client:
+        return [client.ref(Counter, "a").call(Counter.show) for _ in range(2)]
+
+
 @app.workflow(cancellation="stop")
 async def failing(w: troupe.Workflow) -> None:
     await w.run("parse", lambda: int("many"))
@@ -72,12 +79,22 @@ def test_a_handler_cannot_wait_for_its_own_actor(sim):
 
 
 def test_a_workflow_cannot_use_a_client(sim):
-    for blocks in False, True:
-        run = sim.client.workflow(calling, str(blocks))
-        run.start(blocks)
-        with pytest.raises(TimeoutError, match=r"stuck.*w\.call.*test_client_use.py"):
-            run.result(timedelta(seconds=2))
-    assert sim.client.ref(Counter, "a").call(Counter.show) == 0
+    run = sim.client.workflow(calling, "awaits")
+    run.start(False)
+    with pytest.raises(TimeoutError, match=r"stuck.*w\.call.*test_client_use.py"):
+        run.result(timedelta(seconds=2))
+    with pytest.raises(RuntimeError, match="cannot block"):
+        sim.client.workflow(calling, "blocks").start(True)
+        sim.advance(timedelta(seconds=2))
+
+
+def test_a_worker_only_warns_of_a_blocking_call_in_a_workflow():
+    with Cluster(1) as cluster:
+        worker = cluster.start_worker(__file__)
+        run = cluster.client.workflow(reading, "a")
+        run.start()
+        assert run.result(timedelta(minutes=1)) == [0, 0]
+        assert worker.output.count("every replay repeats") == 1
 
 
 def test_a_timeout_names_the_error_of_a_step_that_is_retried(sim):
@@ -100,5 +117,10 @@ def test_follow_gives_the_latest_result_after_events(sim):
         assert next(counts) == expected
         counter.call(Counter.add)
         counter.call(Counter.add)
-    with pytest.raises(TypeError, match="is a command"):
-        next(counter.follow(Counter.add))
+    for command in Counter.add, "add":
+        with pytest.raises(TypeError, match="is a command"):
+            next(counter.follow(command))
+
+
+if __name__ == "__main__":
+    app.run()

@@ -16,7 +16,7 @@ from . import _forks
 from ._access import Token
 from ._client import (TIMEOUT, TOKEN_LIFETIME, AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent,
                       RunStatus)
-from ._client_use import check_not_in_workflow
+from ._client_use import warn_in_workflow
 from ._connection import Access
 from ._context import Context
 from ._tokens import IssuedToken, Permission
@@ -176,11 +176,7 @@ class Client:
         return self._iterate(self._client.states(actor, prefix=prefix, **indexed))
 
     def _run(self, work: Coroutine[Any, Any, R]) -> R:
-        try:
-            check_not_in_workflow()
-        except RuntimeError:
-            work.close()
-            raise
+        warn_in_workflow()
         return self._wait(work)
 
     def _wait(self, work: Coroutine[Any, Any, R]) -> R:

@@ -350,8 +350,10 @@ class AsyncRef(Generic[A]):
         if declared := self._target.declared:
             if declared.event is VOID:
                 raise TypeError(f"{declared.name} has no events; declare @app.actor(event=TYPE)")
-            if not isinstance(query, str) and declared.handler(query).kind != "query":
-                raise TypeError(f"follow needs a query, but {query.__qualname__} is a command")
+            found = (declared.handlers.get(query) if isinstance(query, str)
+                     else declared.handler(query))
+            if found and found.kind != "query":
+                raise TypeError(f"follow needs a query, but {found.name} is a command")
         patient = replace(self, _timeout=math.inf)
         while True:
             read = await patient.read(query, *args, **kwargs)

@@ -1,15 +1,21 @@
-"""Rejects a client call in a workflow's function, and one that waits for its own handler's end."""
+"""Reports a client call in a workflow's function, and one that waits for its own handler's end."""
 
 import asyncio
+import sys
 import threading
+import traceback
 from collections.abc import Sequence
 from contextvars import ContextVar
+from typing import Any
 
 from ._context import Context
+from ._errors import locate
 from ._live.loop import RunLoop
 
 # With the task or thread that runs it. A call from another may just run after the handler.
 _handler: ContextVar[tuple[Context, object]] = ContextVar("troupe.handler")
+_is_reporting = ContextVar("troupe.is_reporting", default=False)  # A logger may use a client.
+_REMEDY = "use w.call or w.send, or use the client inside w.run"
 
 
 def _runner() -> object:
@@ -23,9 +29,20 @@ def note_handler(context: Context) -> None:
 
 def check_not_in_workflow() -> None:
     if isinstance(asyncio._get_running_loop(), RunLoop):
-        raise RuntimeError("a workflow's function cannot use a client, because every replay would "
-                           "repeat the request; use w.call or w.send, or use the client inside "
-                           "w.run")
+        raise RuntimeError(f"a workflow's function cannot await a client; {_REMEDY}")
+
+
+def warn_in_workflow() -> None:
+    """A blocking call works there, and may be harmless to repeat."""
+    loop = asyncio._get_running_loop()
+    if isinstance(loop, RunLoop) and loop.is_open and not _is_reporting.get():
+        function: Any = loop._owner
+        _is_reporting.set(True)
+        try:
+            function.suspect("every replay repeats a client's request"
+                             f"{locate(traceback.walk_stack(sys._getframe()))}; {_REMEDY}")
+        finally:
+            _is_reporting.set(False)
 
 
 def check_not_own_command(endpoints: Sequence[str], path: str, key: str, method: object) -> None:

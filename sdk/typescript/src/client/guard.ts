@@ -10,7 +10,7 @@ export interface Awaited {
 }
 
 export const guard: {
-  /** Throws if the running code must not use a client. */
+  /** Reports code that should not use a client. */
   checkUse?: () => void;
   /** If it returns a promise, the call awaits that first. */
   checkCommand?: (actor: Awaited) => Promise<void> | undefined;

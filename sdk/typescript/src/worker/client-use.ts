@@ -1,15 +1,25 @@
-// Rejects a client call in a workflow's function, and one that waits for its own handler's end.
+// Reports a client call in a workflow's function, and one that waits for its own handler's end.
 
 import { type Awaited, guard } from "../client/guard.js";
+import { driver } from "../workflow/live/driver.js";
+import { Execution } from "../workflow/live/execution.js";
+import { locationIn } from "./location.js";
 import { origin } from "./rejections.js";
 
 const FRAMES = 100;
+const warned = new WeakSet<object>();
 
+/** The request may be harmless to repeat, so only a simulation fails. */
 function checkUse(): void {
   const from = origin.getStore();
-  if (!from || !("noteResource" in from)) return;
-  throw new Error("a workflow's function cannot use a client, because every replay would repeat " +
-    "the request; use w.call or w.send, or use the client inside w.run");
+  if (!from || !("noteResource" in from) || !(driver.current instanceof Execution)) return;
+  const { label, log, code } = driver.current.run;
+  if (warned.has(code)) return;
+  const text = `${label} repeats a client's request in every replay; use w.call or w.send, or ` +
+    `use the client inside w.run (${locationIn(new Error().stack) ?? code.location})`;
+  if (code.probe) return code.probe.fail(text);
+  warned.add(code);
+  log.warn(`troupe: ${text}`);
 }
 
 /** A call that the handler does not await works. An async stack trace shows what awaits it. */

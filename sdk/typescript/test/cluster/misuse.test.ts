@@ -1,10 +1,11 @@
-// Mistakes in the use of a context or a client, in the simulation.
+// Mistakes in the use of a context or a client.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { actor, App, type Context, Reject, workflow } from "troupe";
-import { Simulation } from "troupe/testing";
+import { Simulation, TestCluster } from "troupe/testing";
 import * as z from "zod";
+import { recorder } from "../unit/turns.js";
 
 const Counter = actor("Counter", {
   state: z.object({ n: z.int() }),
@@ -54,17 +55,38 @@ test("a workflow uses a client only in a step, and a timeout names the cause", a
   const Flow = workflow("Flow", {});
   const add = () => sim.client.ref(Counter, "a").call("add");
   const sim: Simulation = await simulate(t, [], new App("a").workflow(Flow, async (w) => {
-    if (w.key === "awaited") await add();
     if (w.key === "unawaited") void add();
     await w.sleep(10);
     await w.run("add", add);
     await w.run("parse", () => BigInt("many"));
   }));
-  const misuse = /stuck.*w\.call.*misuse\.test\.ts/;
-  const causes = { awaited: misuse, unawaited: misuse, retried: /parse.*many/ };
-  for (const [key, cause] of Object.entries(causes)) {
+  const result = async (key: string) => {
     await sim.client.workflow(Flow, key).start({});
-    await assert.rejects(sim.client.workflow(Flow, key).result({ timeoutMs: 3000 }), cause);
+    await sim.client.workflow(Flow, key).result({ timeoutMs: 3000 });
+  };
+  await assert.rejects(result("retried"), /parse.*many/);
+  await assert.rejects(result("unawaited"), /every replay.*w\.call.*misuse\.test\.ts/);
+});
+
+test("a real worker only warns of a workflow's use of a client", async (t) => {
+  const cluster = await TestCluster.start({ nodes: 1 });
+  t.after(() => cluster.stop());
+  const client = cluster.client("a", { timeoutMs: 60_000 });
+  const Flow = workflow("Flow", {});
+  const [calls, log] = [[] as Promise<number>[], [] as string[]];
+  const app = new App("a").actor(Counter, { act() {}, add: (c) => ++c.state.n });
+  const worker = await app.workflow(Flow, async (w) => {
+    for (const key of "ab") {
+      calls.push(client.ref(Counter, key).call("add", {}, { idempotencyKey: w.key }));
+    }
+    await w.sleep(1);
+  }).start({ endpoints: cluster.endpoints, logger: recorder(log) });
+  try {
+    await client.workflow(Flow, "a").start({});
+    await client.workflow(Flow, "a").result({ timeoutMs: 60_000 });
+    assert.deepEqual(new Set(await Promise.all(calls)), new Set([1]));
+    assert.equal(log.filter((line) => line.includes("every replay")).length, 1);
+  } finally {
+    await worker.stop();
   }
-  assert.equal(await add(), 2);
 });
