@@ -123,7 +123,7 @@ def test_a_watch_outlasts_several_tokens_unless_the_function_repeats_an_expired_
 def test_a_token_function_that_keeps_raising_is_called_five_times_and_is_named(troupe_simulation):
     token = mock.Mock(side_effect=OSError("signed out"))
     order = troupe_simulation(app).client.with_token(token).ref(Order, "a")
-    with pytest.raises(troupe.Error, match="forbidden: the token function failed.*signed out"):
+    with pytest.raises(troupe.Error, match="unreachable: the token function failed.*signed out"):
         order.options(timeout=timedelta(seconds=10)).call(Order.show)
     assert token.call_count == 5
 

@@ -134,7 +134,7 @@ class Connection:
         except Exception as error:
             if isinstance(error, Error) and not is_transient(error):
                 raise
-            raise TokenFunctionFailed("forbidden", f"the token function failed: {error!r}",
+            raise TokenFunctionFailed("unreachable", f"the token function failed: {error!r}",
                                       retriable=True) from error
         if not isinstance(token, str):
             raise TypeError(f"the token function must return a str, not {type(token).__name__}")

@@ -119,6 +119,7 @@ export class Transport {
       const began = clock.now();
       let token: string | undefined;
       let failure: TroupeError;
+      let lacksToken: boolean;
       try {
         token = this.#credentials.token ?? await this.#credentials.obtain(endpoint);
         const allowedMs = leaderless.has(endpoint) ? SHORT_ATTEMPT_MS : attemptMs;
@@ -131,11 +132,7 @@ export class Transport {
         return { json: body, cursor, hasWaited: applied.startsWith("wait=") };
       } catch (error) {
         request.signal?.throwIfAborted();
-        if (error instanceof TokenFunctionFailed && clock.now() + tokenPauseMs < deadline) {
-          await pause(clock, tokenPauseMs, request.signal);
-          tokenPauseMs = Math.min(2 * tokenPauseMs, TOKEN_PAUSE_MS_MAX);
-          continue;
-        }
+        lacksToken = error instanceof TokenFunctionFailed;
         failure = failureOf(error, endpoint, request.isCommand === true && token !== undefined);
       }
       let hasExpiredAgain = false;
@@ -160,7 +157,9 @@ export class Transport {
             ATTEMPT_MS_MAX);
         }
         const rounds = Math.floor((failures + 1) / this.endpoints.length);
-        const pauseMs = Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + network.random() / 2);
+        const pauseMs = lacksToken ? tokenPauseMs
+          : Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + network.random() / 2);
+        if (lacksToken) tokenPauseMs = Math.min(2 * tokenPauseMs, TOKEN_PAUSE_MS_MAX);
         if (clock.now() + pauseMs < deadline) {
           await pause(clock, pauseMs, request.signal);
           continue;
@@ -178,7 +177,7 @@ export class Transport {
 function failureOf(error: unknown, endpoint: string, mayChange: boolean): TroupeError {
   if (error instanceof TroupeError) return error;
   if (error instanceof TokenFunctionFailed) {
-    return new TroupeError("forbidden", messageOf(error), { cause: error.cause });
+    return new TroupeError("unreachable", messageOf(error), { cause: error.cause });
   }
   return new TroupeError(mayChange && !wasNotSent(error) ? "outcome_unknown" : "unreachable",
     `${endpoint}: ${messageOf(error)}; ${CHECK_NODES}`, { cause: error });

@@ -169,7 +169,7 @@ test("a token function that keeps throwing is called five times, and is named", 
   const token = t.mock.fn(() => Promise.reject(new Error("signed out")));
   const client = clientOf(t, { endpoints: (await FakeNode.start(t)).endpoint, token });
   await assert.rejects(client.ref(Counter, "a").call("add"),
-    { code: "forbidden", message: "the token function failed: signed out" });
+    { code: "unreachable", message: "the token function failed: signed out" });
   assert.equal(token.mock.calls.length, 5);
 });
 
