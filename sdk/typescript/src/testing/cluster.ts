@@ -150,7 +150,8 @@ export class TestCluster {
         ...neutralEnvironment(),
         TROUPE_ENDPOINTS: this.endpoints.join(),
         TROUPE_READY_FILE: readyFile,
-        TROUPE_TOKEN: env.TROUPE_USER ?? env.TROUPE_TOKEN_FILE ? undefined : this.#accounts.token,
+        ...(this.#accounts.token && !env.TROUPE_USER && !env.TROUPE_TOKEN_FILE &&
+          { TROUPE_TOKEN: this.#accounts.token }),
         ...env,
       },
       timeoutMs: this.#timeoutMs,
