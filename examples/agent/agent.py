@@ -30,7 +30,6 @@ class View:
 
     first: int
     messages: list[Message]
-    busy: bool
     run: str
     pending: int | None
 
@@ -38,17 +37,16 @@ class View:
 @app.actor(event=View)
 class Chat:
     messages: troupe.Table[int, Message]
-    busy: bool = False
-    run: str = ""  # The reply's key, once it has started and so can be cancelled.
+    run: str = ""  # The key of the reply that is in progress.
     pending: int | None = None  # The number of the message that waits for approval.
 
     @troupe.api
     def say(self, c: troupe.Context,
             text: Annotated[str, Field(min_length=1, max_length=4000)]) -> None:
-        if self.busy:
+        if self.run:
             raise troupe.Reject("a reply is in progress; wait for it, or stop it")
-        self.busy = True
-        c.start(reply, f"{c.key}:{self.messages.count()}", chat=c.key)
+        self.run = f"{c.key}:{self.messages.count()}"
+        c.start(reply, self.run, chat=c.key)
         self.add(c, Message("user", text))
 
     @troupe.api
@@ -58,17 +56,17 @@ class Chat:
             raise troupe.Reject(f"message {number} is not waiting for approval")
         self.pending = None
         c.signal(reply, self.run, Decision(ok))
-        self._publish(c)
+        c.publish(self._view(self.messages.count(), []))
+
+    @troupe.api
+    def stop(self, c: troupe.Context) -> None:
+        if self.run:
+            c.cancel(reply, self.run)
 
     @troupe.query
     def show(self, c: troupe.Context, before: int | None = None) -> View:
         rows = self.messages.scan(before=before, reverse=True, limit=PAGE_MESSAGES)[::-1]
         return self._view(rows[0][0] if rows else 0, [message for _, message in rows])
-
-    @troupe.internal
-    def begin(self, c: troupe.Context, run: str) -> None:
-        self.run = run
-        self._publish(c)
 
     @troupe.internal
     def recent(self, c: troupe.Context) -> View:
@@ -83,20 +81,16 @@ class Chat:
 
     @troupe.internal
     def finish(self, c: troupe.Context, message: Message) -> None:
-        self.busy, self.run = False, ""
+        self.run = ""
         self.add(c, message)
 
-    def _publish(self, c: troupe.Context) -> None:
-        c.publish(self._view(self.messages.count(), []))
-
     def _view(self, first: int, messages: list[Message]) -> View:
-        return View(first, messages, self.busy, self.run, self.pending)
+        return View(first, messages, self.run, self.pending)
 
 
 @app.workflow(signals=[Decision], cancellation="stop")
 async def reply(w: troupe.Workflow, chat: str) -> None:
     try:
-        w.send(Chat, chat, Chat.begin, w.key)
         last = Message("assistant", await converse(w, chat))
     except troupe.RunCancelled:
         last = Message("notice", "Stopped.")

@@ -75,9 +75,19 @@ def test_the_draft_of_a_retry_replaces_the_failed_one(sim, monkeypatch):
 def test_stop_interrupts_the_model(sim):
     run = say(sim, "Hello")
     next(event for event in run.watch() if event.value.step)
-    run.cancel()
+    sim.client.ref(Chat, "c").call(Chat.stop)
     run.result()
     assert transcript(sim) == [Message("user", "Hello"), Message("notice", "Stopped.")]
+
+
+def test_stop_frees_the_chat_even_before_the_reply_begins(sim):
+    async def say_and_stop():
+        chat = sim.async_client.ref(Chat, "c")
+        await asyncio.gather(chat.call(Chat.say, "Hello"), chat.call(Chat.stop))
+
+    asyncio.run(say_and_stop())
+    sim.advance(timedelta(seconds=10))
+    assert transcript(sim)[-1] == Message("notice", "Stopped.")
 
 
 def test_an_approval_expires(sim):
@@ -115,7 +125,7 @@ def test_no_plan_sends_an_email_without_approval():
 def try_stopping(t):
     t.may_call(Chat, ["c"], Chat.say,
                text=lambda: t.pick(["Summarize orders", "Email ann@example.com"]))
-    t.may_call(reply, ["c:0", "c:2", "c:4", "c:5"], "cancel")
+    t.may_call(Chat, ["c"], Chat.stop)
     t.may_call(Chat, ["c"], Chat.decide, number=2, ok=True)
     t.may_fail("model")
     t.may_fail("summarize")
@@ -123,7 +133,7 @@ def try_stopping(t):
 
     t.run()
 
-    t.check("every reply ends", not any(chat.busy for chat in t.actors(Chat).values()))
+    t.check("every reply ends", not any(chat.run for chat in t.actors(Chat).values()))
 
 
 def test_no_plan_leaves_a_chat_busy():

@@ -77,6 +77,6 @@ async def drafts(run: RunKey) -> AsyncIterator[dict[str, Any]]:
             yield event.value.data
 
 
-@api.post("/runs/{run}/stop")
-async def stop(run: RunKey) -> None:
-    await client.workflow(reply, run).cancel()
+@api.post("/chats/{chat}/stop")
+async def stop(chat: ChatKey) -> None:
+    await client.ref(Chat, chat).call(Chat.stop)

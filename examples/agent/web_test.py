@@ -79,8 +79,8 @@ def test_a_reply_continues_after_its_leader_and_its_worker_are_killed(troupe_clu
     assert post(f"/chats/c/messages/{next(pending)}/decision", ok=True) == 200
     assert post(f"/chats/c/messages/{next(pending)}/decision", ok=False) == 200
     next(pending)
-    assert post(f"/runs/{run}/stop") == 200
-    assert not next(views)["busy"]
+    assert post("/chats/c/stop") == 200
+    assert not next(views)["run"]
     assert [message["text"] for message in http.get("/chats/c").json()["messages"][1:]] == [
         "I will send the report, if you approve.",
         "email a@example.com", "Sent to a@example.com.",
@@ -95,7 +95,7 @@ def test_the_demo_serves_the_page_and_leaves_no_process():
         with connect(url) as http:
             assert "Troupe agent" in http.get("/").text
             views = follow(http, "/chats/c/events")
-            assert not next(views)["busy"]
+            assert not next(views)["run"]
             demo.send_signal(signal.SIGINT)
             assert demo.wait(120) == 0
     for pid in nodes + workers:
