@@ -361,8 +361,7 @@ def test_a_value_in_an_attribute_that_is_not_stored_is_reported(caplog):
         assert codec_of(type(value)).encode(value) == {}
     assert [each.split()[0] for each in caplog.messages] == ["Session._hits"]
     cart.total = 30
-    with pytest.raises(ValueError, match="total: would be lost"):
-        codec_of(Cart).encode(cart)
+    assert codec_of(Cart).encode(cart) == {} and "Cart.total" in caplog.text
 
 
 def test_a_secret_and_an_ambiguous_union_get_their_own_advice():

@@ -6,7 +6,7 @@ import os
 import random
 import weakref
 from datetime import timedelta
-from typing import Annotated
+from typing import Annotated, Any
 
 import pydantic
 import pytest
@@ -249,6 +249,65 @@ def test_only_the_rows_that_are_changed_in_place_are_stored():
                               (3, "erase"), (3, {"tags": [3]})]
     assert writes_of(lambda cards: (cards.get(0).tags.append(1), cards.clear())) == [(-1, "clear")]
     assert "cards[0].tags" in writes_of(lambda cards: cards.get(0).tags.append("a"))
+
+
+def test_a_change_after_a_put_fails_if_the_object_is_also_another_row():
+    def reuse(cards):
+        card = Card([])
+        for key in 0, 1:
+            card.tags = [key]
+            cards.put(key, card)
+
+    def copy(cards):
+        cards.get(0).tags.append(7)
+        cards.put(1, cards.get(0))
+
+    assert "cards[0] has changed since its put" in writes_of(reuse)
+    assert writes_of(copy) == [(0, {"tags": [7]}), (1, {"tags": [7]})]
+
+
+@pytest.mark.parametrize("hint", [list[str], Any])
+def test_a_failed_handler_leaves_no_change_in_a_row(hint):
+    other = troupe.App("other")
+
+    @other.actor
+    class Log:
+        buffer: list[str]
+        pages: troupe.Table[int, hint]
+
+        @troupe.api
+        def flush(self, c: troupe.Context, copies: bool) -> None:
+            self.pages.put(0, [*self.buffer] if copies else self.buffer)
+            self.buffer.clear()
+
+        @troupe.api
+        def take(self, c: troupe.Context) -> None:
+            raise troupe.Reject(self.pages.get(0).pop())
+
+    items = [{"name": "flush", "params": {"copies": each}} for each in (False, True)]
+    shared, _, *taken = run_turn(other, "Log", {"buffer": ["a"]}, items + [{"name": "take"}] * 2)
+    assert "put a copy" in shared["error"] and taken == [{"reject": "a"}] * 2
+
+
+@needs_nodes
+def test_a_simulation_rejects_a_value_in_a_field_that_is_not_stored(troupe_simulation):
+    other = troupe.App("other")
+
+    @dataclasses.dataclass
+    class Cart:
+        total: int = dataclasses.field(init=False, default=0)
+
+    @other.actor
+    class Shop:
+        carts: troupe.Table[int, Cart]
+
+        @troupe.api
+        async def add(self, c: troupe.Context) -> None:
+            self.carts.put(0, cart := Cart())
+            cart.total += 30
+
+    with pytest.raises(troupe.Error, match="total: would be lost"):
+        troupe_simulation(other).client.ref(Shop, "a").call(Shop.add)
 
 
 def test_a_long_scan_releases_only_the_rows_that_the_handler_has_dropped(monkeypatch):

@@ -43,6 +43,7 @@ class HeldRows:
     def __init__(self, declared: RowType, store: Callable[[Any, Any], None]) -> None:
         # Each object with its last known JSON, which is empty if a query has read it.
         self.rows: dict[Any, tuple[Any, bytes]] = {}
+        self.put_keys: set[Any] = set()
         self.writes = 0
         self._type = declared
         self._store = store
@@ -69,14 +70,15 @@ class HeldRows:
             self.writes = self._replaced_at[key] = self.writes + 1
         if isinstance(encoded, (dict, list)):
             self.rows[key] = value, to_json(encoded)
+            self.put_keys.add(key)
 
     def clear(self) -> None:
         self.rows.clear()
         self.writes = self._cleared_at = self.writes + 1
 
-    def store_changes(self) -> None:
-        for key in self.rows:
-            self._store_if_changed(key)
+    def store_changes(self) -> list[Any]:
+        """Returns their keys."""
+        return [key for key in self.rows if self._store_if_changed(key)]
 
     def trim(self) -> None:
         """No read may be in flight, because it would miss the changes that this stores."""
@@ -85,10 +87,13 @@ class HeldRows:
                         if not (row[1] and _is_shared(row, _UNSHARED))]:
                 self._store_if_changed(key)
                 del self.rows[key]
+                self.put_keys.discard(key)
             kept = sum(_ROW_BYTES + len(text) for _, text in self.rows.values())
             self._bytes_left = max(_BYTES_MAX, kept)
 
-    def _store_if_changed(self, key: Any) -> None:
+    def _store_if_changed(self, key: Any) -> bool:
         value, text = self.rows[key]
         if text and to_json(self._type.encode(key, value, False)) != text:
             self._store(key, self._type.encode(key, value))
+            return True
+        return False

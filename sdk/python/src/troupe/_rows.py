@@ -6,7 +6,8 @@ their results, so that plain and `async` handlers share it.
 
 import functools
 import inspect
-from collections.abc import Coroutine, Generator
+from collections import Counter
+from collections.abc import Coroutine, Generator, Iterable
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 from ._held_rows import HeldRows, RowType
@@ -91,9 +92,18 @@ class Rows:
             self._held[table] = HeldRows(declared, functools.partial(self.change, table))
         return self._held[table]
 
-    def store_changes(self) -> None:
-        for held in self._held.values():
-            held.store_changes()
+    def store_changes(self, fields: Iterable[object]) -> None:
+        """A change after a `put` may be meant only for another row or field with that object."""
+        changed = [(table, key) for table, held in self._held.items()
+                   for key in held.store_changes() if key in held.put_keys]
+        if not changed:
+            return
+        uses = Counter(id(value) for held in self._held.values() for value, _ in held.rows.values())
+        uses.update(map(id, fields))
+        for table, key in changed:
+            if uses[id(self._held[table].rows[key][0])] > 1:
+                raise RuntimeError(f"{table}[{key!r:.60}] has changed since its put, and is the "
+                                   "same object as another row or a field; put a copy")
 
     def actions(self) -> list[dict[str, Any]]:
         actions: list[dict[str, Any]] = []

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic_core import to_json
 
-from . import _tracing
+from . import _tracing, _unstored
 from ._client_use import note_handler
 from ._context import Context, Response
 from ._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
@@ -130,7 +130,8 @@ class Turn:
             awaited, self._awaited = self._awaited, None
             self._variables.run(note_handler, self._context)
             try:
-                self._succeed(await await_through(self._variables.run, awaited))
+                value = await await_through(self._variables.run, awaited)
+                self._variables.run(self._succeed, value)
             except BaseException as error:
                 if self.is_done:  # The worker has cancelled the turn.
                     if self._span:
@@ -161,6 +162,8 @@ class Turn:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
         note_handler(context)
+        if not self.may_trace:  # It is simulated.
+            _unstored.is_strict.set(True)
         context._on_destroy = self._note_destroy
         self._function = self._destroyed = None
         if rows := self._rows:
@@ -227,7 +230,7 @@ class Turn:
         except Mismatch as error:
             raise Mismatch(f"{error}; check the handler's return type hint", "result") from None
         if rows:
-            rows.store_changes()
+            rows.store_changes(getattr(self._actor, name, None) for name in self._state)
         state = self._state
         if context._item["kind"] != "query":
             state = self._type.save(self._actor)

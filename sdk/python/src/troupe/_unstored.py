@@ -5,13 +5,14 @@ Storing such an attribute would change the schema of a released app.
 
 import dataclasses
 from collections.abc import Callable
+from contextvars import ContextVar
 from typing import Any
 
 import pydantic
 
 from ._errors import Mismatch, log
 
-LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
+is_strict = ContextVar("troupe.is_strict", default=False)  # In a simulated handler.
 _PLAIN = (list, dict, set, int, float, str)
 
 
@@ -27,20 +28,28 @@ def _defaults_of(cls: Any) -> dict[str, Any]:
             if each.default_factory in (None, dataclasses.MISSING, *_PLAIN)}
 
 
+def _equals(found: Any, default: Any) -> bool:
+    try:
+        return found is default or bool(found == default)
+    except Exception:  # As with an array of NumPy.
+        return False
+
+
 def check_for(cls: type) -> Callable[[Any], None] | None:
-    """An attribute that is private, or may be derived, can be a cache. It only gets a warning."""
+    """It may be a cache, so only a simulation rejects it, unless it is private or derived."""
     defaults = _defaults_of(cls)
+    warned: set[str] = set()
 
     def check(value: Any) -> None:
-        for name, default in list(defaults.items()):
-            found = getattr(value, name, default)
-            if found is default or (found == default) is True:
+        for name, default in defaults.items():
+            if _equals(getattr(value, name, default), default):
                 continue
-            if not (name.startswith("_") or hasattr(cls, "__post_init__")):
-                raise Mismatch(f"{LOST}, because a field with init=False is not stored; remove "
-                               "that, or add compare=False if it is a cache", name)
-            defaults.pop(name, None)
-            log.warning("%s.%s is not stored or sent; to keep its value, make it an ordinary "
-                        "field or a property", cls.__name__, name)
+            if is_strict.get() and not (name.startswith("_") or hasattr(cls, "__post_init__")):
+                raise Mismatch("would be lost, because a field with init=False is not stored; "
+                               "remove that, or add compare=False if it is a cache", name)
+            if name not in warned:
+                warned.add(name)
+                log.warning("%s.%s is not stored or sent; to keep its value, make it an ordinary "
+                            "field or a property", cls.__name__, name)
 
     return check if defaults else None

@@ -36,7 +36,7 @@ ZERO: Any = object()  # As a default: the type's zero, which the server supplies
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MILLISECOND = timedelta(milliseconds=1)
-LOST = _unstored.LOST
+LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
 is_replaying = ContextVar("troupe.is_replaying", default=False)
 
 

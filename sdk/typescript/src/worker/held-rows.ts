@@ -6,9 +6,9 @@ import type { Key } from "./rows.js";
 
 interface Held {
   value: unknown;
-  /** As it was read. A row that was put, or that a query has read, has none. */
+  /** As it was read or put. A row that a query has read has none. */
   before?: unknown[];
-  isPut?: boolean;
+  putText?: string;
   mayLackDefaults?: boolean;
 }
 
@@ -122,12 +122,15 @@ export class HeldRows {
     return value;
   }
 
-  replace(key: Key, value?: unknown): void {
+  replace(key: Key, value?: unknown, putText?: string): void {
     const isSame = isObject(value) && this.#rows.get(key)?.value === value;
     if (!isSame) this.#replacedAt.set(key, ++this.writes);
     this.#pin(key);
-    if (isObject(value)) this.#rows.set(key, { value, isPut: true, mayLackDefaults: true });
-    else this.#rows.delete(key);
+    if (!isObject(value)) return void this.#rows.delete(key);
+    // `write` needs every default, so a row that cannot be flattened is always encoded again.
+    const parts: unknown[] = [];
+    const before = flatten(value, parts) ? parts : [];
+    this.#rows.set(key, { value, before, putText, mayLackDefaults: true });
   }
 
   clear(): void {
@@ -137,9 +140,16 @@ export class HeldRows {
     this.#clearedAt = ++this.writes;
   }
 
-  storeChanges(): void {
+  /** A change after a `put` may be meant only for another row or field with that object. */
+  storeChanges(isShared: (value: unknown) => boolean): void {
     for (const [key, held] of this.#rows) {
-      if (this.#isChanged(held)) this.#store(key, this.#codec.encode(held.value));
+      if (!this.#isChanged(held)) continue;
+      const text = this.#codec.encode(held.value);
+      if (held.putText && held.putText !== text && isShared(held.value)) {
+        throw new Error(`${this.#codec.path}[${JSON.stringify(key)}] has changed since its put, ` +
+          "and is the same object as another row or a field; put a copy");
+      }
+      this.#store(key, text);
     }
   }
 
@@ -171,8 +181,8 @@ export class HeldRows {
     return flatten(value, parts) ? parts : [this.#codec.write(value)];
   }
 
-  #isChanged({ value, before, isPut = false }: Held): boolean {
-    if (!before) return isPut;
+  #isChanged({ value, before }: Held): boolean {
+    if (!before) return false;
     try {
       const now = this.#snapshot(value);
       return now.length !== before.length || now.some((part, at) => !Object.is(part, before[at]));

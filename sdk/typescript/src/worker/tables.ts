@@ -107,6 +107,20 @@ export class ItemTables {
     return undefined;
   }
 
+  storeChanges(state: unknown): void {
+    const uses = new Map<unknown, number>();
+    const isShared = (value: unknown): boolean => {
+      if (uses.size === 0) {
+        const rows = this.held.flatMap(({ values }) => values);
+        for (const one of rows.concat([state], Object.values(state ?? {}))) {
+          uses.set(one, (uses.get(one) ?? 0) + 1);
+        }
+      }
+      return uses.get(value)! > 1;
+    };
+    for (const rows of this.held) rows.storeChanges(isShared);
+  }
+
   /** Adds the cause to the language's error about a frozen row. */
   explain(error: unknown): void {
     if (error instanceof TypeError && /read only|not extensible|delete/.test(error.message) &&
@@ -127,8 +141,9 @@ export class ItemTables {
           throw new Error(`c.destroy() would also delete this row of ${name}; to start again, ` +
             "use clear instead");
         }
-        rows.change(name, checkedKey(type, key), codec.encode(value));
-        held.replace(key, value);
+        const [checked, text] = [checkedKey(type, key), codec.encode(value)];
+        rows.change(name, checked, text);
+        held.replace(checked, value, text);
       },
       erase(key) {
         if (!handler.mayAct()) return;

@@ -220,7 +220,7 @@ export class TurnRun implements TurnScope {
     if (this.rows?.isStale) throw new Error("the handler has caught the failure of a read");
     const unfinished = c.usedTables?.unfinishedRead(true);
     if (unfinished) throw unfinished;
-    c.usedTables?.held.forEach((rows) => rows.storeChanges());
+    c.usedTables?.storeChanges(c.state);
     const { kind, name } = c.item;
     const hasValue = kind === "call" || kind === "request" || kind === "query";
     const value = hasValue ? this.type.messages.get(name)?.result.encode(returned) : undefined;

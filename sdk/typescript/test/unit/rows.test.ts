@@ -40,6 +40,19 @@ test("only the rows that are changed in place are stored", async () => {
   assert.match(await writesOf(async (cards) => (await cards.get(0))!.tags.push(0.5)), /tags/);
 });
 
+test("a change after a put fails if the object is also another row", async () => {
+  const reusing = (changes: boolean) => writesOf(async (cards) => {
+    const card = { tags: [7] };
+    for (const key of [0, 1]) {
+      if (changes) card.tags = [key];
+      cards.put(key, card);
+      await cards.get(key);
+    }
+  });
+  assert.match(await reusing(true), /cards\[0\] has changed since its put/);
+  assert.equal(await reusing(false), "put 0 7,put 1 7");
+});
+
 test("a read that an erase or clear has overtaken does not restore its row", async () => {
   for (const verb of ["erase", "clear"] as const) {
     assert.match(await writesOf(async (cards) => {
