@@ -11,27 +11,18 @@ export class TroupeError extends Error {
   }
 }
 
-/** For a StepFailed, the names of the subclasses of Reject that its action's error had. */
-export const recordedClasses = /* @__PURE__ */ new WeakMap<object, readonly string[]>();
-
-function inherits(value: unknown, prototype: unknown): boolean {
-  return Object.prototype.isPrototypeOf.call(prototype, value as object);
-}
+/** For a StepFailed: learns of each class that `instanceof` has tested it for in vain. */
+export const mismatchListeners = /* @__PURE__ */ new WeakMap<object, (type: object) => void>();
 
 /** Rejects a message and discards the handler's changes. In `w.run`, fails the step at once. */
 export class Reject extends Error {
   override name = "Reject";
 
-  /**
-   * A step's failure is a StepFailed, and also an instance of the subclass that its action threw.
-   * A replay knows only that class's name, so the error gets its methods from this test.
-   */
+  /** Gives the language's own result. */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    if (inherits(value, this.prototype)) return true;
-    const names = recordedClasses.get(value as object);
-    if (!names?.includes(this.name)) return names !== undefined && this === StepFailed;
-    Reflect.setPrototypeOf(value as object, this.prototype);
-    return true;
+    if (super[Symbol.hasInstance](value)) return true;
+    mismatchListeners.get(value as object)?.(this);
+    return false;
   }
 }
 

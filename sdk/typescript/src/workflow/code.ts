@@ -26,7 +26,7 @@ export interface Probe {
   readonly branches: {
     /** Called while the code that starts the step is on the stack. */
     noteStart(step: LiveStep): void;
-    isForgotten(step: LiveStep, awaiters: Frame[]): boolean;
+    isForgotten(step: LiveStep, awaiters: Frame[], isNew: boolean): boolean;
   };
 }
 

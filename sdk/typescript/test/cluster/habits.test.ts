@@ -81,13 +81,84 @@ test("a signal that a loser takes between two races fails the simulation", async
   }), /step 1 \(signal paid\) has already taken.*same promise/);
 });
 
+/** Pays 1 after an hour, 2 after two, and so on. */
+async function paidHourly(t: TestContext, count: number, body: Body) {
+  const { sim, run } = await simulate(t, body);
+  for (let n = 1; n <= count; n++) {
+    await sim.advance(HOUR_MS);
+    await run.signal("paid", { n });
+  }
+  return run.result();
+}
+
+test("branches that started before a race take their signals in order", async (t) => {
+  for (const raced of [1, 7]) {
+    assert.deepEqual(await paidHourly(t, 7, async (w) => {
+      const all = Array.from({ length: 7 }, () => pay(w));
+      await Promise.race([...all.slice(0, raced), w.sleep(1)]);
+      await w.sleep(1.5 * HOUR_MS);
+      return Promise.all(all);
+    }), [1, 2, 3, 4, 5, 6, 7]);
+  }
+});
+
+test("a loser that adds to a total, or is awaited last, has swallowed nothing", async (t) => {
+  assert.equal(await paidHourly(t, 2, async (w) => {
+    let total = 0;
+    while (total < 3) {
+      await Promise.race([pay(w).then((n) => (total += n)), w.sleep(1)]);
+      await w.sleep(1.5 * HOUR_MS);
+    }
+    return total;
+  }), 3);
+  assert.equal(await paidHourly(t, 1, async (w) => {
+    const first = pay(w);
+    await Promise.race([first, w.sleep(1)]);
+    await w.sleep(1.5 * HOUR_MS);
+    return await w.signal("paid").within(1) ?? first;
+  }), 1);
+});
+
+test("reminders and results that are no longer needed were not forgotten", async (t) => {
+  assert.equal(await paidHourly(t, 1, (w) => {
+    const remind = async (ms: number) => [await w.sleep(ms), await w.run("remind", () => 1)];
+    [1, 2 * HOUR_MS].forEach((ms) => void remind(ms));
+    return pay(w);
+  }), 1);
+  assert.equal(await resultOf(t, async (w) => {
+    const quotes = [1, 9].map(async (steps) => {
+      for (let n = 0; n < steps; n++) await w.run("ask", () => 1);
+      return steps;
+    });
+    for (const quote of quotes) if (await quote < 5) return quote;
+    return 0;
+  }), 1);
+});
+
+test("a plain Error may be caught later, and a cancellation may come first", async (t) => {
+  const body: Body = async (w) => {
+    const branch = w.run("a", () => 1).then(() => Promise.reject(new Error("declined")));
+    await w.sleep(HOUR_MS);
+    return branch.catch(() => "caught");
+  };
+  assert.equal(await resultOf(t, body), "caught");
+  for (const replays of [false, true]) {
+    const { sim, run } = await simulate(t, body);
+    await sim.advance(1000);
+    if (replays) sim.killWorker();
+    await run.cancel();
+    await assert.rejects(run.result(), { message: "the run was cancelled" });
+  }
+});
+
 test("a forgotten branch fails the simulation, and one in the background does not", async (t) => {
   const ship = async (w: Context) => [await w.run("a", () => 1), await w.run("b", () => 1)];
   const remind = async (w: Context) => [await w.sleep(HOUR_MS), await w.run("b", () => 1)];
   const forgotten: Body[] = [
     (w) => Promise.resolve(void ship(w)),
     (w) => Promise.resolve([w, w].forEach((one) => void ship(one))),
-    (w) => ([w, w].forEach((one) => void remind(one)), w.run("z", () => 1)),
+    (w) => Promise.resolve([w, w].forEach((one) => void remind(one))),
+    (w) => ([w, w].forEach((one) => void ship(one)), w.run("z", () => 1)),
   ];
   for (const body of forgotten) await assert.rejects(resultOf(t, body), /will never continue/);
   assert.equal(await resultOf(t, async (w) => {
@@ -150,28 +221,34 @@ test("a generated default that an action captures fails the simulation", async (
   }), { name: "Nondeterminism" });
 });
 
-test("a subclass of Reject keeps its class and fields, also in another worker", async (t) => {
+class Refused extends Reject {
+  at = new Date(5);
+  url = new URL("a:b");
+}
+
+const refusal = (w: Context) => w.run("a", () => Promise.reject(new Refused("no")))
+  .catch((thrown: unknown) => thrown) as Promise<Refused>;
+
+test("a step's error keeps its fields, and matches no class by its name", async (t) => {
+  const namesake = class Refused extends Reject {};
   const { sim, run } = await simulate(t, async (w) => {
-    class Declined extends Reject {
-      at = new Date(5);
-      url = new URL("a:b");
-      get ms() {
-        return +this.at;
-      }
-    }
-    class NoFunds extends Declined {}
-    class Other extends Reject {}
-    const error = await w.run("a", () => Promise.reject(new NoFunds("no")))
-      .catch((thrown: unknown) => thrown);
-    assert.ok(error instanceof Declined);
-    assert.throws(() => error.url, /url: this field .* not recorded/);
+    const error = await refusal(w);
     await pay(w);
-    return [error.ms, ...[NoFunds, StepFailed, Other].map((type) => error instanceof type)];
+    return [+error.at, ...[Reject, StepFailed, namesake].map((type) => error instanceof type)];
   });
   await sim.advance(1000);
   sim.killWorker();
   await run.signal("paid", { n: 1 });
   assert.deepEqual(await run.result(), [5, true, true, false]);
+});
+
+test("relying on what a step's error has lost fails only the simulation", async (t) => {
+  let seen: unknown;
+  await assert.rejects(
+    resultOf(t, async (w) => (seen = await refusal(w) instanceof Refused)), /one of its fields/);
+  assert.equal(seen, false);
+  await assert.rejects(resultOf(t, async (w) => (seen = (await refusal(w)).url)), /reads url/);
+  assert.equal(seen, undefined);
 });
 
 test("a step's result keeps the order of its keys, and undefined in arrays", async (t) => {

@@ -10,11 +10,11 @@ function functionOf(frame: Frame): string {
 }
 
 function isIteration(frame: Frame): boolean {
-  return !frame.getFileName() && /^(forEach|map|flatMap)$/.test(frame.getFunctionName() ?? "");
+  return !frame.getFileName() && frame.getFunctionName() === "forEach";
 }
 
 export class ForgottenBranches {
-  /** The functions that were called for each member of a collection. */
+  /** The functions that were called by `forEach`, which discards their promises. */
   readonly #iterated = new Set<string>();
   /** Those that have started a sleep, or a wait for a signal. */
   readonly #sleeping = new Set<string>();
@@ -30,13 +30,15 @@ export class ForgottenBranches {
     }
   }
 
-  /** For the awaiters of a step, after the workflow has returned. */
-  isForgotten({ kind }: LiveStep, awaiters: Frame[]): boolean {
+  /** For the awaiters of a step. `isNew` if the workflow has returned without waiting since. */
+  isForgotten({ kind }: LiveStep, awaiters: Frame[], isNew: boolean): boolean {
     const outermost = awaiters.at(-1);
     // `Promise.all` has no file, and leaves its other branches behind when one fails.
     if (!outermost?.getFileName() || kind === "signal") return false;
     const branch = functionOf(outermost);
     if (this.#listening.has(branch)) return false;
-    return this.#iterated.has(branch) || (kind !== "sleep" && !this.#sleeping.has(branch));
+    const isIterated = this.#iterated.has(branch);
+    const sleeps = kind === "sleep" || this.#sleeping.has(branch);
+    return sleeps ? isIterated && isNew : isIterated || isNew;
   }
 }

@@ -366,6 +366,7 @@ export class Effects {
     if (error instanceof Reject) {
       const { number, outcome, rejection: earlier } = step.entry;
       const rejection = rejectionOf(error);
+      step.entry.thrownClass = error.constructor;
       if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
       return this.#end(step, { state: "failed", text: shorten(error.message) });
     }

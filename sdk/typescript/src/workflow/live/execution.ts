@@ -92,10 +92,10 @@ function isFromStep(error: unknown): error is Error {
   return error instanceof Reject || error instanceof RunCancelled || error instanceof StepUncertain;
 }
 
-/** Of a class that the app or a library has declared, and so probably meant to be caught. */
-function isDeclared(error: unknown): boolean {
-  return error instanceof Error && !(error instanceof TypeError) &&
-    !(error.constructor.name in globalThis) && error.name !== "AssertionError";
+/** Not of a class that shows a bug, and so probably meant to be caught. */
+function isDeliberate(error: unknown): boolean {
+  return error instanceof Error && error.name !== "AssertionError" &&
+    ![TypeError, RangeError, ReferenceError, SyntaxError].some((type) => error instanceof type);
 }
 
 export class Execution {
@@ -110,10 +110,13 @@ export class Execution {
   actions = 0;
   /** The actions that may still need an attempt, by their index. */
   readonly openEffects = new Map<number, Effect>();
-  readonly races = new Races();
+  readonly races = new Races(() => this.steps.length);
   readonly #finder: Finder | undefined;
   readonly #waits = new Waits();
-  readonly #takers = new SignalTakers(this.races, this.#waits);
+  readonly #suspect = (what: string, isLikely?: boolean): void => {
+    if (this.#isLogging) suspect(this.run, what, isLikely);
+  };
+  readonly #takers = new SignalTakers(this.races, this.#waits, this.#suspect);
   readonly #undoing = new Undoing(this);
   /** Only without a `finder`. */
   readonly #lateVariables: LateVariables | undefined;
@@ -121,7 +124,7 @@ export class Execution {
   readonly #recordedSteps: number;
   /** Failures of steps in branches that nothing has awaited yet. */
   readonly #unread = new Map<Promise<unknown>, Error>();
-  /** The same for errors of declared classes. They are bugs if the function ends without them. */
+  /** The same for deliberate errors. They are bugs if the function returns without them. */
   readonly #uncaught = new Map<Promise<unknown>, string>();
   /** The steps whose outcomes are delivered before any RunCancelled. */
   readonly #inFlight = new Set<LiveStep>();
@@ -132,6 +135,7 @@ export class Execution {
   /** None of the function's branches runs any more. */
   #isOver = false;
   #hasReturned = false;
+  #hasFailed = false;
   #isLogging = false;
   #isStopping = false;
   #hasSkipped = false;
@@ -432,7 +436,10 @@ export class Execution {
 
   #finish(ending: Ending): void {
     const [uncaught] = this.#uncaught.values();
-    if (uncaught) return this.stick(uncaught);
+    // A failure or cancellation may have kept the function from its `catch`.
+    this.#hasFailed = ending.kind === "failed";
+    if (uncaught && !this.#hasFailed) return this.stick(uncaught);
+    this.#takers.noteEnd();
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
     const mustUndo = ending.kind === "failed" ||
@@ -446,7 +453,7 @@ export class Execution {
     this.#hasReturned = true;
     // Node.js reports only after the slice that a rejection has got a handler.
     if (this.#unread.size > 0) setImmediate(() => this.#reportUnread());
-    if (all.size > 0) void reportLeftovers(this, [...all]);
+    if (all.size > 0) void reportLeftovers(this, [...all], this.#stepsBeforeSlice);
   }
 
   #reportUnread(): void {
@@ -464,7 +471,7 @@ export class Execution {
       // The function may await that branch only days later.
       this.#unread.set(promise, error);
       if (this.#hasReturned) this.#reportUnread();
-    } else if (isDeclared(error) && !this.#isOver) {
+    } else if (isDeliberate(error) && (!this.#isOver || this.#hasFailed)) {
       const { log, label, code } = this.run;
       const text = describe(error, code.location);
       watchHandlers(promise, () => this.#uncaught.delete(promise));
@@ -553,7 +560,7 @@ export class Execution {
       throw new StepUncertain(`${step.label} has an unknown outcome: ${text}`);
     }
     const error = new StepFailed(text);
-    if (step.entry?.rejection) restoreRejection(error, step.entry.rejection);
+    if (step.entry) restoreRejection(error, step.entry, this.#suspect);
     if (threw) bugs.add(error);
     throw error;
   }
@@ -609,14 +616,7 @@ export class Execution {
 
   /** Begins a slice that runs none of the function's code, or returns false if none is needed. */
   #examineLosers(): boolean {
-    if (this.#finder) return false;
-    if (this.#takers.mayHaveSwallowed) {
-      void this.#takers.findSwallowed(({ label }) => this.#isLogging && suspect(this.run,
-        `waits for a signal that ${label} has already taken, in a branch that had lost its race; ` +
-        "start that branch once and pass the same promise to each race, or race w.signal itself"));
-      return true;
-    }
-    if (this.races.pending === 0) return false;
+    if (this.#finder || this.races.pending === 0) return false;
     const recorded = this.run.journal.deliveries[this.#position];
     const { notice, step } = recorded
       ? { notice: recorded.notice, step: this.steps[(recorded.step ?? 0) - 1] }
@@ -677,7 +677,8 @@ export class Execution {
   /** Returns true if it has begun a slice. */
   #deliver(delivery: Delivery, isRecorded: boolean): boolean {
     const { timeMs, step: number, notice, isPeek = false, isVoid } = delivery;
-    this.#takers.noteDelivery(notice);
+    const step = number === undefined ? undefined : this.steps[number - 1];
+    this.#takers.noteDelivery(notice, step);
     if (isVoid) return false;
     this.nowMs = timeMs;
     const isNew = !isRecorded || this.#isLastAfterResume();
@@ -689,7 +690,6 @@ export class Execution {
       this.#waits.reject(this.#waits.all, () => new Cancelled());
       return this.#enterSlice();
     }
-    const step = this.steps[number - 1];
     if (!step) {
       if (!this.#isOver && this.#waits.all.size === 0) this.#stickAtForeignAwait();
       else this.#stickBehindJournal();

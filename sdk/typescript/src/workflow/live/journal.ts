@@ -66,6 +66,8 @@ export class Entry {
   keyChanges = 0;
   /** Of the attempt that has failed it. */
   rejection: Rejection | undefined;
+  /** Known only to the owner that made that attempt. */
+  thrownClass: object | undefined;
 
   constructor(
     readonly number: number,
@@ -320,7 +322,7 @@ export class Journal {
       if (entry.delivery) entry.delivery.isVoid = true;
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
-      entry.outcome = entry.delivery = entry.rejection = undefined;
+      entry.outcome = entry.delivery = entry.rejection = entry.thrownClass = undefined;
       entry.attempts = entry.timeouts = 0;
       entry.hasLostAttempt = false;
       entry.isReady = !entry.isLimited;

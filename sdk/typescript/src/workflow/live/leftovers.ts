@@ -15,7 +15,9 @@ export function suspect({ label, log, code }: RunView, what: string, isLikely = 
 }
 
 /** Ends within the slice. The loser of a race is no mistake. */
-export async function reportLeftovers({ run, races }: Execution, waits: Wait[]): Promise<void> {
+export async function reportLeftovers(
+  { run, races }: Execution, waits: Wait[], stepsBeforeSlice: number,
+): Promise<void> {
   const branches = await Promise.all(waits.map(async ({ steps, settle }) => {
     const awaiters = await awaitersOf(settle);
     return { step: steps[0] as LiveStep, awaiters, entrants: races.among(awaiters) };
@@ -24,8 +26,8 @@ export async function reportLeftovers({ run, races }: Execution, waits: Wait[]):
   // No wait can be traced to a loser that has further handlers.
   const untraced = races.pending - new Set(branches.flatMap(({ entrants }) => entrants)).size;
   if (left.length <= Math.max(untraced, 0)) return;
-  const isLikely = untraced <= 0 &&
-    left.some(({ step, awaiters }) => run.code.probe?.branches.isForgotten(step, awaiters));
+  const isLikely = untraced <= 0 && left.some(({ step, awaiters }) => run.code.probe?.branches
+    .isForgotten(step, awaiters, (step.entry?.number ?? 0) > stepsBeforeSlice));
   const steps = left.slice(0, NAMED_STEPS_MAX).map(({ step }) => step.label).join(", ");
   suspect(run, `has returned, so ${left.length} of its branches will never continue after ` +
     `${steps}; await them, as in await Promise.all(items.map(async …)), or pass one that may ` +

@@ -8,15 +8,22 @@ export interface Entrant {
   /** What its races wait for instead. */
   readonly proxy: Promise<unknown>;
   openRaces: number;
-  /** It has ended without a value or with an error, so it ran for its side effects. */
-  isVoid: boolean;
+  /** How many steps had started when its last race ended. */
+  stepsAtLoss: number;
+  /** It has ended with a value, and so did not run only for its side effects. */
+  hasValue: boolean;
 }
 
 export class Races {
   /** Both have only pending promises. */
   readonly #byName = new Map<string | null, Entrant>();
   readonly #byPromise = new Map<unknown, Entrant>();
+  readonly #countSteps: () => number;
   #entrants = 0;
+
+  constructor(countSteps: () => number) {
+    this.#countSteps = countSteps;
+  }
 
   get pending(): number {
     return this.#byName.size;
@@ -27,7 +34,10 @@ export class Races {
     const promise = Promise.resolve(value);
     const entrant = this.#byPromise.get(promise) ?? this.#add(promise);
     entrant.openRaces++;
-    stops.push(() => entrant.openRaces--);
+    stops.push(() => {
+      entrant.openRaces--;
+      entrant.stepsAtLoss = this.#countSteps();
+    });
     return entrant.proxy;
   }
 
@@ -42,13 +52,13 @@ export class Races {
       try {
         return (value = await promise);
       } finally {
-        entrant.isVoid = value === undefined;
+        entrant.hasValue = value !== undefined;
         this.#byName.delete(name);
         this.#byPromise.delete(promise);
       }
     };
     Object.defineProperty(follow, "name", { value: name });
-    const entrant: Entrant = { promise, proxy: follow(), openRaces: 0, isVoid: false };
+    const entrant = { promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false };
     this.#byName.set(name, entrant);
     this.#byPromise.set(promise, entrant);
     return entrant;

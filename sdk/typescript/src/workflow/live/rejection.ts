@@ -1,11 +1,12 @@
-// Records the classes and fields of the Reject that an action has thrown, and restores them.
+// Records the fields of the Reject that an action has thrown, and restores them. Its class cannot
+// be recorded: names are not unique, and a bundler changes them.
 
-import { InvalidValue, messageOf, recordedClasses, Reject, StepFailed } from "../../errors.js";
+import { messageOf, mismatchListeners, type Reject, type StepFailed } from "../../errors.js";
 import { parseJson } from "../../values/json.js";
 import { readUntyped, writeResult } from "../../values/tagged.js";
+import type { Entry } from "./journal.js";
 
 export interface Rejection {
-  classes: string[];
   /** Each with its value as JSON, or the reason why it has none. */
   fields: { name: string; text?: string; problem?: string }[];
 }
@@ -14,11 +15,6 @@ const CHARACTERS_MAX = 64 * 1024;
 
 /** Undefined if the message says everything. */
 export function rejectionOf(error: Reject): Rejection | undefined {
-  const classes: string[] = [];
-  for (let type: unknown = error.constructor; typeof type === "function" && type !== Reject;) {
-    if (type !== StepFailed && type.name) classes.push(type.name);
-    type = Object.getPrototypeOf(type);
-  }
   let left = CHARACTERS_MAX;
   const names = Object.keys(error).filter((name) => !["name", "message", "stack"].includes(name));
   const fields = names.flatMap((name): Rejection["fields"] => {
@@ -33,17 +29,23 @@ export function rejectionOf(error: Reject): Rejection | undefined {
       return name === "cause" ? [] : [{ name, problem: messageOf(problem) }];
     }
   });
-  return classes.length + fields.length > 0 ? { classes, fields } : undefined;
+  return fields.length > 0 ? { fields } : undefined;
 }
 
-export function restoreRejection(error: StepFailed, { classes, fields }: Rejection): void {
-  recordedClasses.set(error, classes);
-  for (const { name, text, problem } of fields) {
-    const get = (): never => {
-      throw new InvalidValue(`this field of a step's error was not recorded: ${problem}`, [name]);
-    };
-    Object.defineProperty(error, name, text === undefined ? { get } : {
-      value: readUntyped(parseJson(text)), enumerable: true, writable: true, configurable: true,
-    });
+/** Calls `report` when the function relies on something that the error has lost. */
+export function restoreRejection(
+  error: StepFailed, { rejection, thrownClass = {} }: Entry, report: (what: string) => void,
+): void {
+  mismatchListeners.set(error, (type) => {
+    if (type !== thrownClass && !Object.prototype.isPrototypeOf.call(type, thrownClass)) return;
+    report("tests a step's error for the class that its action threw, but gets a StepFailed; " +
+      "test one of its fields, such as a code, or return a value from the action");
+  });
+  for (const { name, text, problem } of rejection?.fields ?? []) {
+    const set = (value: unknown): void => void Object.defineProperty(
+      error, name, { value, enumerable: true, writable: true, configurable: true });
+    const get = (): void => report(`reads ${name} of a step's error, which is lost: ${problem}`);
+    if (text === undefined) Object.defineProperty(error, name, { get, set, configurable: true });
+    else set(readUntyped(parseJson(text)));
   }
 }

@@ -1,6 +1,6 @@
-// Chooses the step that takes a signal. A branch that has lost its race gets one only if nothing
-// else waits for it. It cannot be denied the signal, because it may set a flag that the function
-// reads. The choice is recorded, so no replay depends on what is found here.
+// Chooses the step that takes a signal: the oldest, except that a branch that has lost its race
+// yields to a step that has started since. It cannot be denied the signal, because it may set a
+// flag that the function reads. The choice is recorded, so no replay depends on what is found here.
 
 import { awaitersOf, watchHandlers } from "./awaiters.js";
 import type { Notice } from "./journal.js";
@@ -11,18 +11,27 @@ import type { Waits } from "./waits.js";
 /** The function may await a loser again, so this many are examined again for each signal. */
 const RECENT_MAX = 4;
 
+type Report = (what: string, isLikely: boolean) => void;
+
+function swallowed({ label }: LiveStep): string {
+  return `waits for a signal that ${label} has already taken, in a branch that had lost its ` +
+    "race; start that branch once and pass the same promise to each race, or race w.signal itself";
+}
+
 export class SignalTakers {
   readonly #races: Races;
   readonly #waits: Waits;
+  readonly #report: Report;
   /** The latest losers, by the signal's name. */
   readonly #recent = new Map<string, LiveStep[]>();
-  /** Losers that have taken a signal, and that nothing has awaited since. */
-  readonly #unread = new Map<string, { step: LiveStep; entrant: Entrant }>();
+  /** Losers that have taken the latest signal of a name, and that nothing has awaited since. */
+  readonly #unread = new Map<string, { step: LiveStep; entrant: Entrant; isMissed?: true }>();
   #choice: { signal: Notice; step: LiveStep; entrant?: Entrant } | undefined;
 
-  constructor(races: Races, waits: Waits) {
+  constructor(races: Races, waits: Waits, report: Report) {
     this.#races = races;
     this.#waits = waits;
+    this.#report = report;
   }
 
   /** Undefined until `choose` was called for the next delivery. */
@@ -32,47 +41,53 @@ export class SignalTakers {
 
   /** Takes one slice. `first` is the recorded step, or else the one that is next in line. */
   async choose(signal: Notice, first: LiveStep, isRecorded: boolean): Promise<void> {
-    const [step = first] = isRecorded ? [] : await this.#firstAwaited(first.plan.request.name);
-    this.#choice = { signal, step, entrant: await this.#loserOf(step) };
+    const entrant = await this.#loserOf(first);
+    const [step] = entrant && !isRecorded ? await this.#firstAwaited(first, entrant) : [];
+    this.#choice = step ? { signal, step } : { signal, step: first, entrant };
   }
 
-  noteDelivery(notice: Notice | undefined): void {
+  noteDelivery(notice: Notice | undefined, taker: LiveStep | undefined): void {
     const { signal, step, entrant } = this.#choice ?? {};
     this.#choice = undefined;
+    if (notice && taker) this.#unread.delete(taker.plan.request.name);
     if (signal !== notice || !step?.entry?.outcome || !entrant) return;
-    watchHandlers(entrant.promise, () => this.noteWait(step));
+    watchHandlers(entrant.promise, () => {
+      const { name } = step.plan.request;
+      if (this.#unread.get(name)?.step === step) this.#unread.delete(name);
+    });
     this.#unread.set(step.plan.request.name, { step, entrant });
   }
 
   noteWait(step: LiveStep): void {
     const { name } = step.plan.request;
-    if (this.#unread.get(name)?.step === step) this.#unread.delete(name);
-  }
-
-  /** Takes one slice. Reports each unread signal that the function is waiting for again. */
-  async findSwallowed(report: (taker: LiveStep) => void): Promise<void> {
-    for (const [name, { step, entrant }] of this.#unread) {
-      if (!entrant.isVoid && (await this.#firstAwaited(name)).length === 0) continue;
+    const unread = this.#unread.get(name);
+    if (unread?.step === step) {
       this.#unread.delete(name);
-      if (!entrant.isVoid) report(step);
+    } else if (unread?.entrant.hasValue && !unread.isMissed && step.deliveredAs === 0) {
+      unread.isMissed = true;
+      this.#report(swallowed(unread.step), false);
     }
   }
 
-  get mayHaveSwallowed(): boolean {
-    return this.#unread.size > 0 &&
-      [...this.#unread.keys()].some((name) => this.#waits.takers(name).first.size > 0);
+  /** Only now is it known that the function has waited in vain, and never awaits the loser. */
+  noteEnd(): void {
+    for (const { step, isMissed } of this.#unread.values()) {
+      if (isMissed) this.#report(swallowed(step), true);
+    }
   }
 
   /** In an array, because a promise would await the step. */
-  async #firstAwaited(name: string): Promise<[LiveStep?]> {
-    const { first, last } = this.#waits.takers(name);
+  async #firstAwaited(oldest: LiveStep, { stepsAtLoss }: Entrant): Promise<[LiveStep?]> {
+    const { name } = oldest.plan.request;
+    const { all, eligible } = this.#waits.takers(name);
     const recent = this.#recent.get(name) ?? [];
     this.#recent.set(name, recent);
-    for (const step of recent) if (last.has(step) && !await this.#loserOf(step)) return [step];
-    for (const step of first) {
-      if (!await this.#loserOf(step)) return [step];
-      first.delete(step);
-      last.add(step);
+    const mayTake = async (step: LiveStep): Promise<boolean> =>
+      all.has(step) && (step.entry?.number ?? 0) > stepsAtLoss && !await this.#loserOf(step);
+    for (const step of recent) if (await mayTake(step)) return [step];
+    for (const step of eligible) {
+      if (await mayTake(step)) return [step];
+      eligible.delete(step);
       if (recent.push(step) > RECENT_MAX) recent.shift();
     }
     return [];

@@ -24,10 +24,11 @@ export interface Candidate {
   error?: string;
 }
 
-/** The steps that wait for signals of one name. Those in `last` were found in a race's loser. */
+/** The steps that wait for signals of one name, oldest first. */
 interface Takers {
-  readonly first: Set<LiveStep>;
-  readonly last: Set<LiveStep>;
+  readonly all: Set<LiveStep>;
+  /** Those that may yet take a signal ahead of a race's loser. */
+  readonly eligible: Set<LiveStep>;
 }
 
 function isInterruptible({ steps }: Wait): boolean {
@@ -90,7 +91,7 @@ export class Waits {
     for (const step of wait.steps) {
       step.waits.add(wait);
       if (step.isCancelled) this.cancelled.add(wait);
-      else if (step.kind === "signal") this.takers(step.plan.request.name).first.add(step);
+      else if (step.kind === "signal") this.#addTaker(step);
       else if (step.waits.size === 1) this.offer(step);
     }
   }
@@ -144,7 +145,7 @@ export class Waits {
     while (arrivals.first?.step && !this.#isWanted(arrivals.first.step)) arrivals.pop();
     let { first } = arrivals;
     for (const [name, takers] of this.#signals) {
-      const [step] = takers.first.size > 0 ? takers.first : takers.last;
+      const [step] = takers.all;
       const notice = step && journal.first("signal", name);
       if (notice && notice.order < (first?.order ?? Infinity)) {
         first = { order: notice.order, timeMs: notice.timeMs, step, notice };
@@ -155,7 +156,7 @@ export class Waits {
 
   takers(name: string): Takers {
     let takers = this.#signals.get(name);
-    if (!takers) this.#signals.set(name, (takers = { first: new Set(), last: new Set() }));
+    if (!takers) this.#signals.set(name, (takers = { all: new Set(), eligible: new Set() }));
     return takers;
   }
 
@@ -163,9 +164,15 @@ export class Waits {
     return step.deliveredAs === 0 && !step.isCancelled && (step.isWatched || step.waits.size > 0);
   }
 
+  #addTaker(step: LiveStep): void {
+    const { all, eligible } = this.takers(step.plan.request.name);
+    all.add(step);
+    eligible.add(step);
+  }
+
   #removeTaker(step: LiveStep): void {
-    const { first, last } = this.takers(step.plan.request.name);
-    first.delete(step);
-    last.delete(step);
+    const { all, eligible } = this.takers(step.plan.request.name);
+    all.delete(step);
+    eligible.delete(step);
   }
 }
