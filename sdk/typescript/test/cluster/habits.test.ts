@@ -214,6 +214,22 @@ test("an action's change through this, a helper or a wrapper fails the simulatio
   });
 });
 
+test("an action's helper may fill a cache", async (t) => {
+  class Session {
+    token: string | undefined;
+    readonly prices = new Map<string, number>();
+    price(item: string) {
+      this.token ??= "secret";
+      if (!this.prices.has(item)) this.prices.set(item, 3);
+      return this.prices.get(item) ?? 0;
+    }
+    async go(w: Context) {
+      return await w.run("a", () => this.price("a")) + await w.run("b", () => this.price("a"));
+    }
+  }
+  assert.equal(await resultOf(t, (w) => new Session().go(w)), 6);
+});
+
 test("a generated default that an action captures fails the simulation", async (t) => {
   await assert.rejects(resultOf(t, (w) => {
     const order = z.object({ id: z.string().default(randomUUID) }).parse({});

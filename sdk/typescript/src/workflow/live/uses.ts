@@ -44,6 +44,8 @@ export class Uses {
   readonly settled = new Set<string>();
   /** Such as "save" and "this.save". */
   readonly #callees = new Set<string>();
+  /** Filled on demand, and so again after a replay. */
+  readonly #caches = new Set<string>();
 
   private constructor(readonly source: string) {
     for (const { 0: text, index } of source.matchAll(PATH)) {
@@ -53,6 +55,8 @@ export class Uses {
       const names = text.split(/\??\./);
       const isNear = names.length === (names[0] === "this" ? 2 : 1);
       if (isNear && after.startsWith("(")) this.#callees.add(names.join("."));
+      const isLazy = /^\s*(\?\?|\|\|)=/.test(after) || /\bif\s*\(!$/.test(before);
+      if (isLazy) this.#caches.add(names.join(".").replace(/\.has$/, ""));
       const mutates = names.length > 1 && after.startsWith("(") && MUTATOR.test(names.at(-1) ?? "");
       const writes = mutates || WRITES_BEFORE.test(before) || WRITES_AFTER.test(after);
       this.paths[writes ? "write" : "read"].add(names.slice(0, mutates ? -1 : undefined).join("."));
@@ -104,6 +108,7 @@ export class Uses {
       const self = root === "this" && receiverOf(action);
       if (self && name) all.set(`this.${name}`, see(memberOf(self, name)));
     }
+    for (const path of this.#caches) all.delete(path);
     if (calls === CALLS_MAX) return all;
     let variables: Map<string, unknown> | undefined;
     for (const path of this.#callees) {
