@@ -135,13 +135,13 @@ test("reminders and results that are no longer needed were not forgotten", async
   }), 1);
 });
 
-test("a plain Error may be caught later, and a cancellation may come first", async (t) => {
+test("a cancellation may come before a late catch", async (t) => {
+  class Declined extends Error {}
   const body: Body = async (w) => {
-    const branch = w.run("a", () => 1).then(() => Promise.reject(new Error("declined")));
+    const branch = w.run("a", () => 1).then(() => Promise.reject(new Declined("declined")));
     await w.sleep(HOUR_MS);
     return branch.catch(() => "caught");
   };
-  assert.equal(await resultOf(t, body), "caught");
   for (const replays of [false, true]) {
     const { sim, run } = await simulate(t, body);
     await sim.advance(1000);

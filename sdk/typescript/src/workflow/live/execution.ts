@@ -92,9 +92,9 @@ function isFromStep(error: unknown): error is Error {
   return error instanceof Reject || error instanceof RunCancelled || error instanceof StepUncertain;
 }
 
-/** Not of a class that shows a bug, and so probably meant to be caught. */
-function isDeliberate(error: unknown): boolean {
-  return error instanceof Error && error.name !== "AssertionError" &&
+/** Of a class that the app or a library has declared, and so probably meant to be caught. */
+function isDeclared(error: unknown): boolean {
+  return error instanceof Error && error.constructor !== Error && error.name !== "AssertionError" &&
     ![TypeError, RangeError, ReferenceError, SyntaxError].some((type) => error instanceof type);
 }
 
@@ -124,7 +124,7 @@ export class Execution {
   readonly #recordedSteps: number;
   /** Failures of steps in branches that nothing has awaited yet. */
   readonly #unread = new Map<Promise<unknown>, Error>();
-  /** The same for deliberate errors. They are bugs if the function returns without them. */
+  /** The same for errors of declared classes. They are bugs if the function returns first. */
   readonly #uncaught = new Map<Promise<unknown>, string>();
   /** The steps whose outcomes are delivered before any RunCancelled. */
   readonly #inFlight = new Set<LiveStep>();
@@ -471,7 +471,7 @@ export class Execution {
       // The function may await that branch only days later.
       this.#unread.set(promise, error);
       if (this.#hasReturned) this.#reportUnread();
-    } else if (isDeliberate(error) && (!this.#isOver || this.#hasFailed)) {
+    } else if (isDeclared(error) && (!this.#isOver || this.#hasFailed)) {
       const { log, label, code } = this.run;
       const text = describe(error, code.location);
       watchHandlers(promise, () => this.#uncaught.delete(promise));
