@@ -195,7 +195,7 @@ TEST_CASE("the span of any result is the parent of its response, if all nodes ca
   auto call = s.call_of("a", "line");
   call.trace = first_trace_link("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
   s.call(call);
-  s.finish(s.turn_of("a"), R"([{"value":1,"actions":[
+  s.finish(s.turn_of("a"), R"([{"value":"","actions":[
       {"do":"request","type":"Log","key":"b","name":"copy","tag":"t"}]}])");
   s.finish(s.turn_of("b"), "[{" + outcome + R"(,"span":"00000000000000ab"}])", detail);
   const auto parent = s.turn_of("a")["items"][0].at("traceparent").get<std::string>();
@@ -395,7 +395,7 @@ TEST_CASE("a result ends with its span, and a query with its trace") {
   const auto untraced = encode(query);
   query.trace = std::string(trace_link_bytes, 't');
   CHECK(encode(query) == untraced + "\xc4\x38" + query.trace);
-  const auto search = encode_turns(turn_search{.query = query});
+  const auto search = query_of({.query = query}).search;
   CHECK(decode_turns<turn_search>(search).value().query.value_or(actor_query{}).trace ==
         query.trace);
 }
