@@ -413,7 +413,7 @@ class AsyncRef(Generic[A]):
             headers["traceparent"] = self._traceparent
         address = Address(self._target.path, segment(self.key), segment(name))
         body, span = to_json(message), None
-        if (tracer := _tracing.tracer()) and self._client._connection.system.may_trace:
+        if (tracer := _tracing.tracer()) and not self._client._connection.system.is_simulated:
             actor = self._target.path.rpartition("/")[2]
             span = _tracing.start_call(tracer, f"{actor}.{name}", self.key, headers)
         call = Call(self._client._caller, address, body, headers, is_query, timeout, wait)

@@ -14,4 +14,4 @@ class System(NamedTuple):
     token_hex: Callable[[int], str] = secrets.token_hex
     new_loop: Callable[[], asyncio.AbstractEventLoop] = asyncio.new_event_loop
     time: Callable[[], float] = time.time
-    may_trace: bool = True
+    is_simulated: bool = False

@@ -1,4 +1,7 @@
-"""OpenTelemetry spans, if the program has set a tracer provider. Never records a value."""
+"""OpenTelemetry spans, if the program has set a tracer provider. Never records a value.
+
+Simulated code creates none, because their IDs are random.
+"""
 
 import functools
 import sys

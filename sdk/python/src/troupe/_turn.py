@@ -79,7 +79,7 @@ class Turn:
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
                  "_function", "_result", "_awaited", "_variables", "_rows", "_span", "_destroyed")
-    may_trace = True
+    is_simulated = False
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
@@ -162,14 +162,14 @@ class Turn:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
         note_handler(context)
-        if not self.may_trace:  # It is simulated.
+        if self.is_simulated:
             _unstored.is_strict.set(True)
         context._on_destroy = self._note_destroy
         self._function = self._destroyed = None
         if rows := self._rows:
             rows.begin()
         try:
-            if self.may_trace and (tracer := _tracing.tracer()):
+            if not self.is_simulated and (tracer := _tracing.tracer()):
                 self._span = _tracing.start_work(
                     tracer, item["kind"], f"{self._type.name}.{item['name']}", context.key,
                     context.attempt, context.traceparent)

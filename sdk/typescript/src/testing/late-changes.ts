@@ -4,6 +4,7 @@
 import { createHook } from "node:async_hooks";
 import type { ItemContext } from "../worker/context.js";
 import { origin } from "../worker/rejections.js";
+import { shared } from "./patches.js";
 import { currentActivity } from "./simulation/activities.js";
 
 const running = new Map<number, [c: ItemContext, before: string]>();
@@ -32,7 +33,7 @@ const hook = createHook({
 });
 
 /** Returns the function that ends it. */
-export function watchLateChanges(): () => void {
+export const watchLateChanges = shared(() => {
   hook.enable();
-  return () => void hook.disable();
-}
+  return [() => void hook.disable()];
+});

@@ -2,7 +2,6 @@
 // every other call on.
 
 import { origin, report, watchRejections } from "../worker/rejections.js";
-import { watchLateChanges } from "./late-changes.js";
 
 export type Callable = (...args: unknown[]) => unknown;
 export type Undo = () => void;
@@ -43,4 +42,4 @@ export const claimRejections = shared(() => [watchRejections(), wrap(process, "e
     report(args[1], args[2] as Promise<unknown>);
     return true;
   },
-}), watchLateChanges()]);
+})]);

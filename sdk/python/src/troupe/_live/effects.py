@@ -61,7 +61,7 @@ def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
 class Execution(Link):
     """One attempt. It runs on a pool thread or on the handlers' loop, and reports to its run."""
 
-    may_trace = True
+    is_simulated = False
 
     def __init__(self, run: "LiveRun", entry: Entry, plan: Plan, timeout_ms: int,
                  place: int) -> None:
@@ -179,7 +179,7 @@ class Execution(Link):
         if self._is_inspected():
             self._inputs = suspicions.AttemptInputs(plan.scopes, function, args)
         traceparent = self.run.traceparent
-        if self.may_trace and (tracer := _tracing.tracer()):
+        if not self.is_simulated and (tracer := _tracing.tracer()):
             workflow, key = self.run.address
             name = f"{workflow}.{self.entry.record['name']}"
             self._span = _tracing.start_work(tracer, "step", name, key, self.number, traceparent)

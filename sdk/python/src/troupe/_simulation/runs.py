@@ -56,7 +56,7 @@ class _Function(CapturingFunction):
 
 
 class _Attempt(Execution):
-    may_trace = False  # The IDs of spans are random.
+    is_simulated = True
     run: "ObservedRun"
 
     def __init__(self, run: Any, entry: Entry, plan: Plan, timeout_ms: int, place: int) -> None:

@@ -89,7 +89,7 @@ class _Reads(TableReads):
 
 
 class ObservedTurn(Turn):
-    may_trace = False  # The IDs of spans are random.
+    is_simulated = True
 
     def __init__(self, app: "App", turn: dict[str, Any], stage: Stage, reads: _Reads,
                  remark: str = "") -> None:

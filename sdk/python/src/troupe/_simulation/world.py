@@ -335,7 +335,7 @@ class SimulatedConnection(Connection):
         self.endpoint = world.random.choice(self.endpoints)
         self.system = System(lambda: world.now_ms / 1000, world.random.uniform,
                              lambda count: world.random.randbytes(count).hex(), host.new_loop,
-                             lambda: world.time_ms / 1000, may_trace=False)
+                             lambda: world.time_ms / 1000, is_simulated=True)
         self._world = world
         self._host = host
 

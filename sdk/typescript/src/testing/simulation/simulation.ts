@@ -10,6 +10,7 @@ import { milliseconds, type Logger } from "../../worker/context.js";
 import type { WorkerOptions } from "../../worker/worker.js";
 import type { Status } from "../../workflow.js";
 import { loadInspector } from "../../workflow/live/closures.js";
+import { watchLateChanges } from "../late-changes.js";
 import { claimRejections, type Undo } from "../patches.js";
 import { Activities, watchActivities } from "./activities.js";
 import { Faults, type Stub } from "./faults.js";
@@ -75,7 +76,8 @@ export class Simulation {
   readonly #logger: Logger;
   readonly #launches = new Map<SimulatedWorker, [App, SimulatedWorkerOptions]>();
   readonly #downNodes = new Set<number>();
-  readonly #undos: Undo[] = [claimRejections(), watchReads(), watchActivities()];
+  readonly #undos: Undo[] =
+    [claimRejections(), watchReads(), watchActivities(), watchLateChanges()];
   #app: App;
   #lastProblem = "";
 
