@@ -569,7 +569,8 @@ class Function:
                 or function.__defaults__ or function.__kwdefaults__):
             if self._is_running() and not self._is_refused():
                 self.note_callers()
-                code = function.__code__.co_code if type(function) is types.FunctionType else b""
+                code = (function.__code__.co_code if isinstance(function, types.FunctionType)
+                        else b"")
                 self._capture(record, self._scopes.variables(function), code)
         return self.start_effect(record, effect.result(is_strict=True),
                                  lambda: self.plan(record, effect))
