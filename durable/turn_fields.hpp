@@ -58,11 +58,11 @@ struct as_extended_tuple {
   }
   void read(codec::field_reader& r, std::string_view field, T& value) const {
     const auto count = r.array(field, elements + 1);
-    r.require(count >= elements, "a tuple has too few elements");
+    if (count < elements) r.require(false, std::string(field) + ": has too few elements");
     fields(r, value);
     if (count <= elements) return;
     value.*last = r.integer(name);
-    r.require(value.*last != 0, "a tuple's optional number must be left out if it is 0");
+    if (value.*last == 0) r.require(false, std::string(name) + ": must be left out if it is 0");
   }
 };
 
