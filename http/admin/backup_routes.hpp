@@ -1,4 +1,5 @@
-// backup_routes: backup and restore, if the server has a real node. docs/reference/http.md.
+// backup_routes: backup and restore, if the server has a real node.
+// docs/specification/administration.md.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // call_routes: commands and queries as text, for groups that have a text form.
-// docs/reference/http.md. Independent of what the texts mean.
+// docs/specification/administration.md. Independent of what the texts mean.
 #pragma once
 
 #include <map>

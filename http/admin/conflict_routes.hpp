@@ -1,4 +1,5 @@
-// conflict_routes: lists the nodes that are currently rejected, and why. docs/reference/http.md.
+// conflict_routes: lists the nodes that are currently rejected, and why.
+// docs/specification/administration.md.
 // Independent of the handshake rules.
 #pragma once
 

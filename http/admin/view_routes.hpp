@@ -1,4 +1,4 @@
-// view_routes: the backup of apps with several shards. docs/reference/http.md.
+// view_routes: the backup of apps with several shards. docs/specification/administration.md.
 #pragma once
 
 #include <functional>

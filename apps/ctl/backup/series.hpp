@@ -1,5 +1,5 @@
 // series: numbered backups in a directory, keeping the newest ones. Independent of when they
-// are made. docs/reference/troupectl.md lists what is never deleted.
+// are made. docs/specification/troupectl.md lists what is never deleted.
 #pragma once
 
 #include <chrono>
