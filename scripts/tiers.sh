@@ -7,7 +7,21 @@ QUICK_CLIENT="python 2"
 # Only ./test all runs these.
 SLOWEST_CLIENTS=("java 2" spring dubbo)
 
-slow_with_sanitizers() { sed '/^#/d; s/^/^/' tests/sanitizers/slow.txt | paste -sd '|'; }
+# Catch2 2 drops the space after a test's prefix, and Catch2 3 keeps it.
+slow_patterns() { sed '/^#/d; s/^/^/; s/: /: ?/' tests/sanitizers/slow.txt; }
+slow_with_sanitizers() { slow_patterns | paste -sd '|'; }
+
+# The listed tests must exist in the tier of ./test, or CI would not run them at all.
+check_slow_list() {
+  local names pattern result=0
+  names=$(ctest --preset release -N -L quick | sed -n 's/^ *Test *#[0-9]*: //p')
+  while read -r pattern; do
+    grep -qE "$pattern" <<<"$names" && continue
+    say "tests/sanitizers/slow.txt: no test of ./test matches $pattern"
+    result=1
+  done < <(slow_patterns)
+  return "$result"
+}
 
 # run_tier TARGET CTEST ARGUMENT…
 run_tier() {
@@ -60,6 +74,7 @@ ci_stages() {
   GIBIBYTES_PER_JOB=$((2 * GIBIBYTES_PER_JOB))  # two builds run at a time
   stage "install compilers and linters" prepare_ci
   quick_stages
+  count_command check_slow_list
   in_background build_and_lint "$@"
   stage "other process tests" test_process --except $QUICK_PROCESS_TESTS
   stage "SDKs" run_sdks checks
