@@ -36,7 +36,9 @@ def worker(language: str) -> list[Row]:
             Versus("Restate, one partition", "Restate with one partition, 256 clients",
                    shown=is_first),)),
         Row(f"one {language} call", "workers", f"{language}, 1 client",
-            (Versus("Restate", "Restate, 1 client", shown=is_first),), P50)]
+            (Versus("Restate", "Restate, 1 client", shown=is_first),), P50),
+        Row(f"one {language} call, table of 100,000 rows", "tables", f"{language}, 100,000 rows",
+            own("100 rows", f"{language}, 100 rows"), P50)]
 
 
 def runs(language: str) -> list[Row]:

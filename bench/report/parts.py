@@ -41,6 +41,7 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
         "workers": f"workers counter {times(3)}",
         "worker_workflows": f"workers workflows {times(3)}",
         "runs": f"workers runs {times(3, seconds=3)}",
+        "tables": f"workers tables {times(5, seconds=2)}",
         "shards": f"actors shards --rows calls,calls-256,messages,chain,chains {times(5, few)}",
         "related": f"actors shards --rows related-chains {times(7, few, 2)}",
         "raft": f"peers --rows group,kv {times(5, '--warmup 0.3')}",
