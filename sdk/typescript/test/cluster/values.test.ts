@@ -136,7 +136,10 @@ test("values on a node", async (t) => {
     const mock = createServer((_, response) => response
       .setHeader("Content-Type", "application/json").end(JSON.stringify(COMPLETION)));
     await once(mock.listen(0, "127.0.0.1"), "listening");
-    t.after(() => mock.close().closeAllConnections());
+    t.after(() => {
+      mock.close();
+      mock.closeAllConnections();
+    });
     const baseURL = `http://127.0.0.1:${(mock.address() as AddressInfo).port}`;
     const complete = () => new OpenAI({ apiKey: "none", baseURL }).chat.completions
       .create({ model: "mock", messages: [] });
