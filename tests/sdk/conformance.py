@@ -136,7 +136,14 @@ class Actor:
                    f"{field} of {self.path} is {value!r}")
 
     def reaches(self, phase):
-        self.wait_for("phase", phase)
+        try:
+            self.wait_for("phase", phase)
+        except AssertionError as error:
+            error.add_note(f"status: {self.post('status')}"[:2000])
+            for worker in workers:
+                error.add_note(f"worker, exit code {worker.poll()}: "
+                               + worker.log.read_text()[-2000:])
+            raise
         return self.call("status")
 
     def steps(self, *fields):
