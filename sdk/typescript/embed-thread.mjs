@@ -8,6 +8,8 @@ const { outputFiles: [script] } = buildSync({
   bundle: true,
   platform: "node",
   target: "node18",
+  // In an evaluated script, import() crashes older Node.js versions after a garbage collection.
+  supported: { "dynamic-import": false },
   write: false,
 });
 writeFileSync("build/lib/worker/lease-script.js",
