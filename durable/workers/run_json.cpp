@@ -9,9 +9,11 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workers/member_writer.hpp"
-#include "durable/workflow/inspection.hpp"
+#include "durable/workflow/journal.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/permits.hpp"
+#include "durable/workflow/run_record.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
 namespace {

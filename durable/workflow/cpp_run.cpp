@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
-#include "durable/workflow/inspection.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 #include "troupe/context.hpp"
 #include "troupe/outcome.hpp"
 

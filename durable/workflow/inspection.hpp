@@ -15,10 +15,4 @@ run_summary summary_of(const run_state& state, journal& recorded);
 encoded_outcome list_steps(const schema& described, std::string_view type, const run_state& state,
                            journal& recorded, std::string_view message);
 
-/// Null if the schema lacks it.
-const schema_handler* handler_in(const schema& described, std::string_view type,
-                                 std::string_view name);
-/// The type of `result` in the status of a workflow's runs; null if it has none.
-const schema_type* result_type_of(const schema& described, std::string_view workflow);
-
 }  // namespace troupe::durable

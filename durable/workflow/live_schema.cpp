@@ -5,7 +5,8 @@
 
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
-#include "durable/workflow/inspection.hpp"
+#include "durable/workflow/messages.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
 

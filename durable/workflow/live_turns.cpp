@@ -5,9 +5,9 @@
 #include "codec/checksum.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/trace_link.hpp"
-#include "durable/workflow/inspection.hpp"
 #include "durable/workflow/live_run.hpp"
 #include "durable/workflow/permits.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
 

@@ -26,8 +26,12 @@ set(fuzz_target_sources
   ${root}/durable/workers/exchange_json.cpp
   ${root}/durable/workers/json_object.cpp
   ${root}/durable/workers/registration.cpp
+  ${root}/durable/workers/run_json.cpp
   ${root}/durable/workers/table_json.cpp
   ${root}/durable/workers/takes.cpp
+  ${root}/durable/workflow/live_schema.cpp
+  ${root}/durable/workflow/run_record.cpp
+  ${root}/durable/workflow/schema_lookup.cpp
   ${root}/durable/testing/explore/plan.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp
   ${root}/nacos/state/configuration/configuration_queries.cpp

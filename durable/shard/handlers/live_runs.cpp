@@ -10,10 +10,10 @@
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/work_run.hpp"
 #include "durable/shard/queues/backlogs.hpp"
-#include "durable/workflow/inspection.hpp"
 #include "durable/workflow/live_run.hpp"
 #include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_handlers.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe::durable {

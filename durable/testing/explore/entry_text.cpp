@@ -4,10 +4,11 @@
 #include <map>
 #include <utility>
 
+#include "durable/api/define_actor.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/shard/storage/rows.hpp"
-#include "durable/workflow/inspection.hpp"
 #include "durable/workflow/replay.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
