@@ -53,7 +53,7 @@ TEST_CASE("a fourth node joins, votes, and the first leader leaves") {
 }
 
 TEST_CASE("a wiped node is refused under its old id until it is added again", "[trap-32]") {
-  cluster c(3);
+  cluster c(3, {"counter"}, keep_leaders);
   c.await_leader();
   REQUIRE(c.at(1).group("counter").propose("7").get());
   const auto wiped = c.a_follower();
