@@ -152,12 +152,11 @@ encoded_outcome list_steps(const schema& described, std::string_view type, const
                            journal& recorded, std::string_view message) {
   const auto wanted = decode_or_fail<get_run_steps>("the message", message);
   if (wanted.from < 1 || wanted.limit < 1 || wanted.limit > shown_steps_max) {
-    return raft::unexpected(
-        error{error_code::invalid_argument,
-              "from is " + std::to_string(wanted.from) + " and limit is " +
-                  std::to_string(wanted.limit) + "; from must be at least 1, and limit from 1 to " +
-                  std::to_string(shown_steps_max),
-              {}});
+    return raft::unexpected(error{
+        error_code::invalid_argument,
+        "from is " + std::to_string(wanted.from) + " and limit is " + std::to_string(wanted.limit) +
+            "; from must be at least 1, and limit from 1 to " + std::to_string(shown_steps_max),
+        {}});
   }
   step_lister lister(described, type, state, recorded);
   step_page page;

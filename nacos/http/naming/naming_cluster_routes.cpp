@@ -28,7 +28,7 @@ class cluster_api : public std::enable_shared_from_this<cluster_api> {
   cluster_api(const view_ptr& view, naming_services services, const server_options& options)
       : services_(std::move(services)), writes_(view, options) {}
 
-  void add_to(router& routes);
+  void add_to(router& routes, const view_ptr& view);
 
  private:
   void set_cluster(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
@@ -41,8 +41,8 @@ class cluster_api : public std::enable_shared_from_this<cluster_api> {
   naming_writes writes_;
 };
 
-void cluster_api::add_to(router& routes) {
-  const auto add = adding_to(routes, shared_from_this());
+void cluster_api::add_to(router& routes, const view_ptr& view) {
+  const auto add = adding_to(routes, shared_from_this(), after_catching_up(view));
   add("PUT", "/nacos/v1/ns/cluster", naming_version::v1, &cluster_api::set_cluster);
   add("PUT", "/nacos/v3/admin/ns/cluster", naming_version::v3, &cluster_api::set_cluster);
   for (const auto* health : {"/health", "/health/instance"}) {
@@ -126,7 +126,7 @@ json checkers() {
 
 void add_naming_cluster_routes(router& routes, const view_ptr& view, const naming_services& naming,
                                const server_options& options) {
-  std::make_shared<cluster_api>(view, naming, options)->add_to(routes);
+  std::make_shared<cluster_api>(view, naming, options)->add_to(routes, view);
   routes.add("GET", "/nacos/v1/ns/health/server",
              [services = naming.catalogue](const exchange_ptr& call, const auto&) {
                const auto counts = services->counts();

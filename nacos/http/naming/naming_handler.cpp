@@ -1,8 +1,32 @@
 #include "nacos/http/naming/naming_handler.hpp"
 
 #include "http/wire/long_answer.hpp"
+#include "nacos/operations/naming_services.hpp"
+#include "nacos/state/naming/naming_settings_messages.hpp"
 
 namespace troupe::http {
+namespace {
+
+/// The local replica serves a linearizable query once it has applied the leader's commit index.
+/// Continues after a failure too: the update goes to another group, which may have a leader.
+void await_replica(const view_ptr& view, std::string_view group, const auto& query,
+                   const exchange_ptr& call, std::function<void()> then) {
+  view->group(std::string(group))
+      .query(raft::bytes(processors::naming::encode(query)),
+             {std::chrono::seconds(1), consistency::linearizable},
+             [call, then = std::move(then)](const result&) { call->post(then); });
+}
+
+void await_catalogue(const view_ptr& view, const exchange_ptr& call, std::function<void()> then) {
+  static constexpr processors::naming::service unused{"-", "-", "-"};
+  await_replica(view, instances_group, processors::naming::list_instances{unused, {}}, call,
+                [view, call, then = std::move(then)] {
+                  await_replica(view, settings_group, processors::naming::get_settings{unused},
+                                call, then);
+                });
+}
+
+}  // namespace
 
 handler read_by(naming_version v, naming_handler handle) {
   return [says = naming_dialect(v), handle = std::move(handle)](const exchange_ptr& call,
@@ -39,6 +63,15 @@ handler surveyed_by(naming_version v, naming_handler handle) {
                                       const naming_dialect& says) {
         post_aside(call, [handle, call, p, says] { handle(call, p, says); });
       });
+}
+
+naming_reader after_catching_up(view_ptr view) {
+  return [view = std::move(view)](naming_version v, naming_handler handle) {
+    return checked_by(
+        v, [view, handle = std::move(handle)](const auto& call, const auto& p, const auto& says) {
+          await_catalogue(view, call, [handle, call, p, says] { handle(call, p, says); });
+        });
+  };
 }
 
 naming_read<service_name> service_of(const naming_parameters& p, const naming_dialect& says) {

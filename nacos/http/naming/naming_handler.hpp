@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "http/wire/on_strand.hpp"
 #include "http/wire/router.hpp"
 #include "nacos/http/naming/naming_dialect.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
@@ -15,6 +16,7 @@ namespace troupe::http {
 
 using naming_handler =
     std::function<void(const exchange_ptr&, const naming_parameters&, const naming_dialect&)>;
+using naming_reader = std::function<handler(naming_version, naming_handler)>;
 
 /// Rejects parameters that cannot be parsed.
 handler read_by(naming_version v, naming_handler handle);
@@ -24,15 +26,17 @@ handler checked_by(naming_version v, naming_handler handle);
 handler list_checked_by(naming_version v, naming_handler handle);
 /// Like checked_by, but runs on a background thread, for handlers that scan all services.
 handler surveyed_by(naming_version v, naming_handler handle);
+/// Like checked_by, but first waits until the catalogue has all acknowledged services, instances
+/// and settings. For updates, which look up their target there. nacos/behaviour#local-reads.
+naming_reader after_catching_up(view_ptr view);
 
 /// Returns add(verb, path, version, method), which routes to a method of `api` and keeps it alive.
 template <class Api>
-auto adding_to(router& routes, std::shared_ptr<Api> api,
-               decltype(checked_by)& reader = checked_by) {
+auto adding_to(router& routes, std::shared_ptr<Api> api, naming_reader reader = checked_by) {
   using method =
       void (Api::*)(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
-  return [&routes, &reader, api = std::move(api)](const char* verb, const std::string& path,
-                                                  naming_version v, method m) {
+  return [&routes, reader = std::move(reader), api = std::move(api)](
+             const char* verb, const std::string& path, naming_version v, method m) {
     routes.add(verb, path, reader(v, [api, m](const auto& call, const auto& p, const auto& says) {
                  (api.get()->*m)(call, p, says);
                }));

@@ -30,7 +30,7 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
         writes_(view, options),
         operations_(view, services_, options) {}
 
-  void add_to(router& routes);
+  void add_to(router& routes, const view_ptr& view);
 
  private:
   /// What is changed about which hosts of a service; their order is that of the answer.
@@ -56,8 +56,8 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
   naming_operations operations_;
 };
 
-void overlay_api::add_to(router& routes) {
-  const auto add = adding_to(routes, shared_from_this());
+void overlay_api::add_to(router& routes, const view_ptr& view) {
+  const auto add = adding_to(routes, shared_from_this(), after_catching_up(view));
   for (const auto v : {naming_version::v1, naming_version::v2}) {
     const std::string instance =
         v == naming_version::v1 ? "/nacos/v1/ns/instance" : "/nacos/v2/ns/instance";
@@ -235,7 +235,7 @@ void overlay_api::propose(const exchange_ptr& call, const naming_dialect& says,
 
 void add_naming_overlay_routes(router& routes, const view_ptr& view, const naming_services& naming,
                                const server_options& options) {
-  std::make_shared<overlay_api>(view, naming, options)->add_to(routes);
+  std::make_shared<overlay_api>(view, naming, options)->add_to(routes, view);
 }
 
 }  // namespace troupe::http

@@ -35,7 +35,7 @@ class service_api : public std::enable_shared_from_this<service_api> {
   service_api(const view_ptr& view, naming_services services, const server_options& options)
       : services_(std::move(services)), writes_(view, options) {}
 
-  void add_to(router& routes);
+  void add_to(router& routes, const view_ptr& view);
 
  private:
   void create(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
@@ -56,14 +56,15 @@ class service_api : public std::enable_shared_from_this<service_api> {
   naming_writes writes_;
 };
 
-void service_api::add_to(router& routes) {
+void service_api::add_to(router& routes, const view_ptr& view) {
   const auto add = adding_to(routes, shared_from_this());
+  const auto update = adding_to(routes, shared_from_this(), after_catching_up(view));
   const auto survey = adding_to(routes, shared_from_this(), surveyed_by);
   for (const auto v : {naming_version::v1, naming_version::v2}) {
     const std::string service =
         v == naming_version::v1 ? "/nacos/v1/ns/service" : "/nacos/v2/ns/service";
     add("POST", service, v, &service_api::create);
-    add("PUT", service, v, &service_api::change);
+    update("PUT", service, v, &service_api::change);
     add("DELETE", service, v, &service_api::remove);
     add("GET", service, v, &service_api::show);
     survey("GET", service + "/list", v, &service_api::list);
@@ -241,7 +242,7 @@ void service_api::selector_types(const exchange_ptr& call, const naming_paramete
 
 void add_naming_service_routes(router& routes, const view_ptr& view, const naming_services& naming,
                                const server_options& options) {
-  std::make_shared<service_api>(view, naming, options)->add_to(routes);
+  std::make_shared<service_api>(view, naming, options)->add_to(routes, view);
 }
 
 }  // namespace troupe::http
