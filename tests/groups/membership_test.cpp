@@ -53,7 +53,8 @@ TEST_CASE("a fourth node joins, votes, and the first leader leaves") {
 }
 
 TEST_CASE("a wiped node is refused under its old id until it is added again", "[trap-32]") {
-  cluster c(3, {"counter"}, keep_leaders);
+  // Shorter than keep_leaders, because this test waits for two election timeouts.
+  cluster c(3, {"counter"}, [](node_options& o) { o.election_timeout = std::chrono::seconds(2); });
   c.await_leader();
   REQUIRE(c.at(1).group("counter").propose("7").get());
   const auto wiped = c.a_follower();
