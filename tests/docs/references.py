@@ -16,6 +16,8 @@ import typing
 import urllib.parse
 
 PAGES = ("*.md", "docs/**/*.md", "tests/**/*.md")
+# Their paths in backticks start at their own folder, so only their links are checked.
+PACKAGE_PAGES = ("deploy/**/*.md", "examples/*/*.md", "sdk/*/*.md", "troupe/*.md")
 SOURCES = {".hpp", ".cpp", ".py", ".sh"}
 FENCED = re.compile(r"^( *)(`{3,}|~{3,}).*?^ *\2 *$", re.M | re.S)
 CODE = re.compile(r"(?<!`)(`+)(?!`)(.+?)(?<!`)\1(?!`)", re.S)
@@ -106,7 +108,7 @@ class Tree:
         return word.split("/")[0] in self.folders and not all(map(self.has, alternatives(word)))
 
 
-def check_page(tree: Tree, page: pathlib.Path) -> typing.Iterator[Broken]:
+def check_page(tree: Tree, page: pathlib.Path, has_paths: bool) -> typing.Iterator[Broken]:
     name = page.relative_to(tree.root).as_posix()
     text = prose(page.read_text(encoding="utf-8"))
 
@@ -115,7 +117,7 @@ def check_page(tree: Tree, page: pathlib.Path) -> typing.Iterator[Broken]:
 
     for code in CODE.finditer(text):
         for word in code[2].split():
-            if tree.lacks(word):
+            if has_paths and tree.lacks(word):
                 yield broken(code.start(), f"names {word}, which does not exist")
     # Of the same length, so that offsets stay valid.
     bare = CODE.sub(lambda code: re.sub(r"[^\n]", " ", code[0]), text)
@@ -127,9 +129,9 @@ def check_page(tree: Tree, page: pathlib.Path) -> typing.Iterator[Broken]:
 
 def check(root: pathlib.Path) -> typing.Iterator[Broken]:
     tree = Tree(root)
-    for pattern in PAGES:
+    for pattern in PAGES + PACKAGE_PAGES:
         for page in sorted(root.glob(pattern)):
-            yield from check_page(tree, page)
+            yield from check_page(tree, page, pattern in PAGES)
 
 
 def main() -> int:

@@ -45,6 +45,7 @@ class ReferencesTest(unittest.TestCase):
                      "pages/page.md#ports", "gone/"):
             self.assert_found(f"[a]({link})", link)
         self.assert_found("![a](images/b.svg)", "images/b.svg", "tests/other.md")
+        self.assert_found("[a](../../pages/page.md#gone)", "#gone", "examples/a/README.md")
         self.assert_found("[`code`](pages/gone.md)", "pages/gone.md")
         self.assert_found('[a](pages/gone.md "a title")', "pages/gone.md")
         self.assertEqual(self.broken("[a][b]\n\n[b]: pages/gone.md\n")[0][0], 3)
