@@ -50,7 +50,7 @@ report_missing() {
 
 # install_packages [LIST [NAME…]]: of packages.txt when no list is named.
 install_packages() {
-  local missing
+  local missing output
   missing=$(missing_packages "${1:-packages.txt}" "${@:2}")
   [ -n "$missing" ] || return 0
   if ! is_supported_system; then
@@ -60,8 +60,9 @@ install_packages() {
   say "installing" $missing
   as_root env DEBIAN_FRONTEND=noninteractive apt-get update -qq
   # A fresh machine may be installing its updates: wait for it.
-  as_root env DEBIAN_FRONTEND=noninteractive \
-    apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends $missing
+  output=$(as_root env DEBIAN_FRONTEND=noninteractive \
+    apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends $missing 2>&1) ||
+    { say "$output" >&2 && return 1; }
 }
 
 # install_packages_for COMMAND LIST: when there is no such command yet, from wherever.

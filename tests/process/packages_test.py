@@ -10,7 +10,7 @@ from programs import ROOT
 
 SCRIPT = """. scripts/say.sh; . scripts/packages.sh
 as_root() { "$@"; }
-OS_RELEASE=$TROUPE_ROOT/os-release; install_packages"""
+OS_RELEASE=$TROUPE_ROOT/os-release; install_packages 3>&1"""
 
 
 class PackagesTest(unittest.TestCase):
@@ -19,7 +19,7 @@ class PackagesTest(unittest.TestCase):
         (root / "scripts").mkdir()
         (root / "scripts" / "packages.txt").write_text("libabsent-dev  # the reason\n")
         (root / "os-release").write_text(f'ID={system}\nVERSION_ID="{version}"\n')
-        (root / "apt-get").write_text('#!/bin/sh\necho "apt-get $*"\n')
+        (root / "apt-get").write_text('#!/bin/sh\necho "apt-get $*" >&3\n')
         (root / "apt-get").chmod(0o755)
         return subprocess.run(["bash", "-c", SCRIPT], cwd=ROOT, check=True, text=True,
                               env={"TROUPE_ROOT": root, "PATH": f"{root}:{os.environ['PATH']}"},
