@@ -35,19 +35,21 @@ unpack_nginx() {
     dpkg -x ./libnginx-*.deb new && mv new/usr . && rm -r ./*.deb new)
 }
 
-# test_clients [[--except] NAME…]: all clients, or those whose names start with a NAME.
-test_clients() {
-  install_packages packages-clients.txt python3-venv openssl
+install_client_toolchains() {
   install_packages_for npm packages-npm.txt
   command -v javac >/dev/null || install_packages packages-clients.txt default-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
   unpack_nginx || say "nginx is not available"
-  build_with_server shop echo_app && count_runner python3 tests/clients/run_clients.py "$@"
 }
 
-# test_python_client NAME: installs none of the other clients' toolchains.
-test_python_client() {
+# test_clients [[--except] NAME…]: all clients, or those whose names start with a NAME.
+test_clients() {
+  local apps=()
   install_packages packages-clients.txt python3-venv openssl
-  build_with_server && count_runner python3 tests/clients/run_clients.py "$1"
+  if [[ $# -ne 1 || $1 != python* ]]; then
+    install_client_toolchains
+    apps=(shop echo_app)
+  fi
+  build_with_server "${apps[@]}" && count_runner python3 tests/clients/run_clients.py "$@"
 }

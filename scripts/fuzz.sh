@@ -8,9 +8,9 @@ FUZZ_WORK=$TROUPE_ROOT/build/fuzz/search
 # Inputs are at most 16 KiB: what takes 64 MiB for one of them believed a claim.
 FUZZ_LIMITS="-max_len=16384 -malloc_limit_mb=64 -rss_limit_mb=1024 -timeout=10"
 
-# fuzz_options [--seconds N]
+# fuzz_options [--seconds N | --link]
 fuzz_options() {
-  [ $# -gt 0 ] || return 0
+  [[ $# -gt 0 && $* != --link ]] || return 0
   [[ $# -eq 2 && $1 == --seconds && $2 =~ ^[1-9][0-9]*$ ]] || return 1
   FUZZ_SECONDS=$2
 }
@@ -58,6 +58,7 @@ test_fuzz() {
   local names name seconds worker workers=()
   install_packages packages-sanitizers.txt
   try_build fuzz || return
+  [ "$*" != --link ] || { count 1 0 && return; }
   mapfile -t names < <(fuzz_names)
   seconds=$((FUZZ_SECONDS * FUZZ_AT_A_TIME / ${#names[@]}))
   [ "$seconds" -ge 1 ] || seconds=1

@@ -5,13 +5,29 @@
 
 begin_results() {
   RESULTS=$(mktemp -d "${TMPDIR:-/tmp}/troupe-results.XXXXXX") || exit 1
-  touch "$RESULTS"/{counts,skipped,stages,tracebacks,unbuilt}
+  touch "$RESULTS"/{counts,reruns,skipped,stages,tracebacks,unbuilt}
   # The test runners append one line "NAME: REASON" for each test that they skip.
   export TROUPE_SKIPPED=$RESULTS/skipped
+  # For each test that fails, they append the command that runs it alone.
+  export TROUPE_RERUNS=$RESULTS/reruns
 }
 
 # count PASSED FAILED
-count() { echo "$1 $2" >>"$RESULTS/counts"; }
+count() { echo "$1 $2" >>"$RESULTS/counts" && { [ "$2" -eq 0 ] || fail_stage; }; }
+
+fail_stage() { touch "$RESULTS/failed" "${STAGE:-$RESULTS}/failed"; }
+
+has_failed() { [ -e "$RESULTS/failed" ]; }
+
+# note_rerun ARGUMENT…: ./test runs a failed test alone with these arguments.
+note_rerun() {
+  local word command=./test
+  for word in "$@"; do
+    [[ $word =~ ^[[:alnum:]_./=-]+$ ]] || word=${word@Q}
+    command+=" $word"
+  done
+  say "$command" >>"$TROUPE_RERUNS"
+}
 
 # skip NAME REASON
 skip() { say "$1: $2" >>"$RESULTS/skipped"; }
@@ -21,10 +37,11 @@ count_command() { if "$@"; then count 1 0; else count 0 1; fi; }
 
 # count_runner COMMAND…: for a runner that takes --counts FILE, and writes "PASSED FAILED" there.
 count_runner() {
-  local counts
+  local counts passed failed
   counts=$(mktemp -p "$RESULTS")
   "$@" --counts "$counts"
-  if [ -s "$counts" ]; then cat "$counts" >>"$RESULTS/counts"; else count 0 1; fi
+  read -r passed failed <"$counts"
+  count "${passed:-0}" "${failed:-1}"
 }
 
 # Copies its input, and counts the lines "ok NAME", "failed NAME" and "skipped NAME: REASON".
@@ -47,10 +64,36 @@ stage() {
   { time ("${@:2}" 2>&3 3>&-; true) || count 0 1; } 3>&2 2>>"$RESULTS/stages"
 }
 
+# quiet_stage NAME COMMAND…: a stage that writes to a log, and prints its end only after a failure.
+quiet_stage() {
+  local STAGE PROGRESS_DESCRIPTOR log=build/logs/${1//[^[:alnum:]_]/-}.log
+  STAGE=$(mktemp -d -p "$RESULTS")
+  mkdir -p build/logs
+  clear_progress
+  say "$1"
+  exec {PROGRESS_DESCRIPTOR}>&1
+  stage "$@" >"$log" 2>&1
+  exec {PROGRESS_DESCRIPTOR}>&-
+  [ -e "$STAGE/failed" ] || return 0
+  clear_progress
+  grep -avE '^ok |\.\.\. ok$|^ +[0-9.]+ s$' "$log" | tail -n 200
+  say "FAILED: $1; the whole output is in $log"
+  return 1
+}
+
+# part NAME [ARGUMENT…]: runs what ./test runs for these arguments, as a quiet stage. If it fails
+# without naming a test, the whole part is the test to run again.
+part() {
+  local -x TROUPE_RERUNS
+  TROUPE_RERUNS=$(mktemp -p "$RESULTS")
+  quiet_stage "$*" "test_$1" "${@:2}" || [ -s "$TROUPE_RERUNS" ] || note_rerun "$@"
+  cat "$TROUPE_RERUNS" >>"$RESULTS/reruns"
+}
+
 show_times() {
   awk -v elapsed="$SECONDS" '
     function clock(seconds) { return sprintf("%d:%02d", seconds / 60, seconds % 60) }
-    function row(name, real, cpu) { printf "%-36s %8s %8s\n", name, real, cpu }
+    function row(name, real, cpu) { printf "%-60s %8s %8s\n", name, real, cpu }
     BEGIN { print ""; row("stage (minutes:seconds)", "elapsed", "CPU") }
     /^[0-9]+ [0-9]+ [0-9]+ / {
       name = $0
@@ -79,7 +122,9 @@ report() {
   show_times
   [ -s "$RESULTS/skipped" ] || say "No test was skipped."
   show_list "Skipped:" "$RESULTS/skipped"
+  show_list "Left out for lack of time:" "$RESULTS/late"
   [ -z "${LEFT_OUT:-}" ] || say "$LEFT_OUT"
+  show_list "Failed. These commands run each alone:" "$RESULTS/reruns"
   say "$passed passed, $failed failed"
   [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
 }

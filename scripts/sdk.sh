@@ -4,143 +4,164 @@
 SDK_BIN=$TROUPE_ROOT/build/sdk/venv/bin
 # The first of each is the oldest that the SDK's package accepts; the second means the newest.
 RUNTIMES="python=3.10 python nodejs=18.19 nodejs"
+# The check CHECK of an SDK is the function LANGUAGE_CHECK. Not every SDK has every check.
+SDK_CHECKS="lint apps tests conformance packaging agent board bank operations"
 
-# sdk_check NAME FOLDER COMMAND…: counts as one test, and shows its output only if it fails.
+# Reads the output of pytest, unittest or Node's runner, and prints the names of the failed tests.
+# Node's runner names a file if the failure is outside its tests.
+failed_sdk_tests() {
+  sed -nE -e 's/^(FAILED|ERROR) ([^ []+\.py[^ []*).*/\2/p' \
+    -e 's/^(FAIL|ERROR): (test\w+) .*/\2/p' -e 's/^not ok [0-9]+ - ([^/].*)/\1/p'
+}
+
+# sdk_check NAME COMMAND…: counts as one test, and shows its output only if it fails. The output
+# stays in SDK_OUTPUT.
 sdk_check() {
-  local output begin=$SECONDS
-  if output=$(cd "$2" && "${@:3}" 2>&1); then
+  local begin=$SECONDS
+  if SDK_OUTPUT=$("${@:2}" 2>&1); then
     say "ok $1, $((SECONDS - begin)) s"
     # As pytest, Node's runner and unittest report them.
-    grep -E "^SKIPPED |# SKIP|\.\.\. skipped " <<<"$output" | sed "s|^ *|skipped $1: |"
+    grep -E "^SKIPPED |# SKIP|\.\.\. skipped " <<<"$SDK_OUTPUT" |
+      grep -v "test name does not match" | sed "s|^ *|skipped $1: |"
   else
-    say "  ${output//$'\n'/$'\n'  }"$'\n'"failed $1"
+    say "  ${SDK_OUTPUT//$'\n'/$'\n'  }"$'\n'"failed $1"
     return 1
   fi
   return 0
 }
 
-run_pytest() { "$SDK_BIN/pytest" -q -rfEs -p no:cacheprovider; }
+# These three run only the test that ONLY names, if it is set.
+run_pytest() { cd "$1" && "$SDK_BIN/pytest" -q -rfEs -p no:cacheprovider ${ONLY:+"$ONLY"}; }
+run_unittest() { "$1" "$2" ${ONLY:+-k "*.$ONLY"} "${@:3}"; }
+run_npm() { cd "$1" && TEST_NAME=${ONLY:+$(exactly "$ONLY")} npm run "$2"; }
 
-install_python_sdk() {
+install_npm_packages() { cd "$1" && npm ci --ignore-scripts --no-audit --no-fund; }
+
+python_install() {
   local install=("$SDK_BIN/pip" install --quiet --no-index --find-links build/sdk/wheels)
   python3 tests/sdk/wheels.py && "${install[@]}" -r tests/sdk/requirements.txt ./sdk/python
 }
 
-# The functions named …_apps install an SDK, and run an actor and a workflow on real nodes. Those
-# named …_checks follow them with everything else.
+# ./test lint runs flake8 on the SDK.
+python_lint() { cd sdk/python && "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy; }
+python_apps() { run_pytest examples/python; }
+python_tests() { run_pytest sdk/python; }
+python_packaging() { run_unittest python3 tests/sdk/install_test.py; }
+python_agent() { run_pytest examples/agent; }
+python_bank() { "$SDK_BIN/python" tests/sdk/bank_test.py; }
+python_operations() { run_unittest "$SDK_BIN/python" tests/sdk/operations_test.py; }
 
-python_apps() {
-  sdk_check "python: install" . install_python_sdk &&
-    sdk_check "python: examples" examples/python run_pytest
+python_conformance() {
+  run_unittest python3 tests/sdk/conformance.py -- \
+    "$SDK_BIN/python" sdk/python/tests/conformance_app.py
 }
 
-# python_tests NAME
-python_tests() {
-  sdk_check "$1: tests" sdk/python run_pytest
-  sdk_check "$1: conformance" . \
-    python3 tests/sdk/conformance.py -- "$SDK_BIN/python" sdk/python/tests/conformance_app.py
-}
+# The build also checks the types.
+typescript_install() { install_npm_packages sdk/typescript && npm run build; }
+typescript_lint() { run_npm sdk/typescript lint; }
+typescript_apps() { run_npm sdk/typescript test:cluster; }
+typescript_tests() { run_npm sdk/typescript test; }
+typescript_board() { install_npm_packages examples/board && run_npm . test; }
 
-python_checks() {
-  sdk_check "python: flake8" . flake8 --isolated --max-line-length=100 sdk/python examples/python
-  sdk_check "python: mypy" sdk/python "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy
-  sdk_check "python: three ways to install" . python3 tests/sdk/install_test.py
-  python_tests python
-  sdk_check "python: the agent example" examples/agent run_pytest
-  sdk_check "python: bank" . "$SDK_BIN/python" tests/sdk/bank_test.py
-  sdk_check "python: operations" . "$SDK_BIN/python" tests/sdk/operations_test.py
-}
-
-build_typescript_sdk() { npm ci --ignore-scripts --no-audit --no-fund && npm run build; }
-
-typescript_apps() {
-  sdk_check "typescript: build" sdk/typescript build_typescript_sdk &&
-    sdk_check "typescript: cluster" sdk/typescript npm run test:cluster
-}
-
-# typescript_tests NAME
-typescript_tests() {
-  sdk_check "$1: tests" sdk/typescript npm test
-  sdk_check "$1: conformance" . python3 tests/sdk/conformance.py -- \
+typescript_conformance() {
+  run_unittest python3 tests/sdk/conformance.py -- \
     node --enable-source-maps sdk/typescript/build/test/conformance/app.js
 }
 
-test_board() { npm ci --ignore-scripts --no-audit --no-fund && npm test; }
-
-typescript_checks() {
-  sdk_check "typescript: eslint" sdk/typescript npm run lint
-  typescript_tests typescript
-  sdk_check "typescript: the board example" examples/board test_board
-}
-
 # Programs named by TROUPED, TROUPECTL and SHOP are taken as they are.
-prepare_sdks() {
+build_for_sdks() {
   local built=$TROUPE_ROOT/build/release
-  install_packages packages-sdk.txt
-  install_packages_for npm packages-npm.txt
   [ -z "${TROUPED:-}" ] || return 0
   build_with_server shop troupe-simulator || return
   export TROUPED=$built/apps/trouped TROUPECTL=$built/apps/troupectl SHOP=$built/tests/shop
 }
 
-# run_sdks PARTS [LANGUAGE…]: PARTS is apps, checks or both.
-run_sdks() {
-  local language part parts=$1
-  shift
-  prepare_sdks || return
-  if [ "$parts" != apps ]; then
-    install_packages packages-lint.txt flake8
-    install_packages_for chromium packages-console.txt
-  fi
+install_sdk_packages() {
+  install_packages packages-sdk.txt
+  install_packages_for npm packages-npm.txt
+}
+
+# install_sdk LANGUAGE: once in a run.
+install_sdk() {
+  [ -e "$RESULTS/installed-$1" ] ||
+    { sdk_check "$1: install" "$1_install" && touch "$RESULTS/installed-$1"; }
+}
+
+# check_sdk LANGUAGE CHECK…
+check_sdk() {
+  local check name
+  install_sdk "$1" || return
+  for check in "${@:2}"; do
+    declare -F "$1_$check" >/dev/null || continue
+    sdk_check "$1: $check" "$1_$check" && continue
+    while IFS= read -r name; do
+      note_rerun sdk "$1" "$check" ${name:+--only "$name"}
+    done <<<"$(failed_sdk_tests <<<"$SDK_OUTPUT")"
+  done
+}
+
+# test_sdk [LANGUAGE…] [CHECK…] [--only TEST]
+test_sdk() {
+  local language languages="" checks="" ONLY=""
+  while [ $# -gt 0 ]; do
+    case $1 in
+      python | typescript) languages+=" $1" ;;
+      --only) ONLY=${2:?--only needs the name of a test} && shift ;;
+      *)
+        [[ " $SDK_CHECKS " == *" $1 "* ]] || die "$1 is neither an SDK nor one of: $SDK_CHECKS"
+        checks+=" $1"
+        ;;
+    esac
+    shift
+  done
+  checks=${checks:-$SDK_CHECKS}
+  install_sdk_packages
+  [ "$checks" = " lint" ] || build_for_sdks || return
+  [[ $checks != *board* ]] || install_packages_for chromium packages-console.txt
   # Side by side, because nodes and workers mostly wait.
   {
-    # shellcheck disable=SC2048
-    for language in ${*:-python typescript}; do
-      if declare -F "${language}_apps" >/dev/null; then
-        for part in $parts; do "${language}_$part"; done &
-      else
-        say "failed $language: there is no such SDK"
-      fi
+    for language in ${languages:-python typescript}; do
+      # shellcheck disable=SC2086
+      check_sdk "$language" $checks &
     done
     wait
   } | count_lines
 }
 
-test_sdk() { run_sdks "apps checks" "$@"; }
-
-# After test_sdk and test_clients.
 test_uptime() {
   local language
-  if [ "$(id -u)" -ne 0 ] || [ ! -d build/nginx/usr ]; then
+  if [ "$(id -u)" -ne 0 ] || ! unpack_nginx; then
     skip "a bank behind nginx" "it needs root and nginx"
     return
   fi
+  install_sdk_packages
+  build_with_server || return
   for language in python typescript; do
-    sdk_check "$language: uptime" . "$SDK_BIN/python" tests/sdk/uptime_test.py "$language"
+    install_sdk "$language" &&
+      sdk_check "$language: uptime" "$SDK_BIN/python" tests/sdk/uptime_test.py "$language"
   done | count_lines
 }
 
 # on_runtime PACKAGE: the tests of an SDK with that Python or Node.js from conda-forge.
 on_runtime() {
-  local prefix=$TROUPE_ROOT/build/runtimes/${1/=/-} name
+  local prefix=$TROUPE_ROOT/build/runtimes/${1/=/-} name language check ONLY=""
   rm -rf "$prefix"
-  sdk_check "$1: install" . micromamba create --yes --prefix "$prefix" --channel conda-forge "$1" ||
+  sdk_check "$1: install" micromamba create --yes --prefix "$prefix" --channel conda-forge "$1" ||
     return
   if [[ $1 == python* ]]; then
     local SDK_BIN=$prefix/bin
-    name=$("$SDK_BIN/python" --version)
-    sdk_check "$name: install the SDK" . \
+    language=python name=$("$SDK_BIN/python" --version)
+    sdk_check "$name: install the SDK" \
       "$SDK_BIN/python" -m pip install hypothesis openai opentelemetry-sdk pytest ./sdk/python ||
       return
-    sdk_check "$name: examples" examples/python run_pytest
-    python_tests "$name"
   else
     local PATH=$prefix/bin:$PATH
-    name="Node.js $(node --version)"
-    sdk_check "$name: build" sdk/typescript build_typescript_sdk || return
-    sdk_check "$name: cluster" sdk/typescript npm run test:cluster
-    typescript_tests "$name"
+    language=typescript name="Node.js $(node --version)"
+    sdk_check "$name: install the SDK" typescript_install || return
   fi
+  for check in apps tests conformance; do
+    sdk_check "$name: $check" "${language}_$check" || note_rerun runtimes "$1"
+  done
 }
 
 # test_runtimes [PACKAGE…]
@@ -150,7 +171,8 @@ test_runtimes() {
     skip "the SDKs on other versions of Python and Node.js" "micromamba is not installed"
     return
   fi
-  prepare_sdks || return
+  install_sdk_packages
+  build_for_sdks || return
   # shellcheck disable=SC2048
   for runtime in ${*:-$RUNTIMES}; do on_runtime "$runtime"; done | count_lines
 }

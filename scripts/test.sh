@@ -2,6 +2,7 @@
 # test.sh: builds and runs the unit, process and installation tests. Sourced by test, after
 # results.sh.
 
+QUICK_PROCESS_TESTS="failover shop trips"
 TSAN_TESTS="raft codec"
 # The unit tests that start threads.
 THREADED_TESTS="actors backup groups durable/host http nacos/naming nacos/http nacos/grpc"
@@ -21,6 +22,15 @@ failed_assertions() {
        left-- > 0 { print substr($0, 1, 300) }' "$1" | head -n 40
 }
 
+# note_failed_tests PRESET
+note_failed_tests() {
+  local name logs=$TROUPE_ROOT/build/$1/Testing/Temporary
+  failed_assertions "$logs/LastTest.log" >>"$RESULTS/tracebacks"
+  while IFS= read -r name; do
+    note_rerun "${1/release/unit}" "${name#*:}"
+  done <"$logs/LastTestsFailed.log"
+}
+
 # run_ctest PRESET [CTEST ARGUMENT…]: leaves out the tests that match EXCLUDED, and the programs
 # that are not built, which try_build has counted.
 run_ctest() {
@@ -29,7 +39,7 @@ run_ctest() {
   results=$TROUPE_ROOT/build/$preset/results.xml
   rm -f "$results"
   ctest --preset "$preset" -j 2 --timeout 300 --output-junit "$results" \
-    -E "_NOT_BUILT${EXCLUDED:+|$EXCLUDED}" "$@" | grep -vE ' Passed |^ +Start '
+    -E "_NOT_BUILT${EXCLUDED:+|$EXCLUDED}" "$@" | grep -avE ' Passed |^ +Start '
   if [ ! -s "$results" ]; then
     say "ctest ($preset) gave no results"
     count 0 1
@@ -40,8 +50,7 @@ run_ctest() {
   failed=$(($(junit_number "$results" failures) + $(junit_number "$results" disabled)))
   failed=$((failed + $(junit_number "$results" skipped)))  # as when its program is missing
   count $((all - failed)) "$failed"
-  [ "$failed" -eq 0 ] ||
-    failed_assertions "${results%/*}/Testing/Temporary/LastTest.log" >>"$RESULTS/tracebacks"
+  [ "$failed" -eq 0 ] || note_failed_tests "$preset"
   [ "$all" -gt 0 ] || [ -s "$RESULTS/unbuilt" ] || count 0 1
 }
 
@@ -59,12 +68,12 @@ try_build() {
     if (build "$preset" "$@"); then result=ok; else result=failed && note_unbuilt "$preset"; fi
     for target in "${@:-all}"; do say "$result" >"$RESULTS/built-$preset-$target"; done
   fi
-  [ "$result" = ok ]
+  [ "$result" = ok ] || { fail_stage && return 1; }
 }
 
 # note_unbuilt PRESET
 note_unbuilt() {
-  grep -oP '^FAILED: (\[code=\d+\] )?\K\S+' "$TROUPE_ROOT/build/$1.log" >>"$RESULTS/unbuilt" ||
+  grep -aoP '^FAILED: (\[code=\d+\] )?\K\S+' "$TROUPE_ROOT/build/$1.log" >>"$RESULTS/unbuilt" ||
     say "the $1 preset" >>"$RESULTS/unbuilt"
 }
 
@@ -75,9 +84,28 @@ build_with_server() {
   return 0
 }
 
+# The linters and the checks of documents need the build's configuration, but not the build.
+configure_release() {
+  mkdir -p build
+  cmake --preset release >build/configure.log 2>&1 || die "$(cat build/configure.log)"
+}
+
+test_docs() {
+  configure_release
+  run_ctest release -L static
+}
+
+# test_unit [--quick | --sanitized | --unsanitized | FOLDER… | NAME…]
 test_unit() {
-  try_build release
-  run_ctest release
+  case ${1:-} in
+    "") try_build release; run_ctest release ;;
+    --quick | --sanitized) try_build release "${1#--}"; run_ctest release -L "^${1#--}" ;;
+    --unsanitized)
+      try_build release unsanitized
+      run_ctest release -LE '^(static|quick|sanitized)$'
+      ;;
+    *) run_selected release "$@" ;;
+  esac
 }
 
 # run_process_tests [NAME… | --except NAME…]
@@ -87,36 +115,51 @@ run_process_tests() {
   cat "$RESULTS/new-tracebacks" >>"$RESULTS/tracebacks"
 }
 
+# build_for_process_tests [NAME… | --except NAME…]
 build_for_process_tests() {
-  build_with_server test_servers troupe-simulator troupe-bench troupe-bench-nacos
+  case ${1:--} in
+    -*) build_with_server test_servers troupe-simulator troupe-bench troupe-bench-nacos ;;
+    *) build_with_server $(python3 scripts/select_tests.py programs "$@") ;;
+  esac
 }
 
 test_process() {
   install_packages packages-process.txt
-  install_packages_for npm packages-npm.txt
-  install_packages_for chromedriver packages-console.txt
-  unpack_package_for promtool promtool prometheus
-  build_for_process_tests && run_process_tests "$@"
+  if [ "$*" != "$QUICK_PROCESS_TESTS" ]; then
+    install_packages_for npm packages-npm.txt
+    install_packages_for chromedriver packages-console.txt
+    unpack_package_for promtool promtool prometheus
+  fi
+  build_for_process_tests "$@" && run_process_tests "$@"
 }
 
+# exactly TEXT: a regular expression that matches only this text.
+exactly() { sed 's/[][\\.*+?^$|(){}]/\\&/g; s/.*/^&$/' <<<"$1"; }
+
 # select_tests FOLDER…: sets TARGETS and PATTERN to the tests of those folders and their subfolders,
-# with raft also the interaction scripts. `routes` stands for the process tests that drive a
-# server's HTTP routes at their limits.
+# with raft also the interaction scripts. In place of a folder, it takes another suite of
+# tests/CMakeLists.txt, or the whole name of a test.
 select_tests() {
   local folder found name
   TARGETS=() PATTERN=
   for folder in "$@"; do
-    found=$(grep -oP "troupe_tests\(\K\Q${folder%/}\E(/\S+)?(?= )" tests/CMakeLists.txt | tr / _)
+    if [[ $folder == *:* ]]; then
+      TARGETS+=("${folder%%:*}_tests")
+      # Catch2 2 drops the space after a test's prefix, and Catch2 3 keeps it.
+      PATTERN+="|$(exactly "$folder" | sed 's/: \?/: ?/')"
+      continue
+    fi
+    found=$(grep -oP "troupe_(tests|suite)\(\K\Q${folder%/}\E(/[\w/]+)?(?=[ )])" \
+      tests/CMakeLists.txt | tr / _)
+    case $folder in
+      raft) found+=" script" ;;
+      linearizability) found=$folder ;;
+    esac
+    [ -n "$found" ] || die "tests/$folder has no unit tests"
     for name in $found; do
       TARGETS+=("${name}_tests")
       PATTERN+="|^$name:"
     done
-    case $folder in
-      routes) TARGETS+=(limits_app) PATTERN+="|^routes:" ;;
-      raft) TARGETS+=(raft_script) PATTERN+="|^script:" ;;
-      linearizability) TARGETS+=(linearizability_tests) PATTERN+="|^linearizability:" ;;
-      *) [ -n "$found" ] || die "tests/$folder has no unit tests" ;;
-    esac
   done
   PATTERN=${PATTERN#|}
 }
@@ -128,19 +171,31 @@ run_selected() {
   run_ctest "$1" -R "$PATTERN"
 }
 
+slow_patterns() { sed '/^#/d; s/^/^/; s/: /: ?/' tests/sanitizers/slow.txt; }
+
+# test_asan [--fast | --slow | FOLDER… | NAME…]
 test_asan() {
+  local slow
+  slow=$(slow_patterns | paste -sd '|')
   install_packages packages-sanitizers.txt
-  [ $# -eq 0 ] || { run_selected asan "$@"; return; }
-  try_build asan sanitized
-  run_ctest asan -L ^sanitized
+  case ${1:-} in
+    "") try_build asan sanitized; run_ctest asan -L ^sanitized ;;
+    --fast) EXCLUDED=$slow test_asan ;;
+    --slow) try_build asan sanitized; run_ctest asan -R "$slow" ;;
+    *) run_selected asan "$@" ;;
+  esac
 }
 
-test_tsan() { run_selected tsan ${*:-$TSAN_TESTS}; }
+test_tsan() {
+  [ $# -gt 0 ] || set -- $TSAN_TESTS
+  run_selected tsan "$@"
+}
 
 # Busy loops take the processors away at random moments, which finds tests that depend on timing.
 test_stress() {
   local loops=()
-  select_tests ${*:-$THREADED_TESTS}
+  [ $# -gt 0 ] || set -- $THREADED_TESTS
+  select_tests "$@"
   try_build release "${TARGETS[@]}"
   for _ in $(seq "$(nproc)"); do
     timeout --foreground "$STRESS_SECONDS_MAX" sha256sum /dev/zero &

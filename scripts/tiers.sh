@@ -1,17 +1,54 @@
 # shellcheck shell=bash disable=SC2086,SC2034
-# tiers.sh: what ./test, .ci/run and ./test all run. Each tier starts with the one before, and adds
-# only what that has left out. Sourced by test, last.
+# tiers.sh: the parts that ./test, the gate, ./test ci and ./test all run. A line `part ARGUMENT…`
+# runs alone as ./test ARGUMENT…. Sourced by test, last.
 
-QUICK_PROCESS_TESTS="failover shop trips"
 QUICK_CLIENT="python 2"
 # Only ./test all runs these.
 SLOWEST_CLIENTS=("java 2" spring dubbo)
+# Elapsed time, so that a slow machine runs fewer tests instead of exceeding the limit of its CI.
+CHANGED_MINUTES=10
 
-# Catch2 2 drops the space after a test's prefix, and Catch2 3 keeps it.
-slow_patterns() { sed '/^#/d; s/^/^/; s/: /: ?/' tests/sanitizers/slow.txt; }
-slow_with_sanitizers() { slow_patterns | paste -sd '|'; }
+# in_background COMMAND…: in its own process group, so that it can be stopped with its children.
+in_background() {
+  set -m
+  "$@" </dev/null &
+  set +m
+}
 
-# The listed tests must exist in the tier of ./test, or CI would not run them at all.
+# when_idle COMMAND…: most tests wait for nodes and clients, and this uses only the processor time
+# that they leave.
+when_idle() {
+  chrt --idle -p 0 "$BASHPID"
+  "$@"
+}
+
+stop_background() {
+  local job
+  for job in $(jobs -pr); do kill -- "-$job"; done
+}
+
+# Two parts cannot install packages at the same time. Also, a compiler may upgrade the system
+# headers, so it must be installed before the first build.
+install_tools() {
+  prepare_lint
+  install_packages packages-site.txt
+  install_packages packages-console.txt
+}
+
+# The quickest first, two at a time. False after a failure.
+tier_checks() {
+  in_background part docs
+  part lint --except clang-tidy
+  wait
+  ! has_failed || return
+  quiet_stage "install tools" install_tools
+  in_background part site
+  part sdk lint
+  wait
+  ! has_failed
+}
+
+# The listed tests must exist in the tier of ./test, or ./test ci would not run them at all.
 check_slow_list() {
   local names pattern result=0
   names=$(ctest --preset release -N -L quick | sed -n 's/^ *Test *#[0-9]*: //p')
@@ -23,91 +60,100 @@ check_slow_list() {
   return "$result"
 }
 
-# run_tier TARGET CTEST ARGUMENT…
-run_tier() {
-  try_build release "$1"
-  run_ctest release "${@:2}"
-}
-
-# in_background COMMAND…: most tests wait for nodes and clients, and this uses the processor time
-# that they leave. It gets its own process group, so that it can be stopped with its children.
-in_background() {
-  set -m
-  (chrt --idle -p 0 "$BASHPID"; "$@") </dev/null &
-  set +m
-}
-
-stop_background() {
-  local job
-  for job in $(jobs -pr); do kill -- "-$job"; done
-}
-
-quick_process_tests() {
-  install_packages packages-process.txt
-  build_with_server && run_process_tests $QUICK_PROCESS_TESTS
-}
-
-quick_stages() {
-  stage "build the server and its apps" build_with_server shop trips trips_v2 troupe_check_history
-  in_background stage "build the unit tests (background)" try_build release quick
-  stage "failover, C++ apps" quick_process_tests
-  stage "Python and TypeScript apps" run_sdks apps
-  stage "one Nacos client" test_python_client "$QUICK_CLIENT"
-  wait
-  stage "core, storage, durable actors" run_ctest release -L quick
-}
-
-# build_and_lint [LINT OPTION]
-build_and_lint() {
-  stage "sanitizer build (background)" try_build asan sanitized
-  stage "linters (background)" run_lint "$@"
-} >build/background.log 2>&1
-
-prepare_ci() {
-  # Before any build: a compiler may upgrade the system headers, which invalidates cached objects.
-  install_packages packages-sanitizers.txt
-  prepare_lint
-}
-
-# ci_stages [LINT OPTION]
-ci_stages() {
-  GIBIBYTES_PER_JOB=$((2 * GIBIBYTES_PER_JOB))  # two builds run at a time
-  stage "install compilers and linters" prepare_ci
-  quick_stages
-  count_command check_slow_list
-  in_background build_and_lint "$@"
-  stage "other process tests" test_process --except $QUICK_PROCESS_TESTS
-  stage "SDKs" run_sdks checks
-  stage "clients" test_clients --except "$QUICK_CLIENT" "${SLOWEST_CLIENTS[@]}"
-  stage "simulations, manual" run_tier unsanitized -LE '^(quick|sanitized)$'
-  stage "site" test_site
-  stage "installation" test_install
-  say "waiting for the sanitizer build and the linters, after $SECONDS s"
-  wait
-  cat build/background.log
-  EXCLUDED=$(slow_with_sanitizers) stage "unit tests with sanitizers" test_asan
-}
-
 tier_quick() {
-  quick_stages
-  LEFT_OUT="Not run: the slower tests of .ci/run and ./test all; see ./test --help."
+  # All that the next parts need, or they would wait for the build in the background.
+  quiet_stage "build the server and its apps" \
+    build_with_server shop trips trips_v2 troupe_check_history troupe-simulator
+  in_background when_idle quiet_stage "build the unit tests (background)" try_build release quick
+  part process $QUICK_PROCESS_TESTS
+  part sdk apps
+  part clients "$QUICK_CLIENT"
+  wait
+  part unit --quick
+  LEFT_OUT="Not run: the slower tests of ./test ci and ./test all; see ./test --help."
 }
+
+changed_parts() (
+  set -o pipefail
+  python3 scripts/lint/changes.py | python3 scripts/select_tests.py parts $QUICK_PROCESS_TESTS
+)
+
+# tier_changed [--minutes N]: the linter always checks every changed file, and its time counts.
+tier_changed() {
+  local deadline=$((SECONDS + 60 * ${2:-$CHANGED_MINUTES})) chosen arguments
+  chosen=$(changed_parts) || count 0 1
+  part lint --changed clang-tidy
+  while read -r arguments && [ -n "$arguments" ]; do
+    if [ "$SECONDS" -lt "$deadline" ]; then
+      part $arguments </dev/null
+    else
+      say "./test $arguments" >>"$RESULTS/late"
+    fi
+  done <<<"$chosen"
+}
+
+tier_gate() {
+  LEFT_OUT="Not run: the tests, because a check failed."
+  tier_checks || return
+  tier_quick
+  part sdk tests conformance
+  tier_changed --minutes "$CHANGED_MINUTES"
+}
+
+# build_and_lint [--changed]
+build_and_lint() {
+  quiet_stage "build with sanitizers (background)" try_build asan sanitized
+  part fuzz --link
+  part lint "$@" clang-tidy
+  part linters
+}
+
+# ci_parts [--changed]: false if a check failed.
+ci_parts() {
+  LEFT_OUT="Not run: the tests, because a check failed."
+  tier_checks || return
+  GIBIBYTES_PER_JOB=$((2 * GIBIBYTES_PER_JOB))  # two builds run at a time
+  quiet_stage "install compilers" install_packages packages-sanitizers.txt
+  tier_quick
+  count_command check_slow_list
+  in_background when_idle build_and_lint "$@"
+  part process --except $QUICK_PROCESS_TESTS
+  part sdk ${SDK_CHECKS#lint apps}
+  part clients --except "$QUICK_CLIENT" "${SLOWEST_CLIENTS[@]}"
+  part unit --unsanitized
+  part install
+  wait
+  part asan --fast
+}
+
+# Prints nothing if there are uncommitted changes.
+clean_commit() { [ -z "$(git status --porcelain 2>&1)" ] && git rev-parse HEAD; }
 
 tier_ci() {
-  ci_stages --changed
+  local commit
+  commit=$(clean_commit)
+  ci_parts --changed || return
   LEFT_OUT="Not run: the slowest tests of ./test all; see ./test --help."
+  ! has_failed || return
+  if [ -n "$commit" ] && [ "$commit" = "$(clean_commit)" ]; then
+    sed -i "\$s/.*/$commit/" .ci/passed
+    say ".ci/passed now names this commit. Commit that file."
+  else
+    say ".ci/passed is unchanged, because the tested files were not those of one commit."
+  fi
 }
 
 tier_all() {
-  ci_stages
-  stage "long tests with sanitizers" run_ctest asan -R "$(slow_with_sanitizers)"
-  stage "unit tests without sanitizers" run_tier sanitized -L ^sanitized
-  stage "other clients" test_clients "${SLOWEST_CLIENTS[@]}"
-  stage "a bank behind nginx" test_uptime
-  stage "SDKs on other runtimes" test_runtimes
-  stage "threads under load" test_stress
-  stage "thread sanitizer" test_tsan
-  stage "fuzzing" test_fuzz
-  stage "mutation tests" test_mutation
-  stage "Debian 13" test_debian13
+  ci_parts || return
+  LEFT_OUT=
+  part asan --slow
+  part unit --sanitized
+  part clients "${SLOWEST_CLIENTS[@]}"
+  part uptime
+  part runtimes
+  part stress
+  part tsan
+  part fuzz
+  part mutation
+  part debian13
 }

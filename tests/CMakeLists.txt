@@ -5,10 +5,11 @@ set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
 
 # The tiers of CONTRIBUTING.md. Each target builds the programs of one tier, and the label of the
 # same name selects its tests.
-#   quick        ./test, which needs no Clang. CI compiles its unit tests again, with sanitizers.
-#   sanitized    CI compiles these unit tests only with sanitizers.
+#   quick        ./test, which needs no Clang. ./test ci compiles them again, with sanitizers.
+#   sanitized    ./test ci compiles these unit tests only with sanitizers.
 #   unsanitized  the rest, also without a label: simulations that compute too much for sanitizers,
 #                and tests of tools that the sanitizer build would otherwise not contain.
+# Tests with the label `static` need no build.
 add_custom_target(quick)
 add_custom_target(sanitized)
 add_custom_target(unsanitized)
@@ -25,6 +26,16 @@ function(troupe_test_server name source)
   target_link_libraries(${name} PRIVATE ${ARGN})
   target_compile_options(${name} PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
   add_dependencies(test_servers ${name})
+endfunction()
+
+# The tests named "SUITE: …" need the target SUITE_tests, so that ./test can run any of them alone.
+# troupe_suite(NAME targets...) adds that target for a suite that is not a Catch2 program.
+function(troupe_suite name)
+  string(REPLACE "/" "_" name ${name})
+  add_custom_target(${name}_tests)
+  if(ARGN)
+    add_dependencies(${name}_tests ${ARGN})
+  endif()
 endfunction()
 
 # ./run demo uses it, so it must build without Catch2.
@@ -106,6 +117,7 @@ foreach(script ${raft_scripts})
   set_tests_properties("script: ${script_name}" PROPERTIES LABELS ${quick_tier})
 endforeach()
 add_dependencies(${quick_tier} raft_script)
+troupe_suite(script raft_script)
 
 troupe_tests(raft QUICK COUNTS_MUCH DEPENDS troupe_raft_script
              WITHOUT ${raft_script_main} ${raft_script_sources})
@@ -144,7 +156,8 @@ if(TROUPE_APPS)
   target_compile_options(troupe_simulate_copies PRIVATE -Wall -Wextra)
   target_link_libraries(troupe_simulate_copies PRIVATE troupe::naming)
   add_dependencies(unsanitized troupe_simulate_copies)
-  add_test(NAME "copies: 200 seeds converge on the same instances on all nodes"
+  troupe_suite(simulation/copies troupe_simulate_copies)
+  add_test(NAME "simulation_copies: 200 seeds converge on the same instances on all nodes"
            COMMAND troupe_simulate_copies --seeds 1..200)
   # The HTTP server with the Nacos routes, in front of a fake cluster.
   set(test_server_sources http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp)
@@ -185,12 +198,14 @@ if(TROUPE_APPS)
                            TIMEOUT 600 COST 100)
     endforeach()
     add_dependencies(sanitized limits_app)
+    troupe_suite(routes limits_app)
   endif()
   troupe_test_server(sharded_bank process/sharded_bank.cpp troupe::server_core)
   troupe_test_server(unruly_app process/unruly_app.cpp troupe::server_core)
   troupe_test_server(crm_server process/crm_server.cpp troupe::server_core)
   troupe_test_server(orders_server process/orders_server.cpp troupe::server)
   if(TROUPE_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    troupe_suite(corpus)
     add_subdirectory(fuzz)
   endif()
 endif()
@@ -214,61 +229,61 @@ if(TROUPE_BENCH)
   troupe_tests(bench UNSANITIZED DEPENDS troupe::bench nlohmann_json::nlohmann_json)
 endif()
 
+# troupe_python_test(NAME SCRIPT arguments...)
+function(troupe_python_test name script)
+  add_test(NAME "${name}"
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
+endfunction()
+
+# troupe_static_test(NAME SCRIPT)
+function(troupe_static_test name script)
+  troupe_python_test("${name}" ${script})
+  set_tests_properties("${name}" PROPERTIES LABELS static)
+endfunction()
+
 find_package(Python3 COMPONENTS Interpreter)
 if(Python3_FOUND)
-  add_test(NAME "tidy: the check detects violations"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy_test.py)
-  add_test(NAME "tidy: the house style holds"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py)
-  add_test(NAME "tidy: the documentation fits the tree"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/pages.py)
-  add_test(NAME "durable: a mistake in an actor gives a compile error that says what to change"
-           COMMAND Python3::Interpreter
-                   ${CMAKE_CURRENT_SOURCE_DIR}/durable/typed/compile_errors_test.py
-                   ${CMAKE_CXX_COMPILER})
-  add_test(NAME "durable: a mistake in a workflow gives a compile error that says what to change"
-           COMMAND Python3::Interpreter
-                   ${CMAKE_CURRENT_SOURCE_DIR}/durable/workflow/compile_errors_test.py
-                   ${CMAKE_CXX_COMPILER})
-  add_test(NAME "durable: a declaration that would lose data gives a compiler warning"
-           COMMAND Python3::Interpreter
-                   ${CMAKE_CURRENT_SOURCE_DIR}/durable/typed/compile_warnings_test.py
-                   ${CMAKE_CXX_COMPILER})
-  add_test(NAME "docs: what comments cite is there"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/nacos/citations_test.py)
-  add_test(NAME "docs: the reference check detects broken links"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references_test.py)
-  add_test(NAME "docs: what the pages refer to exists"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references.py)
-  add_test(NAME "docs: every error code is documented"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/error_codes.py)
-  add_test(NAME "docs: the differences from Nacos are those of the differential test"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/nacos_differences.py)
-  add_test(NAME "docs: the manual uses standard terms"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/vocabulary.py)
-  add_test(NAME "docs: the check of code blocks detects unchecked ones"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/snippets_test.py)
-  add_test(NAME "docs: the code blocks of the manual are compiled or run"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/snippets.py)
-  add_test(NAME "docs: the guides and the reference are within their word budget"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/word_budget.py)
-  add_test(NAME "docs: every public header is documented"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/public_headers.py)
+  troupe_suite(tidy)
+  troupe_static_test("tidy: the check detects violations" tidy/tidy_test.py)
+  troupe_static_test("tidy: the house style holds" tidy/tidy.py)
+  troupe_static_test("tidy: the documentation fits the tree" tidy/pages.py)
+  troupe_static_test("tidy: the gate finds the tests for a change" tidy/select_tests_test.py)
+
+  troupe_suite(docs)
+  troupe_static_test("docs: what comments cite is there" nacos/citations_test.py)
+  troupe_static_test("docs: the reference check detects broken links" docs/references_test.py)
+  troupe_static_test("docs: what the pages refer to exists" docs/references.py)
+  troupe_static_test("docs: every error code is documented" docs/error_codes.py)
+  troupe_static_test("docs: the differences from Nacos are those of the differential test"
+                     docs/nacos_differences.py)
+  troupe_static_test("docs: the manual uses standard terms" docs/vocabulary.py)
+  troupe_static_test("docs: the check of code blocks detects unchecked ones" docs/snippets_test.py)
+  troupe_static_test("docs: the code blocks of the manual are compiled or run" docs/snippets.py)
+  troupe_static_test("docs: the guides and the reference are within their word budget"
+                     docs/word_budget.py)
+  troupe_static_test("docs: every public header is documented" docs/public_headers.py)
+  troupe_static_test("docs: a benchmark report states only what was measured" bench/report_test.py)
+  troupe_static_test("docs: the comparison with peers judges only full runs without failures"
+                     bench/peer_table_test.py)
+
+  troupe_suite(durable/compiler)
+  troupe_python_test("durable_compiler: the error for a mistake in an actor says what to change"
+                     durable/typed/compile_errors_test.py ${CMAKE_CXX_COMPILER})
+  troupe_python_test("durable_compiler: the error for a mistake in a workflow says what to change"
+                     durable/workflow/compile_errors_test.py ${CMAKE_CXX_COMPILER})
+  troupe_python_test("durable_compiler: a declaration that would lose data gives a warning"
+                     durable/typed/compile_warnings_test.py ${CMAKE_CXX_COMPILER})
+
   if(TROUPE_APPS)
-    add_test(NAME "docs: the page of commands shows those of troupectl"
-             COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/commands_page.py
-                     $<TARGET_FILE:troupectl>)
     add_executable(print_settings docs/print_settings.cpp)
     target_link_libraries(print_settings PRIVATE troupe_nacos_settings)
     add_dependencies(unsanitized print_settings troupectl)
-    add_test(NAME "docs: the page of settings shows those of trouped"
-             COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/settings_page.py
-                     $<TARGET_FILE:print_settings>)
+    troupe_suite(pages print_settings troupectl)
+    troupe_python_test("pages: the page of commands shows those of troupectl"
+                       docs/commands_page.py $<TARGET_FILE:troupectl>)
+    troupe_python_test("pages: the page of settings shows those of trouped"
+                       docs/settings_page.py $<TARGET_FILE:print_settings>)
   endif()
-  add_test(NAME "bench: a report states only what was measured"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench/report_test.py)
-  add_test(NAME "bench: the comparison with peers judges only full runs without failures"
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench/peer_table_test.py)
 endif()
 
 # A checker, not a test: simulations and process tests link it or run its tool.
@@ -304,6 +319,7 @@ add_dependencies(unsanitized linearizability_tests troupe_simulate)
 if(TROUPE_APPS)
   add_subdirectory(cluster)
   add_dependencies(unsanitized troupe_simulate_cluster)
+  troupe_suite(simulation/cluster troupe_simulate_cluster)
 endif()
 
 # Whole clusters of the core in virtual time, from seeds.
@@ -320,12 +336,13 @@ troupe_compile_together(troupe_simulate ${simulation_sources})
 target_compile_options(troupe_simulate PRIVATE -Wall -Wextra)
 target_link_libraries(troupe_simulate PRIVATE troupe::persistence)
 add_dependencies(quick troupe_simulate)
-set(short_simulation "simulation: 200 seeds keep Raft's invariants and the clients' guarantees")
+troupe_suite(simulation/raft troupe_simulate)
+set(short_simulation "simulation_raft: 200 seeds keep Raft's invariants and the clients' guarantees")
 add_test(NAME "${short_simulation}" COMMAND troupe_simulate --seeds 1..200)
 set_tests_properties("${short_simulation}" PROPERTIES LABELS quick)
-add_test(NAME "simulation: 1,800 more seeds keep them too"
+add_test(NAME "simulation_raft: 1,800 more seeds keep them too"
          COMMAND troupe_simulate --seeds 201..2000)
-add_test(NAME "simulation: the same seed gives the same trace"
+add_test(NAME "simulation_raft: the same seed gives the same trace"
          COMMAND troupe_simulate --seeds 1..100 --twice)
 
 # The same with planted bugs (mutation/defects.py), to verify that they are found.

@@ -1,11 +1,15 @@
-"""Finds the files that have changed since the last release, which passed the linters."""
+"""Finds the files that have changed since the last commit on which ./test ci passed.
+
+changes.py prints them, or all files if git does not know that commit.
+"""
 
 import pathlib
 import subprocess
+import sys
 
 import new_files
 
-RELEASE = "scripts/lint/release.txt"
+PASSED = ".ci/passed"
 # A change to one of these can cause a finding in any file.
 SETTINGS = {".clang-tidy", "scripts/lint/suppressed_warnings.txt", "scripts/lint/tools.py"}
 
@@ -15,15 +19,40 @@ def git(root: pathlib.Path, *arguments: str) -> str:
                           text=True).stdout
 
 
-def since_release(root: pathlib.Path) -> set[str] | None:
-    """Includes uncommitted files, and those that were exempt then. None means any file: the
-    settings have changed, or the release is not in the history, as in an archive."""
+def passed_commit(root: pathlib.Path) -> str:
+    return (root / PASSED).read_text(encoding="utf-8").split()[-1]
+
+
+def changed_files(root: pathlib.Path) -> set[str] | None:
+    """Includes uncommitted and deleted files, and both paths of a moved one. None means any file:
+    the commit is not in the history, as in an archive or a shallow clone."""
     try:
-        commit = (root / RELEASE).read_text(encoding="utf-8").split()[-1]
-        listed = git(root, "diff", "-z", "--name-only", "--relative", commit, "--")
+        listed = git(root, "diff", "-z", "--name-only", "--no-renames", "--relative",
+                     passed_commit(root), "--")
         listed += git(root, "ls-files", "-z", "--others", "--exclude-standard")
-        exempt = git(root, "show", f"{commit}:./{new_files.EXEMPT}")
     except (OSError, subprocess.CalledProcessError):
         return None
-    changed = set(listed.split("\0")[:-1])
-    return None if changed & SETTINGS else changed | set(exempt.splitlines())
+    return set(listed.split("\0")[:-1])
+
+
+def files_to_lint(root: pathlib.Path) -> set[str] | None:
+    """The changed files, and those that were exempt at that commit. None means any file."""
+    changed = changed_files(root)
+    if changed is None or changed & SETTINGS:
+        return None
+    exempt = git(root, "show", f"{passed_commit(root)}:./{new_files.EXEMPT}")
+    return changed | set(exempt.splitlines())
+
+
+def main() -> None:
+    root = pathlib.Path(__file__).resolve().parents[2]
+    changed = changed_files(root)
+    if changed is None:
+        print(f"git does not know the commit in {PASSED}, so all files count as changed",
+              file=sys.stderr)
+        changed = set(new_files.all_files(root))
+    sys.stdout.writelines(f"{path}\n" for path in sorted(changed))
+
+
+if __name__ == "__main__":
+    main()

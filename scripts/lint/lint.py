@@ -4,7 +4,8 @@
 lint.py                  prints the findings; exits with 1 if there are any
 lint.py --counts FILE    also writes the numbers of passed and failed tools to FILE
 lint.py --changed        runs clang-tidy only on the sources and headers that have changed since the
-                         last release, each with its counterpart
+                         commit in .ci/passed, each with its counterpart
+lint.py [--except] TOOL… runs only these tools, or only the others
 lint.py --tools          prints which tools it would run
 """
 
@@ -12,7 +13,7 @@ import argparse
 import pathlib
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from typing import NamedTuple
 
 import changes
@@ -20,6 +21,7 @@ import new_files
 import tools
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+NAMES = ("flake8", "mypy", "shellcheck", "eslint", "typescript", "clang-tidy")
 
 
 class Tool(NamedTuple):
@@ -41,7 +43,8 @@ def needs_sdk(path: str) -> bool:
     return path.startswith(("sdk/", "examples/python/"))
 
 
-def work(root: pathlib.Path, changed: set[str] | None = None) -> list[Tool]:
+def work(root: pathlib.Path, changed: set[str] | None = None,
+         names: Container[str] = NAMES) -> list[Tool]:
     """The tools that have files to check. Only clang-tidy is slow enough to need `changed`."""
     new = new_files.new_files(root)
     cpp = new.get("c++", [])
@@ -58,18 +61,19 @@ def work(root: pathlib.Path, changed: set[str] | None = None) -> list[Tool]:
         Tool("shellcheck", tools.shellcheck, new.get("shell", [])),
         Tool("eslint", tools.eslint, javascript),
         Tool("typescript", tools.typescript, [path for path in javascript if of_console(path)]),
-        Tool("clang-tidy-22", tools.clang_tidy, cpp),
+        Tool("clang-tidy", tools.clang_tidy, cpp),
     ]
-    return [tool for tool in every if tool.files]
+    return [tool for tool in every if tool.files and tool.name in names]
 
 
-def check(root: pathlib.Path, changed: set[str] | None = None) -> tuple[int, int]:
+def check(root: pathlib.Path, changed: set[str] | None = None,
+          names: Container[str] = NAMES) -> tuple[int, int]:
     """Returns (passed, failed). The check that exempt.txt matches the tree counts as one."""
     gone = new_files.gone(root)
     for path in gone:
         print(f"{new_files.EXEMPT}: {path} is gone; if it moved, list its new path")
     failed = int(bool(gone))
-    to_do = work(root, changed)
+    to_do = work(root, changed, names)
     for tool in to_do:
         begin = time.monotonic()
         found = tool.check(root, tool.files)
@@ -86,15 +90,20 @@ def main() -> int:
     parser.add_argument("--counts", type=pathlib.Path)
     parser.add_argument("--changed", action="store_true")
     parser.add_argument("--tools", action="store_true")
+    parser.add_argument("--except", dest="inverts", action="store_true")
+    parser.add_argument("names", nargs="*", metavar="TOOL")
     options = parser.parse_args()
+    if unknown := set(options.names) - set(NAMES):
+        parser.error(f"unknown tool {min(unknown)}; the tools are {', '.join(NAMES)}")
+    names = set(NAMES) - set(options.names) if options.inverts else set(options.names or NAMES)
     if options.tools:
-        print("\n".join(tool.name for tool in work(ROOT)))
+        print("\n".join(tool.name for tool in work(ROOT, names=names)))
         return 0
-    changed = changes.since_release(ROOT) if options.changed else None
+    changed = changes.files_to_lint(ROOT) if options.changed else None
     if options.changed and changed is None:
         print(f"checking all files: the linters' settings have changed, or git does not know the "
-              f"commit in {changes.RELEASE}")
-    passed, failed = check(ROOT, changed)
+              f"commit in {changes.PASSED}")
+    passed, failed = check(ROOT, changed, names)
     if options.counts:
         options.counts.write_text(f"{passed} {failed}\n", encoding="utf-8")
     return int(failed > 0)

@@ -97,6 +97,9 @@ class Report:
             if result == "failed":
                 self.failed += 1
                 self.failing.add(client)
+                if path := os.environ.get("TROUPE_RERUNS"):
+                    with open(path, "a", encoding="utf-8") as reruns:
+                        reruns.write(f"./test clients '{client}'\n")
             if result == "skipped" and (path := os.environ.get("TROUPE_SKIPPED")):
                 with open(path, "a", encoding="utf-8") as skipped:
                     skipped.write(f"client {client}: {claim}\n")

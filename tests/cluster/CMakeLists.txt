@@ -9,13 +9,13 @@ target_link_libraries(troupe_simulate_cluster PRIVATE troupe_simulated_nodes tro
                       nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actors troupe_simulate_cluster)
 
-add_test(NAME "cluster: 200 seeds lose no write and recover by following the advice"
+add_test(NAME "simulation_cluster: 200 seeds lose no write and recover by following the advice"
          COMMAND troupe_simulate_cluster --seeds 1..200)
-add_test(NAME "cluster: the same seed gives the same run"
+add_test(NAME "simulation_cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
 foreach(incident broken_link forgotten_pause full_disk hanging_disk idle_directory lost_machine
                  lost_workers never_started racing_workers removed_processor removed_worker_app
                  stops_during_a_fault)
-  add_test(NAME "cluster: recovers from ${incident}"
+  add_test(NAME "simulation_cluster: recovers from ${incident}"
            COMMAND troupe_simulate_cluster --seeds 1..8 --only ${incident})
 endforeach()

@@ -30,6 +30,7 @@ foreach(source IN LISTS harnesses)
     add_test(NAME "corpus: ${name}" COMMAND ${harness} -runs=1 -malloc_limit_mb=64 ${corpus})
     set_tests_properties("corpus: ${name}" PROPERTIES LABELS sanitized)
     add_dependencies(sanitized ${harness})
+    add_dependencies(corpus_tests ${harness})
   endif()
 endforeach()
 

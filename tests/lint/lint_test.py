@@ -84,10 +84,10 @@ class ChangesTest(TreeTest):
         for command in ("init", "add .", "-c user.name=a -c user.email=a@localhost commit -m a"):
             subprocess.run(["git", *command.split()], cwd=self.root, check=True,
                            capture_output=True)
-        self.put(changes.RELEASE, changes.git(self.root, "rev-parse", "HEAD"))
+        self.put(changes.PASSED, changes.git(self.root, "rev-parse", "HEAD"))
 
     def checked(self):
-        tools_to_run = lint.work(self.root, changes.since_release(self.root))
+        tools_to_run = lint.work(self.root, changes.files_to_lint(self.root))
         return [path for tool in tools_to_run for path in tool.files]
 
     def test_only_changed_and_new_files_and_their_counterparts_are_checked(self):
@@ -95,6 +95,11 @@ class ChangesTest(TreeTest):
         self.put("http/a.hpp", "int a;\n")
         self.put("node/new.cpp", "")
         self.assertEqual(self.checked(), ["http/a.cpp", "http/a.hpp", "node/new.cpp"])
+
+    def test_a_moved_file_has_changed_under_both_paths(self):
+        changes.git(self.root, "mv", "old.py", "http/moved.py")
+        self.assertEqual(changes.changed_files(self.root),
+                         {"old.py", "http/moved.py", changes.PASSED})
 
     def test_a_file_that_is_no_longer_exempt_is_checked(self):
         self.put(new_files.EXEMPT, "old.py\n")
@@ -104,8 +109,8 @@ class ChangesTest(TreeTest):
         self.put(".clang-tidy", "Checks: '*'\n")
         self.assertEqual(self.checked(), self.all)
 
-    def test_everything_is_checked_without_the_release_or_without_git(self):
-        self.put(changes.RELEASE, "1" * 40)
+    def test_everything_is_checked_without_the_commit_or_without_git(self):
+        self.put(changes.PASSED, "1" * 40)
         self.assertEqual(self.checked(), self.all)
         shutil.rmtree(self.root / ".git")
         self.assertEqual(self.checked(), self.all)

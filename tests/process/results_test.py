@@ -1,4 +1,4 @@
-"""./test counts failures, continues after them, and reports times and skipped tests."""
+"""./test counts failures, says how to repeat them, and reports times and skipped tests."""
 
 import os
 import pathlib
@@ -21,16 +21,17 @@ add_test(NAME broken_NOT_BUILT COMMAND broken_NOT_BUILT)  # as Catch2 names it
 add_executable(good good.cpp)
 add_test(NAME good COMMAND good)
 """
+RERUNS = "Failed. These commands run each alone:"
 
 
-class ResultsTest(unittest.TestCase):
+class ScriptsCase(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def run_stages(self, stages):
         """Returns the exit code and the lines of the output."""
         sources = "".join(f". {ROOT}/scripts/{name}.sh; "
-                          for name in ("say", "build", "results", "test"))
+                          for name in ("say", "build", "results", "test", "sdk", "tiers"))
         script = f"{sources} job_count() {{ echo 1; }}; begin_results; {stages}; report"
         done = subprocess.run(
             ["bash", "-uc", script], cwd=self.folder, text=True, capture_output=True, check=False,
@@ -38,6 +39,19 @@ class ResultsTest(unittest.TestCase):
             env={**os.environ, "TROUPE_ROOT": str(self.folder), "TMPDIR": str(self.folder)})
         return done.returncode, done.stdout.splitlines()
 
+    def write_project(self, commands):
+        (self.folder / "CMakePresets.json").write_text(PRESETS)
+        (self.folder / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(sample NONE)\nenable_testing()\n"
+            + commands)
+
+    def reruns(self, stages):
+        code, lines = self.run_stages(stages)
+        self.assertEqual(code, 1)
+        return [line.strip() for line in lines[lines.index(RERUNS) + 1:-1]]
+
+
+class ResultsTest(ScriptsCase):
     def test_a_stage_that_dies_is_one_failure_and_the_next_one_runs(self):
         code, lines = self.run_stages("stage first die why; stage second count_command true")
         self.assertEqual((code, lines[-2:]), (1, ["No test was skipped.", "1 passed, 1 failed"]))
@@ -75,6 +89,96 @@ class ResultsTest(unittest.TestCase):
             " --folder .")
         self.assertEqual((code, lines[-3], lines[-1]), (0, "Skipped:", "1 passed, 0 failed"))
         self.assertRegex(lines[-2], "test_upgrade.*TROUPE_RELEASED")
+
+    def test_a_part_prints_its_output_only_if_it_fails(self):
+        _, lines = self.run_stages('test_a() { say "said $1"; count_command "$1"; };'
+                                   "part a false; part a true")
+        self.assertEqual([line for line in lines if line.startswith("said")], ["said false"])
+        self.assertEqual((self.folder / "build/logs/a-true.log").read_text(), "said true\n")
+
+    def test_a_build_excludes_other_builds_of_its_preset_until_it_ends(self):
+        is_free = f"flock -n {self.folder}/build/release.log true"
+        self.write_project(f'add_custom_target(locked sh -c "! {is_free}" VERBATIM)')
+        _, lines = self.run_stages(f"build release locked; count_command {is_free}")
+        self.assertEqual(lines[-1], "1 passed, 0 failed")
+
+
+class RerunTest(ScriptsCase):
+    def test_a_part_that_names_no_failed_test_is_repeated_as_a_whole(self):
+        self.assertEqual(self.reruns("test_a() { die why; }; part a b 'c d'"), ["./test a b 'c d'"])
+
+    def test_the_command_of_a_unit_test_runs_only_that_test(self):
+        name = "a: it's (1+1)* [x] | $HOME?"
+        self.write_project(f'add_custom_target(a_tests)\nadd_test(NAME "{name}" COMMAND false)\n'
+                           f'add_test(NAME "{name} too" COMMAND true)')
+        [command] = self.reruns("part unit")
+        _, lines = self.run_stages(command.replace("./test", "part"))
+        self.assertEqual(lines[-2:], [f"  {command}", "0 passed, 1 failed"])
+
+    def test_the_command_of_a_process_test_runs_only_that_test(self):
+        (self.folder / "tests").symlink_to(ROOT / "tests")
+        (self.folder / "sample_test.py").write_text(
+            "import unittest\nclass Sample(unittest.TestCase):\n"
+            "    def test_bad(self):\n        with self.subTest(a=1): self.fail()\n"
+            "    def test_good(self): pass\n")
+        [command] = self.reruns("count_runner tests/process/run.py --jobs 2 --folder .")
+        _, lines = self.run_stages(f"count_runner {command}")
+        self.assertEqual(lines[-2:], [f"  {command}", "0 passed, 1 failed"])
+
+    def test_the_failed_tests_of_an_sdk_are_named_for_each_runner(self):
+        for output, only in (("FAILED tests/a.py::test_b[1 2] - why", "'tests/a.py::test_b'"),
+                             ("ERROR: test_b (__main__.A.test_b) (n=1)", "test_b"),
+                             ("not ok 7 - a lane keeps order", "'a lane keeps order'"),
+                             ("not ok 1 - /sdk/a.test.js", "")):
+            stages = (f"a_install() {{ :; }}; a_tests() {{ say '{output}'; false; }};"
+                      "check_sdk a tests | count_lines")
+            self.assertEqual(self.reruns(stages),
+                             ["./test sdk a tests" + (only and f" --only {only}")])
+
+
+class TiersTest(ScriptsCase):
+    def run_tier(self, tier, failing=""):
+        """Each part is one test that takes four minutes."""
+        return self.run_stages(
+            "quiet_stage() { :; }; check_slow_list() { :; };"
+            "changed_parts() { printf 'unit %s\\n' a b c; };"
+            f'part() {{ say "$*"; ((SECONDS += 240)); count_command [ "$*" != "{failing}" ]; }};'
+            f"tier_{tier}")
+
+    def git(self, command):
+        return subprocess.check_output(
+            ["git", "-c", "user.name=a", "-c", "user.email=a@localhost", *command.split()],
+            cwd=self.folder, text=True)
+
+    def test_the_gate_stops_after_a_failed_check_but_not_after_a_failed_test(self):
+        for failing, continues in (("docs", False), ("sdk lint", False), ("sdk apps", True)):
+            code, lines = self.run_tier("gate", failing)
+            self.assertEqual((code, "unit a" in lines), (1, continues), failing)
+
+    def test_the_gate_names_the_tests_that_do_not_fit_and_always_lints(self):
+        for tier, late in (("gate", "c"), ("changed --minutes 0", "abc")):
+            code, lines = self.run_tier(tier)
+            self.assertEqual(code, 0)
+            self.assertIn("lint --changed clang-tidy", lines)
+            for name in "abc":
+                self.assertEqual((f"  ./test unit {name}" in lines, f"unit {name}" in lines),
+                                 (name in late, name not in late))
+
+    def test_only_a_passing_run_of_ci_on_committed_files_moves_the_commit(self):
+        passed = self.folder / ".ci/passed"
+        passed.parent.mkdir()
+        passed.write_text("# A comment.\nold\n")
+        (self.folder / ".gitignore").write_text("troupe-results.*\n")
+        for command in ("init -q", "add .", "commit -m a"):
+            self.git(command)
+        self.run_tier("gate")
+        self.run_tier("ci", failing="fuzz --link")
+        (self.folder / "uncommitted").touch()
+        self.run_tier("ci")
+        self.assertEqual(passed.read_text(), "# A comment.\nold\n")
+        (self.folder / "uncommitted").unlink()
+        self.run_tier("ci")
+        self.assertEqual(passed.read_text(), "# A comment.\n" + self.git("rev-parse HEAD"))
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Runs the process tests: run.py [--jobs N] [--except] [NAME…], where NAME is a file without
-_test.py.
+_test.py, or one of its tests: backup.BackupTest.test_name.
 
 Prints one line per test, and repeats the tracebacks of all failed tests at the end. With N above 1,
 N files run at a time, and each prints when it is done. Variables: TROUPE_BUILD (where the programs
 are), TROUPE_FAILOVER_S (for how long nodes are killed), TROUPE_HISTORY (a file for the clients'
-history), TROUPE_SKIPPED (a file to which skipped tests are appended, with the reason).
+history), TROUPE_SKIPPED (a file to which skipped tests are appended, with the reason),
+TROUPE_RERUNS (one to which the command that runs a failed test alone is appended).
 """
 
 import argparse
@@ -13,6 +14,7 @@ import concurrent.futures
 import os
 import pathlib
 import queue
+import re
 import subprocess
 import sys
 import tempfile
@@ -57,7 +59,18 @@ def arguments():
 
 def suite(folder, names):
     sys.path.insert(0, str(folder.resolve()))
-    return unittest.TestLoader().loadTestsFromNames([name + "_test" for name in names])
+    return unittest.TestLoader().loadTestsFromNames(
+        [re.sub(r"^\w+", r"\g<0>_test", name) for name in names])
+
+
+def note_rerun(folder, names, test_id=""):
+    """A failure in a fixture, or in a test that another file defines, needs all of `names`."""
+    if found := re.fullmatch(r"(\w+)_test(\.\w+\.\w+)", test_id):
+        names = [found[1] + found[2]]
+    runner = "./test process" if folder == HERE else f"tests/process/run.py --folder {folder}"
+    if path := os.environ.get("TROUPE_RERUNS"):
+        with open(path, "a", encoding="utf-8") as file:
+            file.write(f"{runner} {' '.join(names)}\n")
 
 
 def run_apart(folder, name, shares, jobs):
@@ -72,6 +85,7 @@ def run_apart(folder, name, shares, jobs):
             passed, failed = (counts.read() or "0 1").split()
             tracebacks = traces.read()
         if int(failed) and not tracebacks:
+            note_rerun(folder, [name])
             tracebacks = (f"--- {name}_test.py exited with {done.returncode} and no result\n"
                           + done.stdout[-2000:].decode(errors="replace"))
         sys.stdout.buffer.write(done.stdout)
@@ -100,6 +114,8 @@ def run_here(folder, names):
     # A test whose subtests fail counts once; a file that cannot be loaded is a failed test.
     failures = result.failures + result.errors
     failed = len({getattr(test, "test_case", test).id() for test, _ in failures})
+    for test, _ in failures:
+        note_rerun(folder, names, getattr(test, "test_case", test).id())
     tracebacks = "".join(f"--- {test.id()}\n{traceback}" for test, traceback in failures)
     skipped = len({getattr(test, "test_case", test).id() for test, _ in result.skipped})
     return max(result.testsRun - failed - skipped, 0), failed, tracebacks
