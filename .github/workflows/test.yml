@@ -1,0 +1,62 @@
+# Runs the gate for each change, and all tests every night. CONTRIBUTING.md describes both.
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: test-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      # Tests create network and mount namespaces, and killed nodes need a process that reaps them.
+      options: --privileged --init --shm-size 1g
+    timeout-minutes: 360
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      RUNS_ALL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+    steps:
+      # Without git, the checkout would be an archive, and every file would count as changed.
+      - name: Install git
+        run: |
+          apt-get update -qq
+          apt-get install -y -qq --no-install-recommends ca-certificates git zstd
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache-${{ env.RUNS_ALL }}-${{ github.sha }}
+          restore-keys: ccache-${{ env.RUNS_ALL }}-
+      - if: env.RUNS_ALL == 'false'
+        run: .ci/run
+        timeout-minutes: 90
+      # For the SDKs' tests on other versions of Python and Node.js.
+      - if: env.RUNS_ALL == 'true'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - if: env.RUNS_ALL == 'true'
+        run: ./test all
+      - if: failure()
+        uses: actions/upload-artifact@v5
+        with:
+          name: logs
+          path: |
+            build/*.log
+            build/logs/
