@@ -5,13 +5,13 @@ import inspect
 import re
 from collections.abc import Callable, Sequence
 from datetime import timedelta
-from functools import cached_property
 from typing import Any, TypeVar
 
 import pydantic
 
 from . import _retired
 from ._errors import DefinitionError, misdeclared
+from ._lazy import lazy
 from ._rows import Rows
 from ._tables import Table, TableType, is_table
 from ._values import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Types, check_name,
@@ -69,7 +69,7 @@ class Handler:
         """The arguments for the function. Each call gets its own copy of a default."""
         return self._validating.decode(self.params.with_defaults(encoded))
 
-    @cached_property
+    @lazy
     def upgrade(self) -> Callable[[dict[str, Any]], dict[str, Any]]:
         """Encodes a message again, so that those of different versions can be compared."""
         return Record().define(self._known.comparing, self._fields).upgrade
@@ -171,15 +171,15 @@ class ActorType:
     def attach(self, declared: object) -> None:
         setattr(declared, _TYPE, self)
 
-    @cached_property
+    @lazy
     def state(self) -> Record:
         return self._state_in(self._known)
 
-    @cached_property
+    @lazy
     def _validated_state(self) -> Record:
         return self._state_in(self._known.validating)
 
-    @cached_property
+    @lazy
     def _state_with_retired(self) -> dict[bool, Record]:
         """By whether their values are known. Empty if the state has no retired field."""
         read = self._state_in(known := Types(retired="read"))
@@ -200,7 +200,7 @@ class ActorType:
         except DefinitionError as error:
             raise misdeclared(self.cls, error) from None
 
-    @cached_property
+    @lazy
     def tables(self) -> dict[str, TableType]:
         try:
             return {each.name: TableType(each.name, each.hint, self._known)
@@ -208,14 +208,14 @@ class ActorType:
         except DefinitionError as error:
             raise misdeclared(self.cls, error) from None
 
-    @cached_property
+    @lazy
     def event(self) -> Codec:
         try:
             return self._known.codec(self._event)
         except DefinitionError as error:
             raise misdeclared(self.cls, f"event: {error}") from None
 
-    @cached_property
+    @lazy
     def handlers(self) -> dict[str, Handler]:
         return {each.name: each for each in self._declare_handlers()}
 

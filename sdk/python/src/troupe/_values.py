@@ -8,12 +8,14 @@ time, or lock it away. Only the decoders of `Types.validating` do, and those of 
 """
 
 import base64
+import copy
 import dataclasses
 import enum
 import functools
 import inspect
 import math
 import re
+import threading
 import time
 import types
 import typing
@@ -26,10 +28,11 @@ from uuid import UUID
 
 import pydantic
 
-from . import _retired, _unset, _unstored
+from . import _forks, _retired, _unset, _unstored
 from ._errors import DefinitionError, log, misdeclared
 from ._errors import Mismatch as Mismatch
 from ._exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
+from ._lazy import lazy
 
 REQUIRED: Any = inspect.Parameter.empty
 ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
@@ -368,10 +371,27 @@ def _names_of_fields(cls: Any) -> set[str]:
     return {each.name for each in dataclasses.fields(cls) if each.init}
 
 
+class _Rebuilds:
+    """Older versions of Pydantic delete a model's validator while they rebuild it, even if another
+    thread has just completed the model."""
+
+    def __init__(self) -> None:
+        self.lock = threading.RLock()
+        _forks.watch(self)
+
+    def after_fork(self) -> None:
+        self.lock = threading.RLock()
+
+
+_rebuilds = _Rebuilds()
+
+
 def fields_of(cls: type) -> list[Field]:
     """Of a Pydantic model, a dataclass, or a plain class with annotations."""
     if issubclass(cls, pydantic.BaseModel):
-        cls.model_rebuild()
+        if not cls.__pydantic_complete__:
+            with _rebuilds.lock:
+                cls.model_rebuild()
         # The model checks its own constraints.
         return [Field(name, _marked(info.annotation, info.metadata),
                       REQUIRED if info.is_required() else info.default, info.default_factory)
@@ -547,7 +567,7 @@ def _convert(fields: list[tuple[str, Callable[[Any], Any]]],
 
 
 class Types:
-    """Compiles hints, and collects the structs that they refer to."""
+    """Compiles hints, and collects the structs that they refer to. Thread-safe."""
 
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
                  is_registered: bool = True, has_exact_forms: bool = True,
@@ -561,7 +581,7 @@ class Types:
         self.is_registered = is_registered
         self.retired = retired
         self.has_retired = False
-        self.structs: dict[type, Record] = {}
+        self._structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
         self._validates = validates
         self._is_one_way = is_one_way
@@ -571,25 +591,30 @@ class Types:
         self._exact = functools.partial(_exact, verifies=not is_one_way,
                                         is_message=is_message or is_strict)
 
-    @functools.cached_property
+    @lazy
     def validating(self) -> "Types":
         """Its decoders also run constraints, validators and `__post_init__`."""
         return Types(validates=True)
 
-    @functools.cached_property
+    @lazy
     def receiving(self) -> "Types":
         """Like `validating`, and an exact form rejects the fields that it would ignore."""
         return Types(validates=True, is_message=True)
 
-    @functools.cached_property
+    @lazy
     def signals(self) -> "Types":
         """A signal's class is no struct of the schema, and using it must not make it one."""
         return Types()
 
-    @functools.cached_property
+    @lazy
     def comparing(self) -> "Types":
         """Its encoders give equal JSON for equal values, whichever fields were set."""
         return Types(is_one_way=True)
+
+    @property
+    def structs(self) -> dict[type, Record]:
+        """A copy, because another thread may add one."""
+        return self._structs.copy()
 
     @property
     def has_unset_fields(self) -> bool:
@@ -729,14 +754,20 @@ class Types:
                     whole.keys() - encoded.keys(), encoded.get(_unset.LISTED, ()))
             return value
 
-        before = dict(self._codecs), dict(self.structs)
-        # Known before its fields, which may refer to it.
-        codec = self._codecs[cls] = Codec({"struct": struct_name(cls)}, encode, decode)
+        # The fields may refer to this codec, which would drop values until it has them all. So it
+        # and the structs of its fields stay in a draft, which no other thread sees and a failure
+        # discards. Codecs are read first and written last, so that each has its struct.
+        codec = Codec({"struct": struct_name(cls)}, encode, decode)
+        draft = copy.copy(self)
+        draft._codecs, draft._structs = self._codecs | {cls: codec}, self.structs
         try:
-            self.structs[cls] = record.define(self, fields_of(cls))
+            draft._structs[cls] = record.define(draft, fields_of(cls))
         except DefinitionError as error:
-            self._codecs, self.structs = before  # Those of its fields may refer to it.
             raise misdeclared(cls, error) from None
+        if draft.has_retired:
+            self.has_retired = True
+        self._structs.update(draft._structs)
+        self._codecs.update(draft._codecs)
         return codec
 
 

@@ -9,12 +9,12 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, make_dataclass
 from datetime import timedelta
-from functools import cached_property
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, ParamSpec, TypeVar
 
 from ._actors import ActorType, Handler, signature_of
 from ._context import Context
 from ._errors import misdeclared
+from ._lazy import lazy
 from ._values import JSON, VOID, Codec, Field, fields_of, is_struct, milliseconds, or_null, same
 
 if TYPE_CHECKING:
@@ -98,7 +98,7 @@ class WorkflowType(Generic[P, R]):
         self._runs = _RunType(self, shard_separator)
         self._steps = _StepType(self, step_timeout)
 
-    @cached_property
+    @lazy
     def _signature(self) -> tuple[list[Field], Codec]:
         return signature_of(self._function, self._app._known, ("w: troupe.Workflow",))
 
@@ -106,7 +106,7 @@ class WorkflowType(Generic[P, R]):
     def _result(self) -> Codec:
         return self._signature[1]
 
-    @cached_property
+    @lazy
     def _status(self) -> type:
         result = self._result
         is_nullable = result in (VOID, JSON) or "optional" in result.type

@@ -7,7 +7,6 @@ import random
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from datetime import timedelta
-from functools import cached_property
 from inspect import isawaitable, iscoroutine, iscoroutinefunction
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +16,7 @@ from .. import _tracing
 from .._attempts import Attempt, Link
 from .._attempts import current as current_attempt
 from .._errors import Reject, Retry, bounded, describe, log
+from .._lazy import lazy
 from .._steps import LATENESS_MAX, Effect
 from .._turn import await_through
 from .._values import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
@@ -86,7 +86,7 @@ class Execution(Link):
     def __str__(self) -> str:
         return f"step {self.entry.record['name']} of {self.run}"
 
-    @cached_property
+    @lazy
     def generator(self) -> random.Random:
         return random.Random(self.plan.key)
 
