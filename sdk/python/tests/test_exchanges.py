@@ -454,6 +454,8 @@ def test_an_unknown_outcome_is_not_reported_as_a_later_error():
     (422, "refused", "refused")])
 def test_only_a_response_to_the_command_itself_ends_an_unknown_outcome(status, code, reported):
     responses = [error(504, "outcome_unknown"), error(status, code)]
+    if code == "refused":
+        responses[1].headers["Troupe-Cursor"] = "c"
 
     async def respond(request):
         return responses.pop(0)

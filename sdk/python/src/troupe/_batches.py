@@ -33,8 +33,12 @@ class Sendable(Protocol):
     positions: list[int] | None  # Set when it is sent, if it has a lane and none.
 
 
-class Unsent(Exception):
-    """The batch was rejected for its route or size, so none of its calls has run."""
+class BatchRejected(Exception):
+    """The batch was rejected for its route or size. Unless a node did that, it may have run."""
+
+    def __init__(self, error: Error) -> None:
+        super().__init__(error)
+        self.error = error
 
 
 class Batches:
@@ -66,7 +70,7 @@ class Batches:
         return not self._lasts(self._rejects_until, endpoint)
 
     async def send(self, call: Sendable, endpoint: str, token: str, seconds: float) -> Result:
-        """One attempt. Raises Unsent, or Error if the call has no result of its own."""
+        """One attempt. Raises BatchRejected, or Error if the call has no result of its own."""
         loop = asyncio.get_running_loop()
         # A held query would keep the connection of a whole batch of short calls.
         group = loop, endpoint, token, call.wait > 0
@@ -89,6 +93,9 @@ class Batches:
         self._proven.add(endpoint)
 
     def note_rejection(self, endpoint: str) -> None:
+        # Without positions, the call that next tries the route cannot run, so it can still fall
+        # back to a key.
+        self.lanes.forget_positions()
         self._rejects_until[endpoint] = self.connection.system.monotonic() + _MEMORY_SECONDS
 
     def note_failure(self, endpoint: str) -> None:
@@ -194,10 +201,10 @@ class _Batch:
                 if len(self._futures) == 1:
                     raise
                 owner.bytes_max = min(owner.bytes_max, self.size // 2)
-                raise Unsent from None
+                raise BatchRejected(error) from None
             if _rejects_route(error):
                 owner.note_rejection(endpoint)
-                raise Unsent from None
+                raise BatchRejected(error) from None
             if not error.retriable and not error._is_from_node:
                 owner.note_failure(endpoint)
             raise
@@ -207,15 +214,13 @@ class _Batch:
     def _receive(self, data: bytes) -> None:
         futures, now = self._futures, self._owner.connection.system.monotonic()
         for result in parse_lines(self._received.add(data)):
-            try:
-                future = futures[result["index"]]
-            except (LookupError, TypeError):
+            if not _is_result(result, len(futures)):
                 self._check_streaming(result, now)
                 continue
             if self._first_result is None:
                 self._first_result = now
                 self._owner.note_results(self._endpoint)
-            if not future.done():
+            if not (future := futures[result["index"]]).done():
                 future.set_result(result)
 
     def _check_streaming(self, trailer: object, now: float) -> None:
@@ -250,6 +255,11 @@ def parse_lines(lines: bytes) -> list[Any]:
         return [one for line in each for one in parse_lines(line)] if len(each) > 1 else []
 
 
+def _is_result(line: object, count: int) -> bool:
+    return (isinstance(line, dict) and type(line.get("status")) is int
+            and type(line.get("index")) is int and 0 <= line["index"] < count)
+
+
 def _rejects_route(error: Error) -> bool:
     """An older node does, and so may a proxy."""
     if error._is_from_node:
@@ -258,4 +268,6 @@ def _rejects_route(error: Error) -> bool:
 
 
 def failure_in(endpoint: str, result: Result) -> Error:
-    return _error_of(endpoint, result["status"], to_json(result.get("body")))
+    error = _error_of(endpoint, result["status"], to_json(result.get("body")))
+    error._is_from_node, error._is_result = True, "cursor" in result
+    return error

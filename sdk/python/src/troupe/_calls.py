@@ -2,6 +2,9 @@
 
 A command without the user's key gets a lane. It changes to a generated key where lanes are not
 offered, but only if none of its attempts in the lane can have run.
+
+Once a request is sent, only a node's own response proves that it has not run. After any other, the
+outcome stays unknown until the command's result arrives.
 """
 
 import math
@@ -10,15 +13,14 @@ from urllib.parse import quote
 
 from pydantic_core import to_json
 
-from ._batches import Batches, Result, Unsent, failure_in
-from ._connection import NETWORK_SECONDS, Reply
+from ._batches import Batches, BatchRejected, Result, failure_in
+from ._connection import NETWORK_SECONDS, Reply, foreign_error, is_transient
 from ._errors import Error
 from ._lanes import CALL_SECONDS_MAX, Lane, could_run
 
 _STALE_POSITION, _NO_LANE = 428, 501
 _NO_LANE_SECONDS = 10
-# Of one attempt. None of these repeats follows a request that has run.
-_REPEATS_MAX = 16
+_REPEATS_MAX = 16  # Of one attempt.
 
 
 class Address(NamedTuple):
@@ -39,7 +41,8 @@ class Caller:
 
 class Call:
     __slots__ = ("app", "members", "wait", "lane", "positions", "_caller", "_address", "_message",
-                 "_headers", "_needs_identity", "_is_brief", "_deadline", "_may_have_run")
+                 "_headers", "_needs_identity", "_is_brief", "_deadline", "_may_have_run",
+                 "_is_query", "_unknown")
 
     def __init__(self, caller: Caller, address: Address, message: bytes, headers: dict[str, str],
                  is_query: bool, timeout: float, wait: float) -> None:
@@ -55,12 +58,24 @@ class Call:
         self._is_brief = timeout <= CALL_SECONDS_MAX
         self._deadline = caller.batches.connection.system.monotonic() + timeout
         self._may_have_run = False  # In its lane.
+        self._is_query = is_query
+        self._unknown: Error | None = None  # The last failure that left the outcome unknown.
         self.members = self._encode()
 
     def end(self) -> None:
         if self.lane:
             self._caller.batches.lanes.end(self.lane)
             self.lane = None
+
+    def final_error(self, last: Error) -> Error:
+        """One attempt that may have run outweighs any that have not."""
+        if self._unknown is None or last._is_result:
+            return last
+        if self._unknown is last and last.code == "outcome_unknown":
+            return last
+        later = "" if self._unknown.message == last.message else f"; its last attempt: {last}"
+        return Error("outcome_unknown",
+                     f"the call may have been applied: {self._unknown.message}{later}")
 
     async def attempt(self, endpoint: str, seconds: float) -> Reply:
         caller, batches = self._caller, self._caller.batches
@@ -74,7 +89,8 @@ class Call:
                 self._use_key()
         for _ in range(_REPEATS_MAX):
             if not (self._may_have_run or batches.is_accepted_by(endpoint)):
-                return await self._send_alone(endpoint, left)
+                return await connection.authorized(
+                    endpoint, lambda token: self._send_alone(endpoint, token, left))
             reply = await connection.authorized(
                 endpoint, lambda token: self._send_in_batch(endpoint, token, left))
             if reply:
@@ -83,8 +99,8 @@ class Call:
         raise Error("unreachable", f"{endpoint}: no attempt was accepted", retriable=True)
 
     async def _send_in_batch(self, endpoint: str, token: str, seconds: float) -> Reply | None:
-        """None if it has not run, and is ready to be sent again."""
-        batches = self._caller.batches
+        """None if it is ready to be sent again."""
+        batches, is_repeat = self._caller.batches, self._may_have_run
         try:
             result = await batches.send(self, endpoint, token, seconds)
             if self.lane and "position" in result:
@@ -93,14 +109,30 @@ class Call:
                 return Reply(result.get("body"), {"Troupe-Cursor": result.get("cursor", ""),
                                                   "Preference-Applied": result.get("applied", "")})
             self._prepare_repeat(endpoint, result)
-        except Unsent:
+        except BatchRejected as rejected:
+            error = rejected.error
+            self._note(error)
             if self._may_have_run and not batches.is_accepted_by(endpoint):
-                raise Error("unreachable", f"{endpoint}: takes no batches", True) from None
+                # A proxy may want a new token, which `authorized` then gets, but only once.
+                code = error.code if error.code == "forbidden" and not is_repeat else "unreachable"
+                raise Error(code, error.message, retriable=True) from None
         except Error as error:
-            if not error.retriable and error.code != "forbidden" and any(self.positions or ()):
-                self._may_have_run = True
+            self._note(error)
+            if self._may_have_run and error._is_foreign and error.code == "internal":
+                raise Error("outcome_unknown", error.message) from None
             raise
         return None
+
+    def _note(self, error: Error) -> None:
+        """Takes the failure of every request that has carried this call."""
+        is_lost = is_transient(error) and not error.retriable
+        if self._is_query or not (is_lost or error._is_foreign):
+            return
+        if any(self.positions or ()):
+            self._may_have_run = True
+        # In a lane, no node runs an attempt without a position.
+        if is_lost or self._may_have_run or not self.lane:
+            self._unknown = error
 
     def _prepare_repeat(self, endpoint: str, result: Result) -> None:
         if self.lane and result["status"] == _STALE_POSITION:
@@ -123,15 +155,30 @@ class Call:
         self._headers["Idempotency-Key"] = self._caller.batches.connection.system.token_hex(16)
         self.members = self._encode()
 
-    async def _send_alone(self, endpoint: str, seconds: float) -> Reply:
+    async def _send_alone(self, endpoint: str, token: str, seconds: float) -> Reply:
         if self.lane:
             self._use_key()
         type_path, key, name = self._address
         # As a parameter, because URL parsers remove the keys "." and ".." from a path.
         path = f"{type_path}/-/{name}?key={key}&timeout_ms={math.ceil(seconds * 1000)}"
-        return await self._caller.batches.connection.request(
-            endpoint, "POST", path, self._message, seconds + NETWORK_SECONDS + self.wait,
-            self._headers)
+        try:
+            reply = await self._caller.batches.connection.post(
+                endpoint, path, self._message, seconds + NETWORK_SECONDS + self.wait, token,
+                self._headers)
+            if not (self._is_query or self._is_result(reply)):
+                raise foreign_error(endpoint, reply.status, to_json(reply.body))
+            return reply
+        except Error as error:
+            self._note(error)
+            raise
+
+    def _is_result(self, reply: Reply) -> bool:
+        """A node's has a cursor. A proxy may remove that header, but then a JSON object cannot be
+        told from the proxy's own page."""
+        if "Troupe-Cursor" in reply.headers:
+            return True
+        is_stored = reply.status == 202 and self._headers.get("Prefer") == "respond-async"
+        return (reply.status == 200 or is_stored) and not isinstance(reply.body, dict)
 
     def _encode(self) -> bytes:
         members = b'"path":"%b","message":%b' % ("/".join(self._address).encode(), self._message)

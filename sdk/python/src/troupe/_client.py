@@ -44,8 +44,6 @@ _SHORT_ATTEMPT_SECONDS = 0.5
 _TOKEN_PAUSE_SECONDS, _TOKEN_PAUSE_SECONDS_MAX = 0.5, 8.0
 _WATCH_SECONDS = 10
 _EXPLAIN_SECONDS = 1.0  # After a timeout, for finding out its cause.
-# The codes that also say what became of earlier attempts.
-_DECISIVE = ("refused", "invalid_argument", "too_large")
 # Waiting for the end of a run that has just started saves a query. But it may have ended already.
 _SHORT_RUN_SECONDS = 0.25
 
@@ -228,7 +226,6 @@ class AsyncClient:
         system = self._connection.system
         first = system.monotonic()
         deadline = first + timeout
-        uncertain: Error | None = None
         longest = _FIRST_ATTEMPT_SECONDS
         token_pause = _TOKEN_PAUSE_SECONDS
         leaderless: set[str] = set()
@@ -241,11 +238,7 @@ class AsyncClient:
                 return await send(endpoint, allowed)
             except Error as error:
                 if not is_transient(error):
-                    if uncertain and error.code not in _DECISIVE:
-                        raise uncertain from error
                     raise
-                if not error.retriable and not is_query:
-                    uncertain = error
                 if error.code == "no_leader":
                     leaderless.add(endpoint)
                 elif endpoint in leaderless:
@@ -261,8 +254,7 @@ class AsyncClient:
                 if isinstance(error, TokenFunctionFailed):
                     pause, token_pause = token_pause, min(2 * token_pause, _TOKEN_PAUSE_SECONDS_MAX)
                 if system.monotonic() + pause >= deadline:
-                    # One attempt that may have been applied outweighs any that were not.
-                    raise uncertain or error from None
+                    raise
             await asyncio.sleep(pause)
         raise AssertionError
 
@@ -420,8 +412,11 @@ class AsyncRef(Generic[A]):
         try:
             return await self._client._request(call.attempt, timeout, is_query)
         except BaseException as error:
+            final = call.final_error(error) if isinstance(error, Error) else error
             if span:
-                span.end(error)
+                span.end(final)
+            if final is not error:
+                raise final from error
             raise
         finally:
             call.end()

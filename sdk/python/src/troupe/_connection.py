@@ -35,6 +35,7 @@ class TokenFunctionFailed(Error):
 class Reply(NamedTuple):
     body: Any
     headers: Mapping[str, str]
+    status: int = 200
 
 
 class Connection:
@@ -85,6 +86,11 @@ class Connection:
         the caller enforces the timeout."""
         return await self.authorized(endpoint, lambda token: self._send(
             endpoint, method, path, body, seconds, token, headers, progress), progress)
+
+    async def post(self, endpoint: str, path: str, body: bytes, seconds: float, token: str,
+                   headers: Mapping[str, str]) -> Reply:
+        """Exactly one request, for use within `authorized`."""
+        return await self._send(endpoint, "POST", path, body, seconds, token, headers)
 
     async def stream(self, endpoint: str, path: str, lines: bytes, token: str,
                      receive: Callable[[bytes], None]) -> None:
@@ -196,36 +202,47 @@ class Connection:
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             why = str(error) or f"no response in {seconds:.1f} s"
             raise Error("outcome_unknown", f"{endpoint}: {why}") from None
+        if receive and response.status < 300:
+            return Reply(None, response.headers)
         return reply_of(endpoint, response.status, response.headers, content)
 
 
 def reply_of(endpoint: str, status: int, headers: Mapping[str, str], content: bytes) -> Reply:
     if status >= 300:
         rejection = _error_of(endpoint, status, content)
-        rejection._status = status
+        if not rejection._is_from_node:
+            raise foreign_error(endpoint, status, content)
+        rejection._status, rejection._is_result = status, "Troupe-Cursor" in headers
         raise rejection
     try:
-        return Reply(from_json(content or b"null"), headers)
+        return Reply(None if status == 202 and not content else from_json(content), headers, status)
     except ValueError:
-        raise Error("internal", f"{endpoint}: the response is not JSON") from None
+        raise foreign_error(endpoint, status, content) from None
 
 
 def _error_of(endpoint: str, status: int, content: bytes) -> Error:
     try:
         body = from_json(content)
-        if isinstance(body["code"], str):
+        if isinstance(body["code"], str) and isinstance(body["message"], str):
             error = Error(body["code"], body["message"], bool(body.get("retriable")))
             error._is_from_node = isinstance(body.get("retriable"), bool)
             return error
     except (ValueError, KeyError, TypeError):
         pass  # From a proxy, or from the sign-in route.
+    return foreign_error(endpoint, status, content)
+
+
+def foreign_error(endpoint: str, status: int, content: bytes) -> Error:
+    """For a response that is not a node's. Its code says how to go on, and not what has run."""
     code = {401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large",
-            429: "overloaded"}.get(status, "outcome_unknown" if status >= 500 else "internal")
+            429: "overloaded"}.get(status, "internal" if 300 <= status < 500 else "outcome_unknown")
     text = content[:2000].decode(errors="replace")
     title = re.search("<title>([^<]*)", text, re.IGNORECASE)
     words = (title[1] if title else re.sub("<[^<>]*>", " ", text)).split()
-    return Error(code, f"{endpoint}: HTTP {status}: {' '.join(words)[:200]}",
-                 retriable=status == 429)
+    error = Error(code, f"{endpoint}: HTTP {status}: {' '.join(words)[:200]}",
+                  retriable=status == 429)
+    error._status = status
+    return error
 
 
 def is_transient(error: Error) -> bool:

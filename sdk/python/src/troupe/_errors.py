@@ -44,12 +44,18 @@ class Error(Exception):
 
     _status = 0  # Of the HTTP response, if there was one.
     _is_from_node = False  # Otherwise it is from a proxy, or there was no response.
+    _is_result = False  # The command's own result, which is the same for all of its attempts.
 
     def __init__(self, code: str, message: str, retriable: bool = False) -> None:
         super().__init__(code, message, retriable)
         self.code = code
         self.message = message
         self.retriable = retriable
+
+    @property
+    def _is_foreign(self) -> bool:
+        """A response that is not a node's. A proxy may have forwarded the request before it."""
+        return self._status != 0 and not self._is_from_node
 
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"

@@ -61,6 +61,9 @@ class Lanes:
         # The monotonic clock stops while the machine sleeps.
         seen[shard] = number, self._system.time()
 
+    def forget_positions(self) -> None:
+        self._seen.clear()
+
     def positions(self, app: str) -> list[int]:
         now = self._system.time()
         return [number if abs(now - time) <= POSITION_SECONDS_MAX else 0

@@ -9,7 +9,7 @@ from typing import Any
 
 from pydantic_core import to_json
 
-from ._batches import Batches, Unsent, failure_in
+from ._batches import Batches, BatchRejected, failure_in
 from ._connection import Reply
 from ._lanes import Lane
 from ._streams import Destination, Page, Streams, Subscription
@@ -83,7 +83,7 @@ class Watch:
         try:
             result = await self._batches.send(_Poll(self._members, self._cursor), endpoint, token,
                                               seconds)
-        except Unsent:
+        except BatchRejected:
             return None
         if result["status"] == 400:  # The node may not know the line's members.
             return None
