@@ -80,7 +80,30 @@ function baseUrl(endpoint: string, defaultScheme: string): string {
     "127.0.0.1:8101 or [::1]:8101");
 }
 
-/** An error response. One that is not from a node, such as a proxy's, is judged by its status. */
+/**
+ * A response that is not a node's. A proxy may have forwarded the request before it, so the code
+ * says how to go on, and not what has run.
+ */
+export class ForeignError extends TroupeError {}
+
+/** Undefined unless the error is from a node. */
+export function isRetriable(body: string): boolean | undefined {
+  try {
+    const { code, message, retriable } = JSON.parse(body) as Record<string, unknown>;
+    const hasTexts = typeof code === "string" && typeof message === "string";
+    return hasTexts && typeof retriable === "boolean" ? retriable : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** An HTTP error response, from a node or a proxy. */
+export function responseError(status: number, body: string, token: string): TroupeError {
+  if (isRetriable(body) === undefined) return foreignError(status, body);
+  return errorOf(status, body, token);
+}
+
+/** An error that is known to be a node's, such as one in a batch's results. */
 export function errorOf(status: number, body: string, token: string): TroupeError {
   try {
     const { code, message, cursor } = JSON.parse(body) as Record<string, unknown>;
@@ -93,13 +116,18 @@ export function errorOf(status: number, body: string, token: string): TroupeErro
   } catch {
     // Not JSON.
   }
+  return foreignError(status, body);
+}
+
+export function foreignError(status: number, body: string): ForeignError {
   const codes: Record<number, string> = {
     401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large", 429: "overloaded",
   };
-  const code = codes[status] ?? (status >= 500 ? "outcome_unknown" : "internal");
+  const isLost = status >= 500 || (status >= 200 && status < 300);
+  const code = codes[status] ?? (isLost ? "outcome_unknown" : "internal");
   const text = /<title>([^<]*)/i.exec(body)?.[1] ?? body.slice(0, 2000).replace(/<[^<>]*>/g, " ");
   const line = text.replace(/\s+/g, " ").trim();
-  return new TroupeError(code, `HTTP ${status}: ${line.slice(0, 200)}`);
+  return new ForeignError(code, `HTTP ${status}: ${line.slice(0, 200)}`);
 }
 
 function checkedToken(text: string): string {

@@ -1,7 +1,8 @@
 // Sends the calls that start together as one request. See docs/specification/batches.md. Its user
 // decides about retries.
 
-import { errorOf } from "../connection.js";
+import { ForeignError, responseError } from "../connection.js";
+import type { TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import { type Lane, Lanes, type Position } from "./lanes.js";
 import { type Channel, type Network, NETWORK_ALLOWANCE_MS, wasNotSent } from "./network.js";
@@ -37,7 +38,7 @@ export interface Result {
 interface Entry {
   readonly call: Sendable;
   readonly timeoutMs: number;
-  readonly resolve: (result: Result | undefined) => void;
+  readonly resolve: (result: Result | TroupeError) => void;
   readonly reject: (error: unknown) => void;
   onAbort?: () => void;
   isOver: boolean;
@@ -70,12 +71,12 @@ export class Batches {
   }
 
   /**
-   * One attempt. Undefined if the batch was rejected for its route or size, so that the call has
-   * not run. Throws if the call has no result of its own.
+   * One attempt. Returns an error if the batch was rejected for its route or size; unless a node
+   * did that, it may have run. Throws if the call has no result of its own.
    */
   send(
     call: Sendable, endpoint: string, token: string, timeoutMs: number,
-  ): Promise<Result | undefined> {
+  ): Promise<Result | TroupeError> {
     call.signal?.throwIfAborted();
     const batch = this.#batchFor(call, this.#routeOf(endpoint), token);
     return this.#network.follow(new Promise((resolve, reject) => {
@@ -93,11 +94,11 @@ export class Batches {
           open.isHeld === isHeld && open.hasSpaceFor(call)) return open;
       }
     }
-    const batch = new Batch(route, channel, token, isHeld, this.#network);
+    const batch = new Batch(route, channel, token, isHeld, this.lanes, this.#network);
     this.#open.add(batch);
     channel.soon(() => {
       this.#open.delete(batch);
-      void batch.run(this.lanes);
+      void batch.run();
     });
     return batch;
   }
@@ -117,8 +118,8 @@ export class Batches {
 }
 
 /** An older node does, and so may a proxy. */
-function rejectsRoute(status: number, body: string): boolean {
-  if (/"retriable":(true|false)/.test(body)) return [404, 405, 431].includes(status);
+function rejectsRoute(status: number, error: TroupeError): boolean {
+  if (!(error instanceof ForeignError)) return [404, 405, 431].includes(status);
   return status === 501 || (status < 500 && status !== 408 && status !== 429);
 }
 
@@ -134,7 +135,7 @@ class Batch {
 
   constructor(
     readonly route: Route, readonly channel: Channel, readonly token: string,
-    readonly isHeld: boolean, network: Network,
+    readonly isHeld: boolean, readonly lanes: Lanes, network: Network,
   ) {
     this.#network = network;
   }
@@ -153,7 +154,7 @@ class Batch {
     signal.addEventListener("abort", entry.onAbort);
   }
 
-  async run(lanes: Lanes): Promise<void> {
+  async run(): Promise<void> {
     this.#entries = this.#entries.filter(({ isOver }) => !isOver);
     if (this.#entries.length === 0) return;
     this.#isSent = true;
@@ -163,7 +164,7 @@ class Batch {
     const { signal } = this.#controller;
     try {
       const failed = await this.channel.stream(`${this.route.endpoint}/actors/v1`,
-        { method: "POST", headers, body: this.#encode(lanes), signal },
+        { method: "POST", headers, body: this.#encode(), signal },
         (text) => this.#receive(text));
       if (failed) return this.#rejected(failed.status, failed.body);
       if (this.#waiting > 0) throw new Error("the response has ended early");
@@ -175,14 +176,14 @@ class Batch {
     }
   }
 
-  #encode(lanes: Lanes): string {
+  #encode(): string {
     const sentAt = new Map<number[], number>();
     let current: number[] | undefined;
     let text = "";
     this.#entries.forEach(({ call, timeoutMs }, index) => {
       text += `{"timeout_ms":${timeoutMs},`;
       if (call.lane) {
-        call.positions ??= current ??= lanes.positions();
+        call.positions ??= current ??= this.lanes.positions();
         const earlier = sentAt.get(call.positions);
         if (earlier === undefined) sentAt.set(call.positions, index);
         text += `"lane":"${call.lane.name}","sequence":${call.lane.sequence},` +
@@ -220,28 +221,35 @@ class Batch {
 
   #rejected(status: number, body: string): void {
     const { route } = this;
-    const isUnsent = status === 413 ? this.#entries.length > 1 : rejectsRoute(status, body);
-    if (!isUnsent) {
-      if (status >= 500 && !body.includes('"retriable"')) this.#noteFailure();
-      for (const one of this.#entries) this.#end(one)?.reject(errorOf(status, body, this.token));
+    const newError = (): TroupeError => responseError(status, body, this.token);
+    const error = newError();
+    if (!(status === 413 ? this.#entries.length > 1 : rejectsRoute(status, error))) {
+      if (status >= 500 && error instanceof ForeignError) this.#noteFailure();
+      for (const entry of this.#entries) this.#end(entry)?.reject(newError());
       return;
     }
     if (status === 413) route.sizeMax = Math.min(route.sizeMax, this.#size / 2);
-    else route.rejectsUntilMs = this.#network.clock.now() + MEMORY_MS;
-    for (const entry of this.#entries) this.#end(entry)?.resolve(undefined);
+    else this.#noteRejection();
+    for (const entry of this.#entries) this.#end(entry)?.resolve(error);
   }
 
   #noteFailure(): void {
     const { route } = this;
-    if (route.failures === undefined || ++route.failures < FAILURES_MAX) return;
-    route.rejectsUntilMs = this.#network.clock.now() + MEMORY_MS;
+    if (route.failures !== undefined && ++route.failures >= FAILURES_MAX) this.#noteRejection();
+  }
+
+  #noteRejection(): void {
+    // Without positions, the call that next tries the route cannot run, so it can still fall back
+    // to a key.
+    this.lanes.forgetPositions();
+    this.route.rejectsUntilMs = this.#network.clock.now() + MEMORY_MS;
   }
 
   #receive(text: string): void {
     const nowMs = this.#network.clock.now();
     for (const line of this.#received.add(text)) {
       const result = parseLine(line);
-      if (typeof result.index === "number") {
+      if (typeof result.index === "number" && typeof result.status === "number") {
         this.#firstResultMs ??= nowMs;
         this.route.failures = undefined;
         this.#end(this.#entries[result.index])?.resolve(result as Result);

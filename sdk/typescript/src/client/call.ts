@@ -2,8 +2,11 @@
 //
 // A command without the user's key gets a lane. It changes to a generated key where lanes are not
 // offered, but only if none of its attempts in the lane can have run.
+//
+// Once a request is sent, only a node's own response proves that it has not run. After any other,
+// the outcome stays unknown until the command's result arrives.
 
-import { errorOf } from "../connection.js";
+import { errorOf, ForeignError } from "../connection.js";
 import { TroupeError } from "../errors.js";
 import { Batches, type Result, type Sendable } from "./batches.js";
 import { CALL_MS_MAX, couldRun, type Lane } from "./lanes.js";
@@ -12,7 +15,7 @@ import { type Network, wasNotSent } from "./network.js";
 const STALE_POSITION = 428;
 const NO_LANE = 501;
 const NO_LANE_MS = 10_000;
-/** Of one attempt. None of these repeats follows a request that has run. */
+/** Of one attempt. */
 const REPEATS_MAX = 16;
 const MEMBERS: Record<string, string> =
   { "Prefer": "prefer", "Idempotency-Key": "idempotency_key", "traceparent": "traceparent" };
@@ -49,6 +52,7 @@ export class Call implements Sendable {
   readonly #deadline: number;
   /** In its lane. */
   #mayHaveRun = false;
+  #isUnknown = false;
 
   constructor(caller: Caller, request: CallRequest, nowMs: number, timeoutMs: number) {
     this.#caller = caller;
@@ -69,6 +73,33 @@ export class Call implements Sendable {
     this.lane = undefined;
   }
 
+  /** Takes the failure of every request that has carried this call. */
+  noteFailure(error: unknown): void {
+    const isLost =
+      error instanceof TroupeError ? error.code === "outcome_unknown" : !wasNotSent(error);
+    if (!this.#request.isCommand || !(isLost || error instanceof ForeignError)) return;
+    if (this.positions?.some(Boolean)) this.#mayHaveRun = true;
+    // In a lane, no node runs an attempt without a position.
+    if (isLost || this.#mayHaveRun || !this.lane) this.#isUnknown = true;
+  }
+
+  /** A node's error with a cursor is the command's result, which is the same for all attempts. */
+  noteResult(): void {
+    this.#isUnknown = false;
+  }
+
+  /** Whether a proxy has rejected it, and only a repeat in its lane can find its result. */
+  needsRepeatAfter(failure: TroupeError): boolean {
+    return this.#mayHaveRun && failure instanceof ForeignError && failure.code !== "too_large";
+  }
+
+  /** One attempt that may have run outweighs any that have not. */
+  finalError(last: TroupeError): TroupeError {
+    if (!this.#isUnknown || last.code === "outcome_unknown") return last;
+    const message = `the call may have been applied; its last attempt: ${last.message}`;
+    return new TroupeError("outcome_unknown", message, { cause: last });
+  }
+
   /** Returns a successful result, or else the time that is left to use the call's own route. */
   async attempt(endpoint: string, token: string, timeoutMs: number): Promise<Result | number> {
     const { batches, network: { clock } } = this.#caller;
@@ -79,13 +110,15 @@ export class Call implements Sendable {
       }
       try {
         const result = await batches.send(this, endpoint, token, leftMs);
-        if (result?.position) batches.lanes.observe(result.position);
-        if (result && result.status < 300) return result;
-        this.#prepareRepeat(endpoint, token, result);
+        if (result instanceof TroupeError) {
+          this.#afterRejection(endpoint, result);
+        } else {
+          if (result.position) batches.lanes.observe(result.position);
+          if (result.status < 300) return result;
+          this.#prepareRepeat(endpoint, token, result);
+        }
       } catch (error) {
-        const isUnknown =
-          error instanceof TroupeError ? error.code === "outcome_unknown" : !wasNotSent(error);
-        if (isUnknown && this.positions?.some(Boolean)) this.#mayHaveRun = true;
+        this.noteFailure(error);
         throw error;
       }
       leftMs = Math.max(1, Math.ceil(Math.min(timeoutMs, this.#deadline - clock.now())));
@@ -93,11 +126,14 @@ export class Call implements Sendable {
     throw new TroupeError("unreachable", `${endpoint}: no attempt was accepted`);
   }
 
-  #prepareRepeat(endpoint: string, token: string, result: Result | undefined): void {
-    if (!result) {
-      if (!this.#mayHaveRun || this.#caller.batches.isAcceptedBy(endpoint)) return;
-      throw new TroupeError("unreachable", `${endpoint}: takes no batches`);
-    }
+  #afterRejection(endpoint: string, error: TroupeError): void {
+    this.noteFailure(error);
+    if (!this.#mayHaveRun || this.#caller.batches.isAcceptedBy(endpoint)) return;
+    if (this.needsRepeatAfter(error)) throw error;
+    throw new TroupeError("unreachable", `${endpoint}: takes no batches`);
+  }
+
+  #prepareRepeat(endpoint: string, token: string, result: Result): void {
     if (this.lane && result.status === STALE_POSITION && result.position) {
       if (this.#mayHaveRun && couldRun(this.positions ?? [], result.position)) {
         throw new TroupeError("outcome_unknown",
@@ -110,6 +146,7 @@ export class Call implements Sendable {
       if (this.#mayHaveRun) throw new TroupeError("unreachable", `${endpoint}: offers no lanes`);
       this.#useKey();
     } else {
+      if (result.cursor) this.noteResult();
       throw errorOf(result.status, JSON.stringify(result.body ?? null), token);
     }
   }

@@ -49,6 +49,10 @@ export class Lanes {
     this.#seen[shard] = { position, timeMs: this.#network.timeOfDay() };
   }
 
+  forgetPositions(): void {
+    this.#seen = [];
+  }
+
   positions(): number[] {
     const nowMs = this.#network.timeOfDay();
     return this.#seen.map(({ position, timeMs }) =>

@@ -3,7 +3,7 @@
 import { pause } from "../clock.js";
 import {
   authorityOf, CHECK_NODES, Credentials, endpointsOf, errorOf, type ConnectionOptions,
-  TokenFunctionFailed,
+  foreignError, isRetriable, TokenFunctionFailed,
 } from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
@@ -41,8 +41,8 @@ export interface Reply {
 
 const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down", "unreachable",
   "read_timed_out", "disk_full", "outcome_unknown"]);
-/** The codes that also say what became of earlier attempts. */
-const DECISIVE = new Set(["refused", "invalid_argument", "too_large", "outcome_unknown"]);
+/** A browser reports each as 0. */
+const REDIRECTS = new Set([0, 301, 302, 303, 307, 308]);
 /** Short at first, to leave a frozen node soon. It doubles, so that slow queries can finish. */
 const FIRST_ATTEMPT_MS = 2000;
 /** For an endpoint whose last response was no_leader. A proxy may choose the same node again. */
@@ -109,7 +109,7 @@ export class Transport {
     const deadline = first + timeoutMs;
     let attemptMs = FIRST_ATTEMPT_MS;
     const leaderless = new Set<string>();
-    let mayHaveRun = false;
+    const command = call instanceof Call && request.isCommand ? call : undefined;
     let rejected: string | undefined;
     let tokenPauseMs = TOKEN_PAUSE_MS;
     for (let failures = 0; ; failures++) {
@@ -126,7 +126,7 @@ export class Transport {
         const leftMs = Math.max(1, Math.ceil(Math.min(allowedMs, deadline - began)));
         const result = call ? await call.attempt(endpoint, token, leftMs) : leftMs;
         if (typeof result === "number") {
-          return await attempt(network, endpoint, token, request, result);
+          return await attempt(network, endpoint, token, request, result, command);
         }
         const { body = null, cursor = "", applied = "" } = result;
         return { json: body, cursor, hasWaited: applied.startsWith("wait=") };
@@ -144,8 +144,7 @@ export class Transport {
         hasExpiredAgain = token !== before && failure.message.includes("token expired") &&
           this.#credentials.discard(token);
       }
-      mayHaveRun ||= failure.code === "outcome_unknown" && request.isCommand === true;
-      if (RETRIED.has(failure.code) || hasExpiredAgain) {
+      if (RETRIED.has(failure.code) || hasExpiredAgain || command?.needsRepeatAfter(failure)) {
         this.#current = (index + 1) % this.endpoints.length;
         if (failure.code === "no_leader") {
           leaderless.add(endpoint);
@@ -165,11 +164,7 @@ export class Transport {
           continue;
         }
       }
-      if (mayHaveRun && !DECISIVE.has(failure.code)) {
-        const message = `the call may have been applied; its last attempt: ${failure.message}`;
-        throw new TroupeError("outcome_unknown", message, { cause: failure });
-      }
-      throw failure;
+      throw command?.finalError(failure) ?? failure;
     }
   }
 }
@@ -183,12 +178,23 @@ function failureOf(error: unknown, endpoint: string, mayChange: boolean): Troupe
     `${endpoint}: ${messageOf(error)}; ${CHECK_NODES}`, { cause: error });
 }
 
+/**
+ * A node's result has a cursor. A proxy may remove that header, but then a JSON object cannot be
+ * told from the proxy's own page.
+ */
+function isResult(request: Request, status: number, cursor: string, json: unknown): boolean {
+  const isStored = status === 202 && request.headers?.Prefer === "respond-async";
+  const isObject = typeof json === "object" && json !== null && !Array.isArray(json);
+  return cursor !== "" || ((status === 200 || isStored) && !isObject);
+}
+
 async function attempt(
   { clock, fetch: send }: Network,
   endpoint: string,
   token: string,
   request: Request,
   timeoutMs: number,
+  command: Call | undefined,
 ): Promise<Reply> {
   const query = new URLSearchParams({ ...request.query, timeout_ms: String(timeoutMs) });
   // A header carries bytes, so other text is sent as its UTF-8.
@@ -202,17 +208,32 @@ async function attempt(
   request.signal?.addEventListener("abort", abort);
   try {
     const url = `${endpoint}${request.path}?${query.toString().replaceAll("+", "%20")}`;
-    const response = await send(url, {
+    const options = {
       method: request.body === undefined ? "GET" : "POST",
       headers,
       body: request.body,
       signal: controller.signal,
-    });
-    const text = await response.text();
-    if (!response.ok) throw errorOf(response.status, text, token);
+    };
+    // A redirect may replace a node's response, so fetch must not follow it unnoticed.
+    let response = await send(url, command ? { ...options, redirect: "manual" } : options);
+    if (command && REDIRECTS.has(response.status)) {
+      command.noteFailure(foreignError(response.status, await response.text()));
+      response = await send(url, options);
+    }
+    const [{ status }, text] = [response, await response.text()];
     const cursor = response.headers.get("Troupe-Cursor") ?? "";
+    if (!response.ok) {
+      if (isRetriable(text) === undefined) throw foreignError(status, text);
+      if (cursor) command?.noteResult();
+      throw errorOf(status, text, token);
+    }
+    const json = status === 202 && !text ? null : parseJson(text);
+    if (command && !isResult(request, status, cursor, json)) throw foreignError(status, text);
     const hasWaited = /\bwait=/.test(response.headers.get("Preference-Applied") ?? "");
-    return { json: text ? parseJson(text) : null, cursor, hasWaited };
+    return { json, cursor, hasWaited };
+  } catch (error) {
+    command?.noteFailure(error);
+    throw error;
   } finally {
     cancel();
     request.signal?.removeEventListener("abort", abort);

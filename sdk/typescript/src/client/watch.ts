@@ -3,6 +3,7 @@
 
 import { pause } from "../clock.js";
 import { errorOf } from "../connection.js";
+import { TroupeError } from "../errors.js";
 import type { Batches, Result, Sendable } from "./batches.js";
 import type { Network } from "./network.js";
 import { type Destination, type Page, Streams, type Subscription } from "./streams.js";
@@ -84,11 +85,12 @@ export class Watch {
       `"cursor":${JSON.stringify(this.#cursor ?? null)}`;
     const line: Sendable =
       { members, waitMs, signal: this.#request.signal, lane: undefined, positions: undefined };
-    const send = (): Promise<Result | undefined> => batches.send(line, endpoint, token, timeoutMs);
+    const send = (): Promise<Result | TroupeError> =>
+      batches.send(line, endpoint, token, timeoutMs);
     const isRepeat = this.#attempts++ > 0;
     const result = await (isRepeat && hasFewConnections ? this.#watcher.inRound(send) : send());
     // The node may not know the line's members.
-    if (!result || result.status === 400) return timeoutMs;
+    if (result instanceof TroupeError || result.status === 400) return timeoutMs;
     if (result.status >= 300) throw errorOf(result.status, JSON.stringify(result.body), token);
     if ((result.body as Page).events.length < PAGE_EVENTS) this.#destination = { endpoint, token };
     return result;

@@ -1,7 +1,7 @@
 // A worker's link to the cluster: registration, the access token, and the choice of a node.
 
 import {
-  authorityOf, Credentials, endpointsOf, errorOf, type ConnectionOptions,
+  authorityOf, Credentials, endpointsOf, isRetriable, responseError, type ConnectionOptions,
 } from "../connection.js";
 import { TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
@@ -32,16 +32,6 @@ export class FatalError extends TroupeError {}
 export class Rejection extends TroupeError {}
 /** From a node or a proxy. */
 export class TooLarge extends TroupeError {}
-
-/** Undefined unless the error is from a node. */
-function isRetriable(body: string): boolean | undefined {
-  try {
-    const { retriable } = JSON.parse(body) as { retriable?: unknown };
-    return typeof retriable === "boolean" ? retriable : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 export class Link {
   readonly #worker: string;
@@ -191,7 +181,7 @@ export class Link {
         if (Object.hasOwn(json ?? {}, member)) return json;
         throw new Error("the response is not from a node");
       }
-      const error = errorOf(status, body, token);
+      const error = responseError(status, body, token);
       if (error.code === "forbidden" && mayRenew && this.#credentials.discard(token)) continue;
       if (status === 413 && method === "POST") throw new TooLarge(error.code, error.message);
       if (isRetriable(body) !== false || status >= 500 || error.code === "not_registered") {

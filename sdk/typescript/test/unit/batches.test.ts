@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { actor, Client } from "troupe/client";
 import * as z from "zod";
 import { FakeNode, type Received } from "./fake-node.js";
-import { VirtualNetwork } from "./virtual-network.js";
+import { clientOf, VirtualNetwork } from "./virtual-network.js";
 
 const Counter = actor("Counter", { api: { add: { result: z.int() } } });
 
@@ -152,5 +152,77 @@ test("calls use their own route behind a proxy that rejects batches in any way",
     };
     const client = new Client("a", { endpoints: node.endpoint }, new VirtualNetwork(t));
     assert.equal(await client.ref(Counter, "a").call("add"), 4);
+  }
+});
+
+const STATUSES = [200, 202, 204, 302, 400, 401, 403, 404, 405, 408, 413, 429, 431, 501, 502];
+const FOREIGN_BODIES = ["", "<title>Back soon</title>", '{"code":"refused","message":"no"}\n',
+  '{"retriable":true}', '{"index":0}\n', '{"code":"no_leader","retriable":true,"mess'];
+const FOREIGN = STATUSES.flatMap((status) => FOREIGN_BODIES.map((body) => [body, status] as const));
+
+test("after a foreign response, the calls of a batch keep their identity", async (t) => {
+  for (const response of FOREIGN) {
+    const { node, add } = await started(t);
+    const sent: Line[][] = [];
+    node.intercept = (request) => {
+      const count = sent.push(linesOf(request));
+      // A client that trusted the first response would change to a key after the second.
+      const results = linesOf(request).map((_, index) => line(index, count === 2 ? 501 : 200, 2));
+      if (count === 1) request.respond(...response);
+      else request.respond(results.join(""));
+      return true;
+    };
+    assert.deepEqual(await Promise.all([add("a"), add("b")]), [2, 2]);
+    const identities = new Set(sent.flat().map((l) => [l.path, l.lane, l.sequence].join()));
+    assert.equal(identities.size, 2, response.join());
+  }
+});
+
+test("a foreign response leaves the outcome of a command with a key unknown", async (t) => {
+  const node = await FakeNode.start(t);
+  for (node.takesBatches of [false, true]) {
+    for (const [body, status] of FOREIGN) {
+      let count = 0;
+      node.intercept = (request) => {
+        if (count++ === 0) request.respond(body, status, { "Troupe-Cursor": "" });
+        else request.respond(failure("forbidden"), 403);
+        return true;
+      };
+      const counter = clientOf(t, { endpoints: node.endpoint, token: () => "t" }).ref(Counter, "a");
+      await assert.rejects(counter.call("add", {}, { idempotencyKey: "k" }),
+        { code: "outcome_unknown" }, `${status} ${body}`);
+    }
+  }
+});
+
+test("a redirected command can succeed, but an error leaves its outcome unknown", async (t) => {
+  const [proxy, node] = [await FakeNode.start(t), await FakeNode.start(t)];
+  proxy.intercept = (request) => (request.respond("", 307, { Location: node.endpoint }), true);
+  const counter = clientOf(t, { endpoints: proxy.endpoint }).ref(Counter, "a");
+  node.intercept = (request) => (request.respond(4), true);
+  assert.equal(await counter.call("add"), 4);
+  node.intercept = (request) => (request.respond(failure("not_found"), 404), true);
+  await assert.rejects(counter.call("add"), { code: "outcome_unknown" });
+});
+
+test("only one call fails when a proxy begins to reject batches", async (t) => {
+  const { node, network, add } = await started(t);
+  node.intercept = (request) =>
+    (request.respond(4, request.headers["idempotency-key"] ? 200 : 404), true);
+  await assert.rejects(add("a", { timeoutMs: 200 }), { code: "outcome_unknown" });
+  network.nowMs += 61_000;
+  assert.equal(await add("b"), 4);
+});
+
+test("only the result of the command ends an unknown outcome", async (t) => {
+  const { node, add } = await started(t);
+  for (const code of ["refused", "invalid_argument", "too_large"]) {
+    for (const cursor of [undefined, "c"]) {
+      const call = add("a");
+      (await node.next()).drop();
+      const result = { index: 0, status: 422, body: failure(code), cursor };
+      (await node.next()).respond(`${JSON.stringify(result)}\n`);
+      await assert.rejects(call, { code: cursor ? code : "outcome_unknown" });
+    }
   }
 });

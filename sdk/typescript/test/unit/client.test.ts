@@ -11,7 +11,7 @@ const Counter = actor("Counter", {
   indexes: ["label"],
   api: { add: { params: z.object({ by: z.int64().default(1n) }), result: z.int64() } },
 });
-const failure = (code: string) => ({ code, message: code });
+const failure = (code: string) => ({ code, message: code, retriable: false });
 
 test("a call moves to the next node with the same idempotency key", async (t) => {
   const [first, second] = [await FakeNode.start(t), await FakeNode.start(t)];
@@ -155,7 +155,7 @@ test("a watch outlasts several tokens, unless the function repeats an expired on
   node.intercept = (request) => {
     const page = { cursor: "c1", events: [{ cursor: "c1", value: 7 }] };
     if (request.headers.authorization === "Bearer t4") request.respond(page);
-    else request.respond({ code: "forbidden", message: "token expired!" }, 403);
+    else request.respond({ code: "forbidden", message: "token expired!", retriable: false }, 403);
     return true;
   };
   const first = (token: () => string) =>

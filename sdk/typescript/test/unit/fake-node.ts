@@ -33,7 +33,7 @@ export class FakeNode {
         headers: request.headers,
         body,
         respond(value, status = 200, headers = {}) {
-          const all = { "Troupe-Cursor": "c0", ...headers };
+          const all = { ...(status < 300 && { "Troupe-Cursor": "c0" }), ...headers };
           if (!response.headersSent) response.writeHead(status, all);
           response.end(typeof value === "string" ? value : JSON.stringify(value));
         },

@@ -75,7 +75,7 @@ test("results go to the next node after a failure, which may need the registrati
   const { stop } = await start([first, second]);
   (await first.next()).respond({ turns: [turn("a", "quick")] });
   (await first.next()).drop();
-  (await second.next()).respond({ code: "not_registered", message: "" }, 409);
+  (await second.next()).respond({ code: "not_registered", message: "", retriable: false }, 409);
   const repeated = await second.next();
   assert.deepEqual(parse(repeated).finished, [{ id: "a", results: [{ value: 1 }] }]);
   assert.ok(second.seen.some((body) => "actors" in body));
@@ -126,7 +126,7 @@ test("a worker whose app was removed does not register it again", async (t) => {
   const { worker, log } = await start([only]);
   const poll = await only.next();
   only.intercept = () => false;
-  poll.respond({ code: "not_registered", message: "" }, 409);
+  poll.respond({ code: "not_registered", message: "", retriable: false }, 409);
   const put = await only.next();
   assert.match(put.body, /^\{"previous":"r","actors"/);
   put.respond({ code: "unknown_group", message: "removed", retriable: false }, 404);
