@@ -14,8 +14,9 @@ from test_exchanges import call, error, node, run
 from troupe import _batches
 
 STATUSES = [200, 202, 204, 302, 400, 401, 403, 404, 405, 408, 413, 429, 431, 501, 502]
-BODIES = ["", "<title>Back soon</title>", '{"code":"refused","message":"no"}\n',
-          '{"retriable":true}', '{"index":0}\n', '{"code":"no_leader","retriable":true,"mess']
+NOT_JSON = ["<title>Back soon</title>", '{"code":"no_leader","retriable":true,"mess']
+BODIES = ["", *NOT_JSON, '{"code":"refused","message":"no"}\n', '{"retriable":true}',
+          '{"index":0}\n']
 
 
 async def code_of(work):
@@ -46,10 +47,22 @@ def test_a_foreign_response_on_the_route_of_a_command_leaves_its_outcome_unknown
     async def respond(request):
         return responses.pop()
 
-    for body in BODIES:
+    for body in BODIES if status >= 300 else NOT_JSON:
         responses = [error(404, "unknown_group"), web.Response(status=status, text=body)]
         with pytest.raises(troupe.Error, match="^outcome_unknown"):
             call(respond)
+
+
+@pytest.mark.parametrize("status, body, value", [(200, '{"n":1}', {"n": 1}), (202, "", None)])
+def test_a_command_succeeds_behind_a_proxy_that_removes_the_cursor(status, body, value):
+    async def respond(request):
+        return web.Response(status=status, text=body)
+
+    async def scenario():
+        async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints) as client:
+            return await client.ref("a/T", "k").call("add")
+
+    assert run(scenario()) == value
 
 
 @pytest.mark.parametrize("takes_batches", [False, True])

@@ -14,7 +14,7 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from ._batches import Batches, BatchRejected, Result, failure_in
-from ._connection import NETWORK_SECONDS, Reply, foreign_error, is_transient
+from ._connection import NETWORK_SECONDS, Reply, is_transient
 from ._errors import Error
 from ._lanes import CALL_SECONDS_MAX, Lane, could_run
 
@@ -162,23 +162,12 @@ class Call:
         # As a parameter, because URL parsers remove the keys "." and ".." from a path.
         path = f"{type_path}/-/{name}?key={key}&timeout_ms={math.ceil(seconds * 1000)}"
         try:
-            reply = await self._caller.batches.connection.post(
+            return await self._caller.batches.connection.post(
                 endpoint, path, self._message, seconds + NETWORK_SECONDS + self.wait, token,
                 self._headers)
-            if not (self._is_query or self._is_result(reply)):
-                raise foreign_error(endpoint, reply.status, to_json(reply.body))
-            return reply
         except Error as error:
             self._note(error)
             raise
-
-    def _is_result(self, reply: Reply) -> bool:
-        """A node's has a cursor. A proxy may remove that header, but then a JSON object cannot be
-        told from the proxy's own page."""
-        if "Troupe-Cursor" in reply.headers:
-            return True
-        is_stored = reply.status == 202 and self._headers.get("Prefer") == "respond-async"
-        return (reply.status == 200 or is_stored) and not isinstance(reply.body, dict)
 
     def _encode(self) -> bytes:
         members = b'"path":"%b","message":%b' % ("/".join(self._address).encode(), self._message)

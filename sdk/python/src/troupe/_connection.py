@@ -35,7 +35,6 @@ class TokenFunctionFailed(Error):
 class Reply(NamedTuple):
     body: Any
     headers: Mapping[str, str]
-    status: int = 200
 
 
 class Connection:
@@ -211,13 +210,13 @@ def reply_of(endpoint: str, status: int, headers: Mapping[str, str], content: by
     if status >= 300:
         rejection = _error_of(endpoint, status, content)
         if not rejection._is_from_node:
-            raise foreign_error(endpoint, status, content)
+            raise _foreign_error(endpoint, status, content)
         rejection._status, rejection._is_result = status, "Troupe-Cursor" in headers
         raise rejection
     try:
-        return Reply(None if status == 202 and not content else from_json(content), headers, status)
+        return Reply(None if status == 202 and not content else from_json(content), headers)
     except ValueError:
-        raise foreign_error(endpoint, status, content) from None
+        raise _foreign_error(endpoint, status, content) from None
 
 
 def _error_of(endpoint: str, status: int, content: bytes) -> Error:
@@ -229,10 +228,10 @@ def _error_of(endpoint: str, status: int, content: bytes) -> Error:
             return error
     except (ValueError, KeyError, TypeError):
         pass  # From a proxy, or from the sign-in route.
-    return foreign_error(endpoint, status, content)
+    return _foreign_error(endpoint, status, content)
 
 
-def foreign_error(endpoint: str, status: int, content: bytes) -> Error:
+def _foreign_error(endpoint: str, status: int, content: bytes) -> Error:
     """For a response that is not a node's. Its code says how to go on, and not what has run."""
     code = {401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large",
             429: "overloaded"}.get(status, "internal" if 300 <= status < 500 else "outcome_unknown")

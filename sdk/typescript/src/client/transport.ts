@@ -178,16 +178,6 @@ function failureOf(error: unknown, endpoint: string, mayChange: boolean): Troupe
     `${endpoint}: ${messageOf(error)}; ${CHECK_NODES}`, { cause: error });
 }
 
-/**
- * A node's result has a cursor. A proxy may remove that header, but then a JSON object cannot be
- * told from the proxy's own page.
- */
-function isResult(request: Request, status: number, cursor: string, json: unknown): boolean {
-  const isStored = status === 202 && request.headers?.Prefer === "respond-async";
-  const isObject = typeof json === "object" && json !== null && !Array.isArray(json);
-  return cursor !== "" || ((status === 200 || isStored) && !isObject);
-}
-
 async function attempt(
   { clock, fetch: send }: Network,
   endpoint: string,
@@ -228,7 +218,6 @@ async function attempt(
       throw errorOf(status, text, token);
     }
     const json = status === 202 && !text ? null : parseJson(text);
-    if (command && !isResult(request, status, cursor, json)) throw foreignError(status, text);
     const hasWaited = /\bwait=/.test(response.headers.get("Preference-Applied") ?? "");
     return { json, cursor, hasWaited };
   } catch (error) {

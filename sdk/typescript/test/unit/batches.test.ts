@@ -156,8 +156,9 @@ test("calls use their own route behind a proxy that rejects batches in any way",
 });
 
 const STATUSES = [200, 202, 204, 302, 400, 401, 403, 404, 405, 408, 413, 429, 431, 501, 502];
-const FOREIGN_BODIES = ["", "<title>Back soon</title>", '{"code":"refused","message":"no"}\n',
-  '{"retriable":true}', '{"index":0}\n', '{"code":"no_leader","retriable":true,"mess'];
+const JSON_BODIES = ['{"code":"refused","message":"no"}\n', '{"retriable":true}', '{"index":0}\n'];
+const FOREIGN_BODIES =
+  ["", "<title>Back soon</title>", '{"code":"no_leader","retriable":true,"mess', ...JSON_BODIES];
 const FOREIGN = STATUSES.flatMap((status) => FOREIGN_BODIES.map((body) => [body, status] as const));
 
 test("after a foreign response, the calls of a batch keep their identity", async (t) => {
@@ -182,6 +183,8 @@ test("a foreign response leaves the outcome of a command with a key unknown", as
   const node = await FakeNode.start(t);
   for (node.takesBatches of [false, true]) {
     for (const [body, status] of FOREIGN) {
+      const isSuccess = body ? status < 300 && JSON_BODIES.includes(body) : status === 202;
+      if (isSuccess && !node.takesBatches) continue;
       let count = 0;
       node.intercept = (request) => {
         if (count++ === 0) request.respond(body, status, { "Troupe-Cursor": "" });
@@ -193,6 +196,16 @@ test("a foreign response leaves the outcome of a command with a key unknown", as
         { code: "outcome_unknown" }, `${status} ${body}`);
     }
   }
+});
+
+test("a command succeeds behind a proxy that removes the cursor", async (t) => {
+  const Box = actor("Box", { api: { take: { result: z.object({ n: z.int() }) } } });
+  const node = await FakeNode.start(t);
+  const box = clientOf(t, { endpoints: node.endpoint }).ref(Box, "a");
+  node.intercept = (request) => (request.respond({ n: 1 }, 200, { "Troupe-Cursor": "" }), true);
+  assert.deepEqual(await box.call("take"), { n: 1 });
+  node.intercept = (request) => (request.respond("", 202, { "Troupe-Cursor": "" }), true);
+  await box.send("take");
 });
 
 test("a redirected command can succeed, but an error leaves its outcome unknown", async (t) => {
