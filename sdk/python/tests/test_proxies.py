@@ -119,3 +119,40 @@ def test_a_query_reports_the_status_of_a_foreign_response():
                 return await code_of(client.workflow(conformance_app.total, "k").status())
 
     assert run(scenario()) == "not_found"
+
+
+@pytest.mark.parametrize("app", ["a", "without-positions"])
+def test_a_lost_attempt_without_a_position_in_its_shard_does_not_hide_a_rejection(app):
+    stale = [results(line(0, 428, None, [1, 2, 9]))] if app == "a" else []
+    responses = [results(line(0, 200, 0, [0, 2, 7])), web.Response(status=502), *stale,
+                 results(line(0, 400, {"code": "invalid_argument", "message": ""}))]
+
+    async def respond(request):
+        return responses.pop(0)
+
+    async def scenario():
+        async with node(respond, True) as endpoints:
+            async with troupe.AsyncClient(endpoints=endpoints[1]) as client:
+                await client.ref("a/T", "first").call("add")
+                return await code_of(client.ref(f"{app}/T", "k").call("add"))
+
+    assert run(scenario()) == "invalid_argument"
+
+
+def test_the_result_of_a_call_in_the_token_function_does_not_end_an_unknown_outcome():
+    responses = [web.json_response("t"), error(504, "outcome_unknown"), error(403, "forbidden"),
+                 error(422, "refused")]
+    responses[-1].headers["Troupe-Cursor"] = "c"
+
+    async def respond(request):
+        return responses.pop(0)
+
+    async def scenario():
+        async with node(respond) as endpoints, troupe.AsyncClient(endpoints=endpoints) as issuer:
+            async def token():
+                return await issuer.ref("a/Session", "k").call("renew")
+
+            async with troupe.AsyncClient(endpoints=endpoints, token=token) as client:
+                return await code_of(client.ref("a/T", "k").call("add"))
+
+    assert run(scenario()) == "outcome_unknown"

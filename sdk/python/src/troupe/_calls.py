@@ -69,7 +69,7 @@ class Call:
 
     def final_error(self, last: Error) -> Error:
         """One attempt that may have run outweighs any that have not."""
-        if self._unknown is None or last._is_result:
+        if self._unknown is None:
             return last
         if self._unknown is last and last.code == "outcome_unknown":
             return last
@@ -125,13 +125,15 @@ class Call:
 
     def _note(self, error: Error) -> None:
         """Takes the failure of every request that has carried this call."""
+        if error._is_result:
+            self._unknown = None
         is_lost = is_transient(error) and not error.retriable
         if self._is_query or not (is_lost or error._is_foreign):
             return
         if any(self.positions or ()):
             self._may_have_run = True
         # In a lane, no node runs an attempt without a position.
-        if is_lost or self._may_have_run or not self.lane:
+        if self._may_have_run or not self.lane:
             self._unknown = error
 
     def _prepare_repeat(self, endpoint: str, result: Result) -> None:
@@ -139,7 +141,7 @@ class Call:
             if self._may_have_run and could_run(self.positions or (), result["position"]):
                 raise Error("outcome_unknown",
                             "an attempt was lost, and the app no longer has its result")
-            self.positions, self._may_have_run = None, False
+            self.positions, self._may_have_run, self._unknown = None, False, None
         elif self.lane and result["status"] == _NO_LANE:
             now = self._caller.batches.connection.system.monotonic()
             self._caller.keys_until = now + _NO_LANE_SECONDS

@@ -80,7 +80,7 @@ export class Call implements Sendable {
     if (!this.#request.isCommand || !(isLost || error instanceof ForeignError)) return;
     if (this.positions?.some(Boolean)) this.#mayHaveRun = true;
     // In a lane, no node runs an attempt without a position.
-    if (isLost || this.#mayHaveRun || !this.lane) this.#isUnknown = true;
+    if (this.#mayHaveRun || !this.lane) this.#isUnknown = true;
   }
 
   /** A node's error with a cursor is the command's result, which is the same for all attempts. */
@@ -141,6 +141,7 @@ export class Call implements Sendable {
       }
       this.positions = undefined;
       this.#mayHaveRun = false;
+      this.#isUnknown = false;
     } else if (this.lane && result.status === NO_LANE) {
       this.#caller.keysUntilMs = this.#caller.network.clock.now() + NO_LANE_MS;
       if (this.#mayHaveRun) throw new TroupeError("unreachable", `${endpoint}: offers no lanes`);

@@ -239,3 +239,15 @@ test("only the result of the command ends an unknown outcome", async (t) => {
     }
   }
 });
+
+test("a lost attempt without a position in its shard does not hide a rejection", async (t) => {
+  const { node, add } = await started(t);
+  const fresh = clientOf(t, { endpoints: node.endpoint }).ref(Counter, "a");
+  for (const isFresh of [true, false]) {
+    const call = isFresh ? fresh.call("add") : add("a");
+    (await node.next()).drop();
+    if (!isFresh) (await node.next()).respond(line(0, 428, failure("stale_position"), [1, 2, 9]));
+    (await node.next()).respond(line(0, 400, failure("invalid_argument")));
+    await assert.rejects(call, { code: "invalid_argument" });
+  }
+});
