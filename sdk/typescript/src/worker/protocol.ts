@@ -48,6 +48,7 @@ export interface RunRecord {
   peek?: boolean;
   threw?: boolean;
   new_key?: boolean;
+  retry_ms?: number;
 }
 
 export interface RunTurn {

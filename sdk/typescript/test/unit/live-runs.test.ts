@@ -34,6 +34,7 @@ await loadInspector();
 class Owner {
   capacity = 100;
   hasLease = true;
+  nowMs = 1;
   readonly runs: LiveRuns = new LiveRuns({
     clock: realClock,
     log: recorder([]),
@@ -55,7 +56,8 @@ class Owner {
   turn(appends: number, given: Fields[] = [], more: Partial<RunTurn["run"]> = {}) {
     const records = given.map((one) => ({ kind: "", number: ++this.#records, time_ms: 1, ...one }));
     const run = { owner: "o", appends, records, position: "p", seed: "s", version: 2, ...more };
-    this.runs.accept({ id: "t", type: "Flow", key: "r", now_ms: 1, run }, this.#code, true);
+    const turn = { id: "t", type: "Flow", key: "r", now_ms: this.nowMs, run };
+    this.runs.accept(turn, this.#code, true);
     return this.flush();
   }
 
@@ -310,5 +312,29 @@ test("actions that wait for capacity stop causing replays, unless a variable cha
     assert.deepEqual(append?.records?.at(-1)?.value, Array.from({ length: 60 }, (_, index) =>
       ["r", index, /nothing|later/.test(changes) ? 0 : index]));
     if (changes === "nothing") assert.ok(executions < 60, `${executions} executions`);
+  }
+});
+
+const about = (step: number, kind: string, members?: Fields) => ({ kind, step, ...members });
+
+test("the retry period excludes waits for a permit", async () => {
+  const hourMs = 3_600_000;
+  const failure = about(1, "failure", { error: "reset", retry_ms: 6 * hourMs });
+  const failedOnce = [about(1, "ready"), about(1, "attempt"), failure];
+  const cases: [Fields[], number, number, string[]][] = [
+    [[], 13, 13, ["attempt", "failure"]],
+    [[], 99, 99, ["attempt", "failure"]],
+    [failedOnce, 13, 13, ["attempt", "failure"]],
+    [failedOnce, 7, 14, ["attempt", "result"]],
+    [failedOnce, 24, 24, ["result", "deliver"]],  // The receiver may have forgotten the key.
+  ];
+  for (const [earlier, readyHour, hour, expected] of cases) {
+    const owner = new Owner(async (w) =>
+      w.run("a", () => Promise.reject(new Error("reset")), { limit: { name: "a", max: 1 } }));
+    owner.nowMs = hour * hourMs;
+    const step = { ...effect(1, "a"), limit: true };
+    const ready = about(1, "ready", { time_ms: readyHour * hourMs });
+    const appends = [await owner.turn(0, [START, step, ...earlier, ready]), await owner.turn(1)];
+    assert.deepEqual(appends.flatMap(kinds).slice(0, 2), expected);
   }
 });

@@ -53,6 +53,8 @@ def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
         return f"its retries were ended{entry.error and ' after: '}{entry.error}"
     if entry.is_lost and plan.effect.at_most_once:
         return "its worker was lost, and the step has at_most_once"
+    if entry.record.get("limit") and not entry.attempts:
+        return ""  # Only later waits for a permit count here, while a receiver must keep the key.
     if now_ms - entry.began_ms > milliseconds(plan.effect.retry_period + LATENESS_MAX):
         return "the step waited too long for a worker"
     return ""
@@ -229,8 +231,8 @@ class Execution(Link):
             self._reject(error)
             return
         log.warning("attempt %d of %s failed", self.number, self, exc_info=error)
-        effect = self.plan.effect
-        age = timedelta(milliseconds=self.run.now_ms() - self.entry.began_ms)
+        effect, entry = self.plan.effect, self.entry
+        age = timedelta(milliseconds=self.run.now_ms() - entry.began_ms - entry.queued_for_ms)
         is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
         if is_ordinary and effect.has_retry(self.number, age):
             self._retry(describe(error),
@@ -269,7 +271,7 @@ class Execution(Link):
             if self.entry.is_stopped and not error.startswith(NOT_BEGUN):
                 journal.end(self.entry, "uncertain", self.run.now_ms(), error=error)
             else:
-                journal.fail(self.entry, error, milliseconds(pause))
+                journal.fail(self.entry, error, self.run.now_ms(), milliseconds(pause))
 
         self._report(record)
 

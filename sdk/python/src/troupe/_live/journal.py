@@ -20,7 +20,7 @@ class Entry:
 
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
-                 "new_keys", "is_stopped", "rejection")
+                 "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -36,13 +36,21 @@ class Entry:
         self.begin(time_ms)
 
     def begin(self, time_ms: int) -> None:
-        self.began_ms = time_ms
+        self.began_ms = time_ms  # With a limit, it moves to the permit for the first attempt.
+        self.queued_at_ms = time_ms  # The start of its last wait for a permit.
+        self.queued_for_ms = 0  # All such waits since `began_ms`.
         self.result: Record | None = None
         self.is_ready = not self.record.get("limit")
         self.attempts = self.timeouts = 0
         self.is_lost = False  # Its last attempt, by an earlier owner.
         self.error = ""
         self.rejection: Record | None = None  # The subclass of Reject that it has raised.
+
+    def note_permit(self, time_ms: int) -> None:
+        if self.attempts:
+            self.queued_for_ms += max(time_ms - self.queued_at_ms, 0)
+        else:
+            self.began_ms = time_ms
 
     @property
     def may_have_run(self) -> bool:
@@ -127,13 +135,18 @@ class Journal:
             entry.is_lost, entry.rejection = True, None
         elif kind == "failure":
             entry.is_ready = entry.is_lost = False
+            entry.queued_at_ms = record["time_ms"] + record["retry_ms"]
             if record["error"].startswith(NOT_BEGUN):
                 entry.attempts -= 1
             else:
                 entry.error = record["error"]
                 entry.timeouts += entry.error.startswith(TIMED_OUT)
-        elif kind in ("ready", "wait"):
-            entry.is_ready = kind == "ready"
+        elif kind == "wait":
+            entry.is_ready, entry.queued_at_ms = False, record["time_ms"]
+        elif kind == "ready":
+            entry.is_ready = True
+            if entry.record.get("limit"):
+                entry.note_permit(record["time_ms"])
         if entry.step is not None:
             self.changed.append(entry)
 
@@ -167,11 +180,11 @@ class Journal:
         entry.result, entry.position = {**record, "time_ms": time_ms}, self._arrive()
         self.changed.append(entry)
 
-    def fail(self, entry: Entry, error: str, retry_ms: int) -> None:
+    def fail(self, entry: Entry, error: str, time_ms: int, retry_ms: int) -> None:
         """Records the end of an attempt that is followed by another."""
         record = {"kind": "failure", "step": entry.number, "error": error, "retry_ms": retry_ms}
         self.write(record)
-        self._update(entry, record)
+        self._update(entry, {**record, "time_ms": time_ms})
 
     def _arrive(self) -> int:
         self._arrivals += 1

@@ -374,12 +374,13 @@ export class Effects {
       return this.#stick(step, `${describe(error)}; an undo action sees the variables as they ` +
         "were at undo(), so take the step's result from its argument: undo(({ result }) => …)");
     }
-    const { attempts, startedMs } = step.entry;
+    const { attempts, startedMs, queuedForMs } = step.entry;
     const { atMostOnce, retries = atMostOnce ? 0 : Infinity, ...delays } = step.plan.effect.options;
     const { retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = delays;
     const { retryPeriodMs = RETRY_PERIOD_MS } = delays;
     const text = shorten(`attempt ${attempts} failed: ${describe(error)}`);
-    const isFinal = attempts > retries || this.#run.clockMs() - startedMs >= retryPeriodMs;
+    const ageMs = this.#run.clockMs() - startedMs - queuedForMs;
+    const isFinal = attempts > retries || ageMs >= retryPeriodMs;
     const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
     const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
     if (this.#retry(step, text, isFinal, pauseMs) && !(error instanceof Retry)) {
@@ -410,8 +411,9 @@ export class Effects {
   /** Returns false if it has ended the step instead. */
   #retry(step: EffectStep, text: string, isFinal: boolean, pauseMs: number): boolean {
     const ends = isFinal || step.isGivenUp || this.#isCancelled(step);
+    const retryMs = Math.ceil(Math.min(pauseMs, 24 * HOUR_MS));
     if (ends) this.#end(step, { state: "uncertain", text });
-    else this.#run.journal.fail(step.entry, text, Math.ceil(Math.min(pauseMs, 24 * HOUR_MS)));
+    else this.#run.journal.fail(step.entry, text, this.#run.clockMs(), retryMs);
     this.#run.wake();
     return !ends;
   }

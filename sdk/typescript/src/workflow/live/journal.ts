@@ -59,6 +59,10 @@ export class Entry {
   isReady: boolean;
   attempts = 0;
   timeouts = 0;
+  /** The start of its last wait for a permit. */
+  queuedAtMs = 0;
+  /** All such waits since `startedMs`. */
+  queuedForMs = 0;
   /** An attempt of an earlier owner has no recorded end. */
   hasLostAttempt = false;
   lastError = "";
@@ -72,10 +76,16 @@ export class Entry {
   constructor(
     readonly number: number,
     readonly request: Request,
+    /** With a limit, it moves to the permit for the first attempt. */
     public startedMs: number,
     readonly isLimited: boolean,
   ) {
     this.isReady = !isLimited;
+  }
+
+  notePermit(timeMs: number): void {
+    if (this.attempts > 0) this.queuedForMs += Math.max(timeMs - this.queuedAtMs, 0);
+    else this.startedMs = timeMs;
   }
 }
 
@@ -204,8 +214,8 @@ export class Journal {
     this.#write(`{"kind":"result","step":${entry.number},"state":"${state}"${rest}}`);
   }
 
-  fail(entry: Entry, error: string, retryMs: number): void {
-    this.#noteFailure(entry, error);
+  fail(entry: Entry, error: string, timeMs: number, retryMs: number): void {
+    this.#noteFailure(entry, error, timeMs + retryMs);
     this.#write(JSON.stringify({ kind: "failure", step: entry.number, error, retry_ms: retryMs }));
   }
 
@@ -295,7 +305,8 @@ export class Journal {
     if (entry && notice) entry.outcome = { ...notice, state: "completed" };
   }
 
-  #noteFailure(entry: Entry, error: string): void {
+  #noteFailure(entry: Entry, error: string, dueMs: number): void {
+    entry.queuedAtMs = dueMs;
     entry.isReady = entry.hasLostAttempt = false;
     entry.lastError = error;
     if (TIMED_OUT.test(error)) entry.timeouts++;
@@ -315,15 +326,19 @@ export class Journal {
       entry.attempts++;
       entry.hasLostAttempt = true;
     } else if (kind === "failure") {
-      this.#noteFailure(entry, error);
-    } else if (kind === "ready" || kind === "wait") {
-      entry.isReady = kind === "ready";
+      this.#noteFailure(entry, error, timeMs + (record.retry_ms ?? 0));
+    } else if (kind === "wait") {
+      entry.isReady = false;
+      entry.queuedAtMs = timeMs;
+    } else if (kind === "ready") {
+      entry.isReady = true;
+      if (entry.isLimited) entry.notePermit(timeMs);
     } else if (kind === "repeat") {
       if (entry.delivery) entry.delivery.isVoid = true;
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
       entry.outcome = entry.delivery = entry.rejection = entry.thrownClass = undefined;
-      entry.attempts = entry.timeouts = 0;
+      entry.attempts = entry.timeouts = entry.queuedForMs = 0;
       entry.hasLostAttempt = false;
       entry.isReady = !entry.isLimited;
       entry.startedMs = timeMs;
