@@ -62,3 +62,23 @@ def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour,
     records = continued(flow, [effect(1, "a", limit=True), *earlier, ready], hour * HOUR_MS)
     assert [each["kind"] for each in records[:2]] == expected
     assert continued(flow, [effect(1, "a", limit=True)], hour * HOUR_MS) == []
+
+
+@pytest.mark.parametrize("alerts, names, phase", [
+    (False, [], "stuck"), (True, ["alert", "undo book"], "failed")])
+def test_a_handler_s_bug_fails_the_run_once_resume_cannot_repeat_the_call(alerts, names, phase):
+    async def flow(w: troupe.Workflow) -> None:
+        step = w.run("take", int)  # The result's `threw` makes it stand for a call.
+        await w.run("book", int).undo(int)
+        try:
+            await step
+        except troupe.StepFailed:
+            if alerts:
+                await w.run("alert", int)
+            raise
+
+    records = continued(flow, [effect(1, "take"), effect(2, "book"),
+                               *ended(2, "completed", text="1"),
+                               *ended(1, "failed", error="a bug", threw=True)])
+    assert [each["name"] for each in records if each["kind"] == "step"] == names
+    assert records[-1]["phase"] == phase

@@ -80,7 +80,8 @@ class Mismatch(ValueError):
 class StepFailed(Exception):
     """A step of a workflow was rejected. If nothing catches this, the run has failed."""
 
-    _is_bug = False  # The called handler threw, so the run is stuck instead.
+    # If the called handler threw: the number of steps that the run had at the delivery.
+    _bug_at_step: int | None = None
 
 
 class Cancelled(StepFailed):

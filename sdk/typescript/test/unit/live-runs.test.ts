@@ -62,8 +62,8 @@ class Owner {
   }
 
   /** Confirms each append. Returns the records. */
-  async toEnd(): Promise<Fields[]> {
-    const records = (await this.turn(0, [START]))?.records ?? [];
+  async toEnd(history: Fields[] = []): Promise<Fields[]> {
+    const records = (await this.turn(0, [START, ...history]))?.records ?? [];
     for (let appends = 1; records.at(-1)?.kind !== "end"; appends++) {
       records.push(...(await this.turn(appends))!.records!);
     }
@@ -336,5 +336,24 @@ test("the retry period excludes waits for a permit", async () => {
     const ready = about(1, "ready", { time_ms: readyHour * hourMs });
     const appends = [await owner.turn(0, [START, step, ...earlier, ready]), await owner.turn(1)];
     assert.deepEqual(appends.flatMap(kinds).slice(0, 2), expected);
+  }
+});
+
+test("a handler's bug fails the run once resume cannot repeat the call", async () => {
+  const history = [effect(1, "take"), effect(2, "book"), ...done(2)];
+  const threw = about(1, "result", { state: "failed", error: "a bug", threw: true });
+  for (const alerts of [false, true]) {
+    const records = await new Owner(async (w) => {
+      const step = w.run("take", () => 1);  // The result's `threw` makes it stand for a call.
+      await w.run("book", () => 1).undo(() => 1);
+      try {
+        await step;
+      } catch (error) {
+        if (alerts) await w.run("alert", () => 1);
+        throw error;
+      }
+    }).toEnd([...history, threw, about(1, "deliver")]);
+    assert.deepEqual(records.flatMap(({ name, phase }) => name ?? phase ?? []),
+      alerts ? ["alert", "undo book", "failed"] : ["stuck"]);
   }
 });

@@ -12,14 +12,12 @@ def leaves(error: BaseException) -> list[BaseException]:
     return [error]
 
 
-def fails_run(error: BaseException) -> bool:
-    """Any other exception makes it stuck."""
+def fails_run(error: BaseException, steps: int) -> bool:
+    """For a run that has started this many steps. Any other exception makes it stuck."""
     if isinstance(error, StepFailed):
-        return not error._is_bug
-    # As `within` does, `asyncio.timeout` and `wait_for` fail the run.
-    return isinstance(error, (Reject, RunCancelled)) or (
-        isinstance(error, asyncio.TimeoutError)
-        and isinstance(error.__cause__, asyncio.CancelledError))
+        # `resume` repeats a call whose handler threw, but only until the next step starts.
+        return error._bug_at_step != steps
+    return is_outcome(error) and not isinstance(error, StepUncertain)
 
 
 def bug_in(error: BaseException) -> BaseException | None:
@@ -28,4 +26,7 @@ def bug_in(error: BaseException) -> BaseException | None:
 
 def is_outcome(error: BaseException) -> bool:
     """Whether it comes from a step, rather than from a bug in the function."""
-    return fails_run(error) or isinstance(error, (StepFailed, StepUncertain))
+    # As `within` does, `asyncio.timeout` and `wait_for` fail the run.
+    return isinstance(error, (Reject, RunCancelled, StepFailed, StepUncertain)) or (
+        isinstance(error, asyncio.TimeoutError)
+        and isinstance(error.__cause__, asyncio.CancelledError))

@@ -173,6 +173,7 @@ class Function:
         step._order = step._order or next(self._orders)
         if not is_peek:
             step._is_delivered, step._entry.step = True, None
+            step._steps_at_delivery = self._steps
             self._journal.entries.pop(step._entry.number, None)
             self._in_flight.discard(step)
         self._arrivals.wake(step)
@@ -244,7 +245,7 @@ class Function:
             if not self._is_open():
                 return
             errors = endings.leaves(error)
-            if bugs := [each for each in errors if not endings.fails_run(each)]:
+            if bugs := [each for each in errors if not endings.fails_run(each, self._steps)]:
                 self.crash(bugs[0])
                 return
             self._has_raised_cancelled |= isinstance(errors[0], RunCancelled)

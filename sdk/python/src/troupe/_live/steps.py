@@ -33,6 +33,7 @@ class LiveStep(Step[T]):
         self._order = 0  # Among the steps that the function has seen end.
         self._is_delivered = False  # The function may also see how it has ended.
         self._races = 0  # The watchers that need not see that.
+        self._steps_at_delivery = 0
         self._is_cancelled = False  # The run was cancelled before the delivery.
         self._has_raised = False
         self._has_won = False  # A race.
@@ -139,7 +140,8 @@ class LiveStep(Step[T]):
         if self._entry.rejection:
             return rejections.rebuild(result["error"], self._entry.rejection, self._function.frames)
         error = StepFailed(result["error"])
-        error._is_bug = bool(result.get("threw"))
+        if result.get("threw"):
+            error._bug_at_step = self._steps_at_delivery
         return error
 
     def result(self) -> T:

@@ -71,7 +71,7 @@ async def run_all(function: "Function", undos: list[Undo], end: Record) -> Recor
             continue
         undo = await function.wait([start()])
         error = undo.exception()
-        if isinstance(error, StepFailed) and not error._is_bug:
+        if isinstance(error, StepFailed) and error._bug_at_step is None:
             end = records.failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
         elif error:
             raise error

@@ -65,7 +65,7 @@ export type Finder = (index: number, name: string, action: Action) => void;
 const CANCELLATIONS_MAX = 100;
 
 /** The failures of calls whose handler had a bug. */
-const bugs = new WeakSet<object>();
+const bugs = new WeakMap<object, LiveStep>();
 
 function currentScope(): RunScope | undefined {
   const scope = origin.getStore();
@@ -85,7 +85,10 @@ function causeOf(error: unknown): unknown {
 }
 
 function failsRun(error: unknown): error is Error {
-  return (error instanceof Reject || error instanceof RunCancelled) && !bugs.has(error);
+  if (!(error instanceof Reject || error instanceof RunCancelled)) return false;
+  // `resume` repeats a call whose handler threw, but only until the next step starts.
+  const call = bugs.get(error);
+  return !call || call.execution.steps.length > call.stepsAtDelivery;
 }
 
 function isFromStep(error: unknown): error is Error {
@@ -561,7 +564,7 @@ export class Execution {
     }
     const error = new StepFailed(text);
     if (step.entry) restoreRejection(error, step.entry, this.#suspect);
-    if (threw) bugs.add(error);
+    if (threw) bugs.set(error, step);
     throw error;
   }
 
@@ -701,6 +704,7 @@ export class Execution {
     step.endedAs ||= this.#position;
     if (!isPeek) {
       step.deliveredAs = this.#position;
+      step.stepsAtDelivery = this.steps.length;
       this.openEffects.delete(step.plan.effect?.index ?? 0);
       const isCut = this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain");
       if (isCut) this.#waits.cancel(step);

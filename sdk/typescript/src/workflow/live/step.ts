@@ -43,6 +43,8 @@ export class LiveStep extends Contender implements Step<unknown> {
   deliveredAs = 0;
   /** The same for the first delivery that has shown its end, if only to a race. */
   endedAs = 0;
+  /** How many steps had started when its result was delivered. */
+  stepsAtDelivery = 0;
   /** The engine waits for it, even if the function does not. */
   isWatched = false;
   /** Awaiting it throws RunCancelled. */
