@@ -93,7 +93,7 @@ part() {
 show_times() {
   awk -v elapsed="$SECONDS" '
     function clock(seconds) { return sprintf("%d:%02d", seconds / 60, seconds % 60) }
-    function row(name, real, cpu) { printf "%-60s %8s %8s\n", name, real, cpu }
+    function row(name, real, cpu) { printf "%7s %7s  %s\n", real, cpu, name }
     BEGIN { print ""; row("stage (minutes:seconds)", "elapsed", "CPU") }
     /^[0-9]+ [0-9]+ [0-9]+ / {
       name = $0

@@ -72,8 +72,8 @@ class ResultsTest(ScriptsCase):
     def test_the_report_has_the_cpu_time_of_each_stage(self):
         (self.folder / "busy.py").write_text("import time\nwhile time.process_time() < 2: pass\n")
         _, lines = self.run_stages("stage 'busy one' python3 busy.py; stage idle count 1 0")
-        times = {found[1]: found[2] for line in lines
-                 if (found := re.fullmatch(r"(.*?) +\d+:\d\d +(\d+:\d\d)", line))}
+        times = {found[2]: found[1] for line in lines
+                 if (found := re.fullmatch(r" *\d+:\d\d +(\d+:\d\d)  (.*)", line))}
         self.assertEqual(list(times), ["busy one", "idle", "total"])
         self.assertEqual(times["idle"], "0:00")
         self.assertGreaterEqual(times["busy one"], "0:01")
