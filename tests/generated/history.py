@@ -1,0 +1,160 @@
+"""What the users of a program have observed in one trial. Independent of the rules and of the SDKs.
+
+Times are milliseconds of the time of day. A run's key and a statement's ID identify a step.
+"""
+
+import math
+from collections import defaultdict
+from dataclasses import dataclass, field
+
+from programs import walk
+
+RECOVERY_MS = 30_000  # Longer than any fault of a plan, with the election or lease that follows.
+
+
+def waits_of(status: dict) -> set[str]:
+    return {each["kind"] for each in status["waiting_for"]}
+
+
+@dataclass
+class Attempt:
+    """A request at the mock service. After the reply "lost", it was applied but has thrown."""
+
+    run: str
+    step: str  # "s1", or "undo s1"
+    key: str
+    reply: str
+    began: float
+    ended: float
+    undone_key: str = ""
+
+    @property
+    def is_applied(self) -> bool:
+        return self.reply in ("ok", "slow", "lost")
+
+
+@dataclass
+class Command:
+    """A request of a client or an operator."""
+
+    name: str
+    key: str
+    body: dict
+    sent: float
+    replied: float = math.inf
+    error: dict | None = None  # The fields that a program can read, without the message.
+    action: dict = field(default_factory=dict)  # What the stage was asked to do.
+
+    @property
+    def may_be_applied(self) -> bool:
+        return not self.error or self.error["code"] == "outcome_unknown"
+
+
+@dataclass
+class Note:
+    """What a workflow's code has seen. A crash may have kept that from being committed."""
+
+    run: str
+    step: str
+    what: str
+    value: object = None
+    time: float = field(default=0, compare=False)
+
+
+@dataclass
+class History:
+    program: dict
+    language: str = ""
+    now: float = 0
+    attempts: list[Attempt] = field(default_factory=list)
+    commands: list[Command] = field(default_factory=list)
+    notes: list[Note] = field(default_factory=list)
+    crashes: list[float] = field(default_factory=list)  # Also pauses and partitions.
+    waiting: list[tuple[str, float]] = field(default_factory=list)  # Runs seen awaiting an effect.
+    errors: list[str] = field(default_factory=list)  # These have ended the trial early.
+    # The operator collects the remaining fields at the end.
+    fixed: float = math.inf  # When the program's bugs were fixed.
+    statuses: dict[str, list[dict]] = field(default_factory=dict)  # Before each repair, by run.
+    actors: dict[str, dict] = field(default_factory=dict)
+    dead_letters: list[dict] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.statements: dict[str, dict] = {}
+        for flow, block in self.program["flows"].items():
+            for each, around in walk(block):
+                self.statements[each["id"]] = each | {"flow": flow, "around": around}
+                if "undo" in each:
+                    self.statements["undo " + each["id"]] = each["undo"] | {"around": ()}
+
+    def options(self, step: str) -> dict:
+        return self.statements[step].get("options", {})
+
+    def blocks(self, step: str, kind: str) -> list[dict]:
+        """The statements of this kind around the step."""
+        return [each for each in self.statements[step]["around"] if each["do"] == kind]
+
+    def is_handled(self, step: str) -> bool:
+        """Whether its failure cannot stop the run."""
+        return "no_wait" in self.statements[step] or any(
+            not block["rethrow"] for block in self.blocks(step, "try"))
+
+    def attempts_of(self, run: str, step: str) -> list[Attempt]:
+        return self.by_step()[run, step]
+
+    def by_step(self) -> dict[tuple[str, str], list[Attempt]]:
+        steps = defaultdict(list)
+        for each in self.attempts:
+            steps[each.run, each.step].append(each)
+        return steps
+
+    def undoing(self, run: str) -> list[Attempt]:
+        return [each for each in self.attempts if each.run == run and each.step.startswith("undo")]
+
+    def noted(self, what: str, run: str = "") -> list[Note]:
+        return [each for each in self.notes if each.what == what and run in ("", each.run)]
+
+    def sent(self, *names: str, run: str = "") -> list[Command]:
+        """The commands that may have been applied; with `run`, to it or to its parent."""
+        return [each for each in self.commands if each.name in names and each.may_be_applied
+                and (not run or each.key in (run, run.partition(".")[0]))]
+
+    def has_crash(self, first: float, last: float) -> bool:
+        return any(first - RECOVERY_MS <= each <= last + RECOVERY_MS for each in self.crashes)
+
+    def runs(self) -> list[str]:
+        return sorted({each.key for each in self.commands if each.name == "start"}
+                      | {each.run for each in self.notes})
+
+    def phase(self, run: str) -> str:
+        return self.statuses[run][-1]["phase"]
+
+    def result(self, run: str) -> list[str]:
+        """A completed run's trace. If the run was deleted, the one that its code has returned."""
+        returned = self.noted("returns", run)
+        if not self.phase(run) and len(returned) == 1:
+            return returned[0].value
+        return self.statuses[run][-1]["result"] or []
+
+    def stored(self, actor: str) -> list[str]:
+        """The IDs of the calls that the actor has applied."""
+        state = self.actors.get(actor, {"items": [], "removed": []})
+        return state["removed"] + [item["id"] for item in state["items"]]
+
+    def letters(self, run: str) -> list[dict]:
+        return [each for each in self.dead_letters
+                if run in ((each.get(role) or {}).get("key") for role in ("actor", "sender"))]
+
+    def timeline(self) -> str:
+        lines = [(each.sent, f"{each.key or 'the app'} gets {each.name} {each.body or ''} "
+                  f"{each.action.get('page', '')} {each.error or ''}") for each in self.commands]
+        lines += [(each.time, f"{each.run} {each.step} {each.what} {each.value or ''}")
+                  for each in self.notes]
+        lines += [(each.began, f"{each.run} {each.step} reaches the service: {each.reply}")
+                  for each in self.attempts]
+        lines += [(each, "a node or worker is unavailable")
+                  for last, each in zip([0, *self.crashes], self.crashes) if each > last + 1000]
+        lines += [(self.now, f"{run} is {self.phase(run) or 'absent'} {statuses[-1]['error']}")
+                  for run, statuses in self.statuses.items()]
+        lines.sort(key=lambda line: line[0])
+        return "\n".join(f"{(time - lines[0][0]) / 1000:10.3f} s  {' '.join(text.split())}"
+                         for time, text in lines)

@@ -1,0 +1,102 @@
+"""The open faults of the product, which fail the test only with --strict. A fix deletes its entry.
+
+An entry has a name, the violation, and the circumstances in which the fault explains it.
+"""
+
+from history import History
+from rules import LATENCY_MS, Violation
+
+FAULTS = [
+    ("an error page repeats a call", "a call is applied twice",
+     lambda h, v: any(each.get("page") in (302, 404, 405) for each in concurrent(h, v.part))),
+    ("an error page counts as a rejection", "a rejected call is applied",
+     lambda h, v: any(each.get("page") in (302, 404, 405) for each in concurrent(h, v.part))),
+    ("a restore rejects a stored call", "a rejected call is applied",
+     lambda h, v: any(each.get("do") == "call during a restore" for each in concurrent(h, v.part))),
+    ("errors have no cause", "a handler's bug looks like a rejection",
+     lambda h, v: True),
+    ("repairs repeat handled steps", "a step with at_most_once begins again",
+     lambda h, v: h.is_handled(v.part) and h.sent("resume", "retry", run=v.key)),
+    ("a rethrown failure stays stuck", "no command repairs a stuck run",
+     lambda h, v: any(block["rethrow"] and block["catch"]
+                      for step in thrown(h, v.key) for block in h.blocks(step, "try"))),
+    ("resume leaves w.now() behind in C++", "a resumed run's time stays behind",
+     lambda h, v: h.language == "cpp"),
+    ("resume leaves w.now behind in a worker", "a resumed run's time stays behind",
+     lambda h, v: h.language in ("python", "typescript")),
+    ("resume starts steps of a cancelled run", "a step begins after a cancellation",
+     lambda h, v: h.statuses[v.key][0]["phase"] == "stuck"
+     and h.statuses[v.key][0]["cancel_requested"]),
+    ("a rejection hides a lost attempt", "a failed run leaves a step applied",
+     lambda h, v: any(each.reply == "reject" for each in h.attempts_of(v.key, v.part))),
+    ("a step without an undo step begins during undoing", "a step begins after undoing has",
+     lambda h, v: "undo" not in h.statements[v.part] and h.statements[v.part].get("limited")),
+    ("unread signals vanish when a run ends", "a signal is dropped",
+     lambda h, v: not is_overtaken(h, v)),
+    ("retention erases waiting effects", "a step is dropped",
+     lambda h, v: not h.phase(v.key) and h.statements[v.part]["do"] == "effect"),
+    ("retention frees the permits of running effects", "a limit is exceeded",
+     lambda h, v: any(not h.phase(run) and not h.sent("delete", run=run) and not any(
+         note.step == step for note in h.noted("ok", run)) for run, step in holders(v))),
+    ("the wait for a permit uses up retries", "a step is given up early",
+     lambda h, v: h.statements[v.part].get("limited") and "retry_period" in h.options(v.part)
+     and any(each.step != v.part or each.run != v.key for each in h.attempts)),
+    ("a timeout frees the permit", "a limit is exceeded",
+     lambda h, v: h.language != "cpp" and any(
+         "timeout" in h.options(step) and "slow" in h.statements[step].get("replies", [])
+         for _, step in holders(v))),
+    ("ending a run by force frees its permits", "a limit is exceeded",
+     lambda h, v: any(h.sent("terminate", "delete", run=run) for run, _ in holders(v))),
+    ("a paused run blocks a limit", "a step waits although the service is idle",
+     lambda h, v: any(h.statements[note.step].get("limited") and h.sent("pause", run=note.run)
+                      for note in h.noted("started"))),
+    ("keep_runs drops new fields of signals", "an input or signal loses a field",
+     lambda h, v: h.program.get("keep_runs") and not h.sent("go back")),
+    ("going back cuts steps", "a step is given up early",
+     lambda h, v: goes_back_during(h, v.key, v.part)),
+    ("going back frees permits", "a limit is exceeded",
+     lambda h, v: any(goes_back_during(h, *each) for each in holders(v))),
+    ("going back lets old code write a journal", "no command repairs a stuck run",
+     lambda h, v: h.sent("go back") and "differs from the journal" in v.detail),
+    ("going back with keep_runs makes a node spin", "the trial does not finish",
+     lambda h, v: h.sent("go back") and h.program["keep_runs"] and "never rest" in v.detail),
+    ("going back shortens lifetimes", "a stored value disappears",
+     lambda h, v: h.sent("go back") and len(set(h.program["lifetimes_ms"])) == 2),
+    ("going back drops the fields of runs", "an input or signal loses a field",
+     lambda h, v: h.sent("go back")),
+    ("going back moves fields between items", "a stored field changes",
+     lambda h, v: h.sent("go back") and h.actors[v.key]["removed"]),
+]
+
+
+def concurrent(h: History, call: str) -> list[dict]:
+    """The actions of this call, and of those that may share its batch."""
+    return [other.action for own in h.commands if own.body.get("id") == call
+            for other in h.commands if other.sent <= own.replied and own.sent <= other.replied]
+
+
+def is_overtaken(h: History, v: Violation) -> bool:
+    """Whether the run has received a later signal, so that this one was not merely left over."""
+    signals = {each.body["id"]: each for each in h.sent("signal", run=v.key)}
+    return any(signals[note.value["id"]].sent > signals[v.part].replied
+               for note in h.noted("receives", v.key) if note.value["id"] in signals)
+
+
+def holders(v: Violation) -> list[list[str]]:
+    """The run and step of each attempt that was running when a limit was exceeded."""
+    return [each.split() for each in v.detail.split(", ")]
+
+
+def thrown(h: History, run: str) -> list[str]:
+    return [note.step for note in h.noted("failed", run) + h.noted("uncertain", run)]
+
+
+def goes_back_during(h: History, run: str, step: str) -> bool:
+    began = min((note.time for note in h.noted("started", run) if note.step == step), default=0)
+    ended = max((each.ended for each in h.attempts_of(run, step)), default=h.now)
+    return any(began <= each.replied and each.sent <= ended + LATENCY_MS
+               for each in h.sent("go back"))
+
+
+def known_fault(h: History, v: Violation) -> str | None:
+    return next((name for name, what, fits in FAULTS if what == v.what and fits(h, v)), None)

@@ -1,0 +1,188 @@
+"""Generates, prints and simplifies programs, which are JSON. Independent of how they run."""
+
+import json
+import random
+from collections.abc import Iterator, Set
+
+MINUTE_MS = 60_000
+SHORT_LIFE_MS, LONG_LIFE_MS = 1000, 365 * 86_400_000
+FLOWS = ["a", "b"]  # A client starts these. The other flows are children and restarts.
+
+# Each of these is also a feature, which a program may leave out.
+STEPS = ["call", "send", "sleep", "signal", "child"]
+BLOCKS = ["try", "parallel", "race", "shielded", "if version 2"]
+ENDINGS = ["fail", "bug", "restart"]
+OPTIONS = {"retries": [0, 1, 2], "retry_delay_min": [200], "retry_delay_max": [1000],
+           "retry_period": [2500], "timeout": [1000], "at_most_once": [True]}
+COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replace", "bad call",
+            "error page", "upgrade", "go back", "outage", "restore"]
+FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS,
+            "undo", "limit", "rethrow", "branches", "deadline", "no wait", "close race", "expiry"]
+# Most rules need one of these, so more programs have them.
+FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace"}
+# With these, a correct result depends on timing.
+TIMING = {*COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry"}
+
+
+class Generator:
+    """Each seed leaves out about half of the features, so that the others meet more often."""
+
+    def __init__(self, seed: int, allowed: Set[str]) -> None:
+        self.random = random.Random(seed)
+        self.pick = self.random.choice
+        self.features = allowed & {each for each in FEATURES
+                                   if self.random.random() < (0.75 if each in FAVOURED else 0.5)}
+        if "upgrade" not in self.features:
+            self.features -= {"go back", "if version 2"}
+        # In C++, each set of options needs a type, so a program has only these.
+        self.option_sets = [{}, self.options(), self.options(), self.options()]
+        self.flows: dict[str, list[dict]] = {}
+        self.count = 0
+
+    def uses(self, feature: str, probability: float = 0.5) -> bool:
+        return feature in self.features and self.random.random() < probability
+
+    def among(self, features: list[str]) -> list[str]:
+        return [each for each in features if each in self.features]
+
+    def program(self) -> dict:
+        for name in FLOWS:
+            self.add_flow(name, depth=2)
+        commands = ["start", "add", *self.among(["signal", *COMMANDS])]
+        script = ["upgrade a"] * self.uses("upgrade", 0.7) + ["add a", "start a", "start b"]
+        if self.features & TIMING:
+            script += [f"{self.pick([*commands, 'wait', 'wait'])} {self.pick(FLOWS)}"
+                       for _ in range(self.random.randrange(8))]
+        script += ["go back a", "replace a"] * self.uses("go back", 0.3)
+        return {"shards": self.pick([1, 1, 2]),
+                "cancellation": self.pick(["stop", "stop", "stop", "interrupt"]),
+                "versions": [1, 2] if "upgrade" in self.features else [1],
+                "keep_runs": self.uses("upgrade", 0.2),
+                "lifetimes_ms": [SHORT_LIFE_MS if self.uses("expiry", share) else LONG_LIFE_MS
+                                 for share in (0.7, 0.2)],
+                "limit": self.pick([1, 1, 2]),
+                # The simulator cannot skip the hours of an outage during a plan.
+                "commands": [each for each in commands if each != "outage"],
+                "option_sets": self.option_sets, "script": script, "flows": self.flows}
+
+    def add_flow(self, name: str, depth: int) -> None:
+        body = self.flows[name] = self.block(depth, 1, 2 + depth)
+        if kind := self.pick([None, *self.among(ENDINGS)]):
+            ending = self.new(kind)
+            body.insert(self.random.randint(1, len(body)) if kind == "bug" else len(body), ending)
+            if kind == "restart":
+                self.flows[ending["id"]] = self.block(0, 1, 2)
+
+    def new(self, kind: str) -> dict:
+        self.count += 1
+        return {"id": f"s{self.count}", "do": kind}
+
+    def block(self, depth: int, fewest: int, most: int) -> list[dict]:
+        return [self.statement(depth) for _ in range(self.random.randint(fewest, most))]
+
+    def statement(self, depth: int) -> dict:
+        if depth and self.among(BLOCKS) and self.random.random() < 0.4:
+            return self.compound(self.pick(self.among(["try", *BLOCKS])), depth - 1)
+        made = self.step(depth)
+        if made["do"] in ("effect", "call", "child") and self.uses("no wait", 0.35):
+            made["no_wait"] = True
+        elif made["do"] != "send" and self.uses("deadline", 0.3):
+            made["within_ms"] = self.deadline_ms()
+        return made
+
+    def compound(self, kind: str, depth: int) -> dict:
+        made = self.new(kind)
+        if kind == "race":
+            rival = (self.step(0, is_awaited=True) if self.uses("close race")
+                     else self.new("sleep") | {"ms": self.deadline_ms()})
+            return made | {"body": [self.step(0, is_awaited=True), rival]}
+        if kind == "parallel" and not self.uses("branches"):
+            return made | {"body": [self.step(0, is_awaited=True) for _ in range(3)]}
+        made["body"] = self.block(depth, 2, 3) if kind == "parallel" else self.block(depth, 1, 2)
+        if kind == "try":
+            made |= {"catch": self.block(0, 0, 1), "rethrow": self.uses("rethrow")}
+        return made
+
+    def step(self, depth: int, is_awaited: bool = False) -> dict:
+        kinds = [each for each in self.among(STEPS)
+                 if not (each == "child" and depth < 2 or each == "send" and is_awaited)]
+        made = self.new(self.pick(["effect"] * 4 + kinds))
+        match made["do"]:
+            case "effect":
+                made |= self.effect() | {"limited": self.uses("limit", 0.8)}
+            case "call" | "send":
+                made["handler"] = self.pick(["ok", "ok", "reject", "throw"])
+            case "sleep":
+                made["ms"] = self.pick([300, 2000, MINUTE_MS])
+            case "child":
+                self.add_flow(made["id"], depth=0)
+        if made["do"] in ("effect", "call") and self.uses("undo", 0.7):
+            made["undo"] = self.effect()
+        return made
+
+    def effect(self) -> dict:
+        """The mock service gives these replies to the attempts in turn, and then "ok"."""
+        replies = [self.pick(["error", "lost", "slow"]) for _ in range(self.pick([0, 1, 1, 2]))]
+        return {"replies": replies + ["reject"] * (self.random.random() < 0.12),
+                "options": self.pick(self.option_sets)}
+
+    def options(self) -> dict:
+        return {name: self.pick(values) for name, values in OPTIONS.items() if self.uses(name)}
+
+    def deadline_ms(self) -> int:
+        return self.pick([100, 1500]) if self.uses("close race") else 5 * MINUTE_MS
+
+
+def generate(seed: int, allowed: Set[str]) -> dict:
+    return {"seed": seed} | Generator(seed, allowed).program()
+
+
+def walk(block: list[dict], around: tuple[dict, ...] = ()) -> Iterator[tuple[dict, tuple]]:
+    """Each statement, with the statements in whose `body` it is."""
+    for each in block:
+        yield each, around
+        yield from walk(each.get("body", []), (*around, each))
+        yield from walk(each.get("catch", []), around)
+
+
+def simpler_blocks(block: list[dict]) -> Iterator[list[dict]]:
+    for at, each in enumerate(block):
+        replacements = [[], each["body"]] if "body" in each else [[]]
+        for part in ("body", "catch"):
+            replacements += [[each | {part: inner}] for inner in simpler_blocks(each.get(part, []))
+                             if inner or part == "catch"]
+        replacements += [[{name: value for name, value in each.items() if name != part}]
+                         for part in ("undo", "options", "replies", "limited", "within_ms")
+                         if each.get(part)]
+        yield from (block[:at] + replacement + block[at + 1:] for replacement in replacements)
+
+
+def simpler(program: dict) -> Iterator[dict]:
+    """The programs with one part less."""
+    script, flows = program["script"], program["flows"]
+    for name in filter(flows.get, flows):
+        yield program | {"flows": flows | {name: []}}
+    for at in range(len(script)):
+        yield program | {"script": script[:at] + script[at + 1:]}
+    for name, block in flows.items():
+        yield from (program | {"flows": flows | {name: each}} for each in simpler_blocks(block))
+
+
+def describe(program: dict) -> str:
+    def members(of: dict, *hidden: str) -> list[str]:
+        return [f"{name}={json.dumps(value)}" for name, value in of.items()
+                if value and name not in hidden]
+
+    def lines(block: list[dict], indent: str) -> Iterator[str]:
+        for each in block:
+            details = members(each, "id", "do", "body", "catch")
+            yield indent + " ".join([each["id"], each["do"], *details])
+            yield from lines(each.get("body", []), indent + "  ")
+            if each.get("catch"):
+                yield from [indent + "catch", *lines(each["catch"], indent + "  ")]
+
+    text = [" ".join(members(program, "flows", "script", "commands", "option_sets")),
+            "script: " + ", ".join(program["script"])]
+    for name, block in program["flows"].items():
+        text += [f"flow {name}", *lines(block, "  ")] if block else []
+    return "\n".join(text)

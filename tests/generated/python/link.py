@@ -1,0 +1,52 @@
+"""The stage's end of the protocol in ../stages.py."""
+
+import json
+import os
+import sys
+import threading
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import troupe
+
+
+class Link:
+    lock = threading.Lock()
+
+    def begin(self, clock: Callable[[], float]) -> None:
+        self.clock = clock
+        self.is_fixed = False  # Stands for a deployment that fixes the program's bugs.
+        self.noted: set[str] = set()
+        self.ask("begin")
+
+    def read(self) -> Any:
+        # The SDK would catch SystemExit. The simulator ends with its input too.
+        return json.loads(sys.stdin.readline() or os._exit(0))
+
+    def end(self, report: str) -> None:
+        print(json.dumps({"kind": "end", "time": 0, "report": report}), flush=True)
+
+    def ask(self, kind: str, **members: object) -> Any:
+        # A simulation silences `print` during a replay.
+        with self.lock:
+            sys.stdout.write(json.dumps({"kind": kind, "time": self.clock(), **members}) + "\n")
+            sys.stdout.flush()
+            return self.read()
+
+    def note(self, run: str, step: str, what: str, value: object = None) -> None:
+        """Leaves out what a replay repeats."""
+        if (text := repr((run, step, what, value))) not in self.noted:
+            self.noted.add(text)
+            self.ask("note", run=run, step=step, what=what, value=value)
+
+    async def run_task(self, task: str, perform: Callable[[dict], Awaitable]) -> None:
+        result = None
+        while action := self.ask("next", task=task, result=result):
+            try:
+                result = {"value": await perform(action)}
+            except troupe.Error as error:
+                fields = {name: value for name, value in vars(error).items() if name[0] != "_"}
+                result = {"message": fields.pop("message"), "error": fields}
+
+
+link = Link()

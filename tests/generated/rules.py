@@ -1,0 +1,251 @@
+"""The checker: what a history must satisfy. Independent of the engine and of its known faults."""
+
+import json
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import NamedTuple
+
+from history import History, waits_of
+
+LATENCY_MS = 1000  # Without a crash, a commit reaches the workers within this time.
+IDLE_MS = 10_000  # Longer than any pause between the attempts of a generated step.
+RETRY_PERIOD_MS, TIMEOUT_MS, TIMEOUTS_MAX = 12 * 3_600_000, 60_000, 5
+
+
+class Violation(NamedTuple):
+    what: str  # Without keys or values, so that shrinking recognizes it.
+    key: str = ""  # Of the run or actor.
+    part: str = ""  # The ID of the step or message.
+    detail: str = ""
+
+
+Violations = Iterator[Violation]
+
+
+def check(h: History) -> list[Violation]:
+    if h.errors:
+        return [Violation("the trial does not finish", detail="; ".join(h.errors))]
+    return [violation for rule in RULES for violation in rule(h)]
+
+
+def live_runs(h: History) -> list[str]:
+    """Those that no operator has ended by force."""
+    return [run for run in h.statuses if not h.sent("terminate", "delete", run=run)]
+
+
+def may_have_expired(h: History, written: float) -> bool:
+    """Once version 2 has been active, going back does not shorten its lifetime."""
+    first, second = h.program["lifetimes_ms"]
+    upgrades = h.sent("upgrade")
+    if any(each.replied <= written for each in upgrades):
+        return h.now - written >= second
+    return h.now - written >= (min(first, second) if upgrades else first)
+
+
+def calls_apply_once(h: History) -> Violations:
+    for actor in h.actors:
+        stored = h.stored(actor)
+        for each in sorted({each for each in stored if stored.count(each) > 1}):
+            yield Violation("a call is applied twice", actor, each)
+    applied = {each for actor in h.actors for each in h.stored(actor)}
+    applied |= {note.value["id"] for note in h.noted("receives")}
+    for command in h.commands:
+        if not command.may_be_applied and command.body.get("id") in applied:
+            yield Violation("a rejected call is applied", command.key, command.body["id"],
+                            str(command.error))
+
+
+def errors_show_their_cause(h: History) -> Violations:
+    rejections = [each.error for each in h.commands if each.body.get("handler") == "reject"
+                  and each.error and each.error["code"] == "refused"]
+    for each in h.commands:
+        if each.body.get("handler") == "throw" and each.error in rejections:
+            yield Violation("a handler's bug looks like a rejection", each.key, each.body["id"])
+
+
+def steps_have_one_key(h: History) -> Violations:
+    owners: dict[str, tuple[str, str]] = {}
+    for (run, step), attempts in h.by_step().items():
+        if len({each.key for each in attempts}) > 1 + len(h.sent("retry", run=run)):
+            yield Violation("a step changes its key", run, step)
+        if any(owners.setdefault(each.key, (run, step)) != (run, step) for each in attempts):
+            yield Violation("two steps share a key", run, step)
+        undone = h.attempts_of(run, step.removeprefix("undo "))
+        if undone and attempts[0].undone_key not in ("", *(each.key for each in undone)):
+            yield Violation("an undo step gets the wrong key", run, step)
+
+
+def at_most_once_holds(h: History) -> Violations:
+    """A repair may repeat only a step that has stopped the run, so not one that is handled."""
+    for (run, step), attempts in h.by_step().items():
+        options = h.options(step)
+        repairs = [] if h.is_handled(step) else h.sent("resume", "retry", run=run)
+        retries = 0
+        for last, again in pairwise(attempts if options.get("at_most_once") else []):
+            if any(last.began <= each.replied and each.sent <= again.began for each in repairs):
+                retries = 0
+            elif last.reply in ("error", "lost") and retries < options.get("retries", 0):
+                retries += 1
+            else:
+                yield Violation("a step with at_most_once begins again", run, step)
+
+
+def steps_get_their_retries(h: History) -> Violations:
+    """Neither a wait for a permit nor a change of the version is a reason to give up."""
+    for note in h.noted("uncertain"):
+        attempts, options = h.attempts_of(note.run, note.step), h.options(note.step)
+        attempts = [each for each in attempts if each.began <= note.time]
+        began = attempts[0].began if attempts else note.time
+        if h.has_crash(began, note.time) or h.sent("cancel", "terminate", "delete", run=note.run):
+            continue
+        thrown = sum(each.reply in ("error", "lost") for each in attempts)
+        late = sum(each.ended - each.began > options.get("timeout", TIMEOUT_MS)
+                   for each in attempts)
+        once = options.get("at_most_once")
+        is_old = note.time - began + LATENCY_MS >= options.get("retry_period", RETRY_PERIOD_MS)
+        if not (thrown > options.get("retries", 0 if once else thrown)
+                or late >= (1 if once else TIMEOUTS_MAX) or (thrown or late) and is_old):
+            yield Violation("a step is given up early", note.run, note.step)
+
+
+def runs_end(h: History) -> Violations:
+    for run, statuses in h.statuses.items():
+        waits = waits_of(statuses[-1])
+        has_open_child = any(other.startswith(run + ".") and h.phase(other) in ("running", "stuck")
+                             for other in h.statuses)
+        if h.phase(run) == "stuck":
+            yield Violation("no command repairs a stuck run", run, detail=statuses[-1]["error"])
+        elif h.phase(run) == "running" and not ("child" in waits and has_open_child):
+            yield Violation("a run does not end", run, detail=f"it waits for {sorted(waits)}")
+
+
+def steps_make_progress(h: History) -> Violations:
+    for run, time in h.waiting:
+        activity = [each.ended for each in h.attempts if each.began <= time]
+        activity += [each.time for each in h.notes if each.time <= time]
+        activity += [each.replied for each in h.sent("resume", "retry") if each.sent <= time]
+        if max(activity, default=0) < time - IDLE_MS and not (
+                h.sent("pause", run=run) or h.sent("go back") or h.has_crash(time, time)):
+            yield Violation("a step waits although the service is idle", run)
+
+
+def failed_runs_are_undone(h: History) -> Violations:
+    for run in live_runs(h):
+        if h.phase(run) == "completed" and h.undoing(run) and not h.sent("cancel", run=run):
+            yield Violation("a completed run is undone", run)
+        if not (h.phase(run) == "failed" or not h.phase(run) and h.undoing(run)):
+            continue
+        forgotten = {h.statements[note.step]["flow"] for note in h.noted("restarts", run)}
+        for step, statement in h.statements.items():
+            is_applied = f"{run} {step}" in h.stored("ledger") or any(
+                each.is_applied for each in h.attempts_of(run, step))
+            if "undo" in statement and statement["flow"] not in forgotten and is_applied and all(
+                    each.reply == "error" for each in h.attempts_of(run, "undo " + step)):
+                yield Violation("a failed run leaves a step applied", run, step)
+
+
+def undoing_is_final(h: History) -> Violations:
+    """After a crash, a delayed request may still reach the service."""
+    for (run, step), attempts in h.by_step().items():
+        undoing, own = h.undoing(run), h.attempts_of(run, "undo " + step)
+        if step.startswith("undo") or not undoing:
+            continue
+        for forward, undo in [(attempts[0], undoing[0]), *zip(attempts[-1:], own)]:
+            if forward.began > undo.began and not h.has_crash(forward.began, forward.began):
+                yield Violation("a step begins after undoing has", run, step)
+
+
+def signals_arrive(h: History) -> Violations:
+    for command in h.sent("signal"):
+        run, unique = command.key, command.body["id"]
+        takers = {note.step for note in h.noted("receives", run) if note.value["id"] == unique}
+        if len(takers) > 1 and not h.crashes:
+            yield Violation("a signal is received twice", run, unique)
+        if not (takers or command.error or f'"{unique}"' in json.dumps(h.letters(run))) and (
+                run in live_runs(h) and h.phase(run) not in ("running", "stuck")):
+            yield Violation("a signal is dropped", run, unique)
+
+
+def cancellations_arrive(h: History) -> Violations:
+    for command in h.sent("cancel"):
+        run = command.key
+        if command.error or run not in live_runs(h) or h.sent("retry", run=run):
+            continue
+        if h.phase(run) and not h.statuses[run][-1]["cancel_requested"]:
+            yield Violation("a cancellation is dropped", run)
+        for each in h.attempts if h.program["cancellation"] == "stop" else []:
+            is_exempt = each.step.startswith("undo") or h.blocks(each.step, "shielded")
+            if each.run == run and each.began > command.replied + LATENCY_MS and not (
+                    is_exempt or h.has_crash(each.began, each.began)):
+                yield Violation("a step begins after a cancellation", run, each.step)
+
+
+def steps_take_effect(h: History) -> Violations:
+    for run in live_runs(h):
+        for step, outcome in dict(line.split() for line in h.result(run)).items():
+            kind = h.statements[step]["do"]
+            if kind not in ("effect", "call", "send", "child"):
+                continue
+            is_applied = (any(each.is_applied for each in h.attempts_of(run, step))
+                          or f"{run} {step}" in h.stored("ledger") or f"{run}.{step}" in h.statuses)
+            if outcome == "ok" and not is_applied or (
+                    outcome == "failed" and kind == "call" and is_applied):
+                yield Violation("a step reports the wrong outcome", run, step)
+            if outcome == "started" and not (
+                    is_applied or h.letters(run) or h.sent("cancel", run=run)):
+                yield Violation("a step is dropped", run, step)
+
+
+def values_are_kept(h: History) -> Violations:
+    for command in h.sent("add", "start"):
+        key, unique = command.key, command.body["id"]
+        exists = unique in h.stored(key) if command.name == "add" else (
+            h.phase(key) or h.sent("delete", run=key))
+        if not (exists or command.error or may_have_expired(h, command.sent)):
+            yield Violation("a stored value disappears", key, unique)
+    for actor, state in h.actors.items():
+        for item in state["items"]:
+            if item.get("extra", "") != (item["id"] if item["version"] == 2 else ""):
+                yield Violation("a stored field changes", actor, item["id"], str(item))
+    sent = {each.body["id"]: each.body.get("extra", "") for each in h.commands if each.body}
+    for note in h.noted("receives"):
+        if note.value["extra"] != sent.get(note.value["id"]):
+            yield Violation("an input or signal loses a field", note.run, note.value["id"])
+
+
+def time_follows_a_repair(h: History) -> Violations:
+    stuck = {run for run, statuses in h.statuses.items() if "planted bug" in statuses[0]["error"]}
+    for note in h.noted("reads the time"):
+        if note.run in stuck and note.value < h.fixed - LATENCY_MS:
+            yield Violation("a resumed run's time stays behind", note.run, note.step)
+
+
+def limits_hold(h: History) -> Violations:
+    limited = [each for each in h.attempts if h.statements[each.step].get("limited")]
+    for count, new in enumerate(limited):
+        running = [each for each in limited[:count] if each.ended > new.began]
+        if len(running) >= h.program["limit"] and not h.has_crash(running[0].began, new.began):
+            yield Violation("a limit is exceeded", new.run, new.step,
+                            ", ".join(f"{each.run} {each.step}" for each in running))
+
+
+RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_once_holds,
+         steps_get_their_retries, runs_end, failed_runs_are_undone, undoing_is_final,
+         signals_arrive, cancellations_arrive, steps_take_effect, values_are_kept,
+         steps_make_progress, time_follows_a_repair, limits_hold]
+
+
+def compare(one: History, other: History) -> Violations:
+    """For a program whose results do not depend on timing."""
+    def summary(h: History, run: str) -> dict:
+        return {"phase": h.phase(run), "result": sorted(h.result(run)),
+                "attempts": sorted(each.step for each in h.attempts if each.run == run),
+                "undo order": [each.step for each in h.undoing(run)],
+                "calls": sorted(each for each in h.stored("ledger") if each.split()[0] == run),
+                "dead letters": len(h.letters(run))} if run in h.statuses else {}
+
+    for run in sorted({*one.statuses, *other.statuses}):
+        first, second = summary(one, run), summary(other, run)
+        for part in [part for part in first | second if first.get(part) != second.get(part)][:1]:
+            yield Violation("the languages differ", run, part,
+                            f"{first.get(part)} and {second.get(part)}")

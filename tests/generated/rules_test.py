@@ -1,0 +1,218 @@
+#!/usr/bin/env python3
+"""Each test builds a correct history, changes one thing, and expects exactly that violation."""
+
+import contextlib
+import copy
+import unittest
+
+import rules
+from history import Attempt, Command, History, Note
+from known_faults import known_fault
+
+ONCE = {"do": "effect", "options": {"at_most_once": True}}
+PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "flows": {"a": [
+    {"id": "book", "do": "effect", "undo": {}},
+    {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
+    {"id": "pay", **ONCE},
+    {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]}]}}
+
+
+class Rules(unittest.TestCase):
+    def setUp(self):
+        self.status = {"phase": "completed", "result": [], "error": "", "waiting_for": [],
+                       "cancel_requested": False}
+        self.items = []
+        self.h = History(PROGRAM, statuses={"a1": [self.status]},
+                         actors={"a": {"items": self.items, "removed": []}})
+
+    def attempt(self, step, reply="ok", run="a1"):
+        self.h.now += 2000
+        self.h.attempts.append(Attempt(run, step, run + step, reply, self.h.now, self.h.now + 200))
+        return self.h.attempts[-1]
+
+    def command(self, name, key="a1", error=None, **body):
+        self.h.commands.append(Command(name, key, body, self.h.now, self.h.now, error))
+        return self.h.commands[-1]
+
+    def note(self, step, what, value=None):
+        self.h.notes.append(Note("a1", step, what, value, self.h.now))
+        return self.h.notes[-1]
+
+    def add(self, error=None):
+        self.items.append({"id": "m1", "version": 1, "extra": ""})
+        return self.command("add", "a", error, id="m1")
+
+    def signal(self):
+        self.command("signal", id="m1", extra="m1")
+        return self.note("first", "receives", {"id": "m1", "extra": "m1"})
+
+    @contextlib.contextmanager
+    def breaks(self, what, may_be_known=False):
+        """Also checks that no known fault hides the violation."""
+        self.assertEqual(rules.check(self.h), [])
+        yield
+        found = rules.check(self.h)
+        self.assertEqual({each.what for each in found}, {what})
+        self.assertTrue(may_be_known or not known_fault(self.h, found[0]))
+
+    def test_a_trial_must_finish(self):
+        with self.breaks("the trial does not finish"):
+            self.h.errors.append("a replay differs")
+
+    def test_a_call_applies_once(self):
+        self.add()
+        with self.breaks("a call is applied twice"):
+            self.items *= 2
+
+    def test_only_an_unknown_outcome_may_hide_an_applied_call(self):
+        call = self.add({"code": "outcome_unknown"})
+        with self.breaks("a rejected call is applied"):
+            call.error = {"code": "refused"}
+
+    def test_a_bug_and_a_rejection_differ_in_a_field(self):
+        self.command("add", "a", {"code": "refused"}, id="m1", handler="reject")
+        bug = self.command("add", "a", {"code": "refused", "why": "bug"}, id="m2", handler="throw")
+        with self.breaks("a handler's bug looks like a rejection", may_be_known=True):
+            del bug.error["why"]
+
+    def test_a_step_keeps_its_key(self):
+        self.attempt("book", "lost")
+        with self.breaks("a step changes its key"):
+            self.attempt("book").key = "another"
+
+    def test_steps_have_different_keys(self):
+        book, mail = self.attempt("book"), self.attempt("mail")
+        with self.breaks("two steps share a key"):
+            mail.key = book.key
+
+    def test_an_undo_step_gets_the_key_of_its_step(self):
+        self.status["phase"] = "failed"
+        book, undo = self.attempt("book"), self.attempt("undo book")
+        undo.undone_key = book.key
+        with self.breaks("an undo step gets the wrong key"):
+            undo.undone_key = undo.key
+
+    def test_at_most_once_needs_a_repair_for_each_repeat(self):
+        self.attempt("pay", "lost")
+        self.command("resume")
+        self.attempt("pay", "lost")
+        with self.breaks("a step with at_most_once begins again"):
+            self.attempt("pay")
+
+    def test_a_repair_does_not_repeat_a_handled_step(self):
+        self.attempt("tip", "lost")
+        self.command("resume")
+        with self.breaks("a step with at_most_once begins again", may_be_known=True):
+            self.attempt("tip")
+
+    def test_the_retry_period_counts_from_the_first_attempt(self):
+        first = self.attempt("mail", "error")
+        self.h.now += 5000
+        given_up = self.note("mail", "uncertain")
+        with self.breaks("a step is given up early"):
+            given_up.time = first.ended
+
+    def test_a_run_does_not_stay_stuck(self):
+        with self.breaks("no command repairs a stuck run"):
+            self.status["phase"] = "stuck"
+
+    def test_a_run_does_not_wait_for_a_child_that_has_ended(self):
+        self.h.statuses["a1.s1"] = [dict(self.status)]
+        with self.breaks("a run does not end"):
+            self.status.update(phase="running", waiting_for=[{"kind": "child"}])
+
+    def test_only_its_own_pause_holds_up_a_run(self):
+        self.h.waiting.append(("a1", 20_000))
+        self.command("pause")
+        with self.breaks("a step waits although the service is idle"):
+            self.h.commands.clear()
+
+    def test_a_completed_run_undoes_nothing(self):
+        self.attempt("book")
+        with self.breaks("a completed run is undone"):
+            self.attempt("undo book")
+
+    def test_a_failed_run_undoes_a_lost_attempt(self):
+        self.status["phase"] = "failed"
+        book = self.attempt("book", "reject")
+        with self.breaks("a failed run leaves a step applied"):
+            book.reply = "lost"
+
+    def test_no_step_follows_an_undo_step(self):
+        self.status["phase"] = "failed"
+        self.attempt("undo book")
+        with self.breaks("a step begins after undoing has"):
+            self.attempt("pay")
+
+    def test_a_signal_is_received_once(self):
+        first = self.signal()
+        with self.breaks("a signal is received twice"):
+            self.note("second", "receives", first.value)
+
+    def test_an_unread_signal_is_a_dead_letter(self):
+        self.command("signal", id="m1")
+        self.h.dead_letters.append({"actor": {"key": "a1"}, "value": {"id": "m1"}})
+        with self.breaks("a signal is dropped", may_be_known=True):
+            self.h.dead_letters.clear()
+
+    def test_a_cancellation_shows_in_the_status(self):
+        with self.breaks("a cancellation is dropped"):
+            self.command("cancel")
+
+    def test_a_cancellation_stops_later_steps(self):
+        self.status["cancel_requested"] = True
+        self.command("cancel")
+        with self.breaks("a step begins after a cancellation"):
+            self.attempt("pay")
+
+    def test_a_step_that_succeeds_has_reached_the_service(self):
+        self.status["result"] = ["book started", "book ok"]
+        book = self.attempt("book")
+        with self.breaks("a step reports the wrong outcome"):
+            book.reply = "error"
+
+    def test_a_step_without_a_wait_runs_or_is_a_dead_letter(self):
+        self.status["result"] = ["mail started"]
+        self.h.dead_letters.append({"actor": {"key": "a1"}})
+        with self.breaks("a step is dropped"):
+            self.h.dead_letters.clear()
+
+    def test_a_value_lasts_for_the_lifetime_of_the_newest_version(self):
+        self.command("add", "a", id="m1")
+        self.h.now += 6000
+        with self.breaks("a stored value disappears"):
+            self.command("upgrade").replied = 0
+
+    def test_an_item_does_not_inherit_a_field(self):
+        self.add()
+        with self.breaks("a stored field changes"):
+            self.items[0]["extra"] = "m0"
+
+    def test_a_signal_keeps_its_fields(self):
+        received = self.signal()
+        with self.breaks("an input or signal loses a field"):
+            received.value["extra"] = ""
+
+    def test_time_advances_while_a_run_is_stuck(self):
+        self.h.statuses["a1"].insert(0, self.status | {"phase": "stuck", "error": "a planted bug"})
+        self.h.fixed = 9000
+        clock = self.note("bug", "reads the time", 9000)
+        with self.breaks("a resumed run's time stays behind"):
+            clock.value = 0
+
+    def test_only_a_crash_excuses_an_exceeded_limit(self):
+        self.attempt("mail", "slow").ended += 4000
+        self.attempt("mail", run="a2")
+        self.h.crashes.append(self.h.now)
+        with self.breaks("a limit is exceeded"):
+            self.h.crashes.clear()
+
+    def test_languages_make_the_same_attempts(self):
+        other = copy.deepcopy(self.h)
+        self.assertEqual(list(rules.compare(self.h, other)), [])
+        self.attempt("book")
+        self.assertEqual([each.part for each in rules.compare(self.h, other)], ["attempts"])
+
+
+if __name__ == "__main__":
+    unittest.main()
