@@ -21,6 +21,7 @@ SIMULATED = set(programs.FEATURES) - {"restore"}
 # The command of each stage, and the features that it can run.
 STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], SIMULATED),
+    "typescript": (["node", HERE / "typescript/stage.mjs"], SIMULATED),
 }
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {
