@@ -3,6 +3,7 @@
 
 import argparse
 import json
+import os
 import shlex
 import sys
 from collections import defaultdict
@@ -17,11 +18,13 @@ from stages import Stage
 
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parents[1] / "build"
+CPP_STAGE = os.environ.get("TROUPE_CPP_STAGE", BUILD / "release/tests/generated/troupe_cpp_stage")
 SIMULATED = set(programs.FEATURES) - {"restore"}
 # The command of each stage, and the features that it can run.
 STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], SIMULATED),
     "typescript": (["node", HERE / "typescript/stage.mjs"], SIMULATED),
+    "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches"}),
 }
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {

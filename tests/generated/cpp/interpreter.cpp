@@ -1,0 +1,281 @@
+#include "tests/generated/cpp/interpreter.hpp"
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+#include <variant>
+#include <vector>
+
+#include "troupe/workflow.hpp"
+
+namespace troupe::generated {
+namespace {
+
+using std::chrono::milliseconds;
+using trace = std::vector<std::string>;
+
+const json* current_program = nullptr;
+stage_link* current_link = nullptr;
+
+// ---- actors ------------------------------------------------------------------------------------
+
+struct item {
+  std::string id;
+  std::uint32_t version = 0;
+  std::string extra;
+  TROUPE_FIELDS(item, id, version, extra)
+};
+struct contents {
+  std::vector<item> items;
+  std::vector<std::string> removed;
+  TROUPE_FIELDS(contents, items, removed)
+};
+struct add {
+  std::string id;
+  std::string handler;
+  TROUPE_FIELDS(add, id, handler)
+};
+struct show {
+  TROUPE_FIELDS(show)
+};
+
+template <bool IsCart>
+struct item_list {
+  contents all;
+  TROUPE_NAMED_FIELDS(item_list, IsCart ? "cart" : "ledger", "all", all)
+  using api = list<add, show>;
+
+  outcome<void> on(context& c, const add& m) {
+    if (m.handler == "replace" && !all.items.empty()) {
+      all.removed.push_back(all.items.front().id);
+      all.items.erase(all.items.begin());
+    }
+    all.items.push_back({m.id, c.version(), c.version() == 2 ? m.id : ""});
+    if (m.handler == "reject") return reject("the handler rejects it");
+    if (m.handler == "throw" && !current_link->is_fixed) throw std::logic_error("a handler's bug");
+    return {};
+  }
+  [[nodiscard]] contents on(const context& /*c*/, const show& /*query*/) const { return all; }
+};
+using ledger = item_list<false>;
+
+// ---- effects -----------------------------------------------------------------------------------
+
+constexpr std::array request_names{"request0", "request1", "request2", "request3"};
+
+/// Options belong to an effect's type, so there is a type for each of the program's `option_sets`.
+template <int Index>
+struct request {
+  std::string run;
+  std::string step;
+  TROUPE_NAMED_FIELDS(request, request_names[Index], "run", run, "step", step)
+};
+using any_request = std::variant<request<0>, request<1>, request<2>, request<3>>;
+
+any_request request_for(const json& effect, const std::string& run, const std::string& step) {
+  const std::array<any_request, 4> all{request<0>{run, step}, request<1>{run, step},
+                                       request<2>{run, step}, request<3>{run, step}};
+  const auto& sets = current_program->at("option_sets").get_ref<const json::array_t&>();
+  return all.at(std::ranges::find(sets, effect.value("options", json::object())) - sets.begin());
+}
+
+effect_options options_of(const json& given) {
+  effect_options options{.at_most_once = given.contains("at_most_once")};
+  if (given.contains("retries")) options.retries = given.at("retries").get<int>();
+  const auto read = [&](const char* name, milliseconds& into) {
+    into = milliseconds(given.value(name, into.count()));
+  };
+  read("timeout", options.timeout);
+  read("retry_delay_min", options.retry_delay_min);
+  read("retry_delay_max", options.retry_delay_max);
+  read("retry_period", options.retry_period);
+  return options;
+}
+
+/// A simulation never runs these handlers.
+template <int... Index>
+void add_effects(app& to, const json& sets) {
+  (to.effect<request<Index>>([](const request<Index>&, const attempt&) {}, options_of(sets[Index])),
+   ...);
+}
+
+// ---- workflows ---------------------------------------------------------------------------------
+
+struct input {
+  std::string flow;
+  std::string id{};
+  std::string extra{};
+  TROUPE_FIELDS(input, flow, id, extra)
+};
+struct go {
+  std::string id;
+  std::string extra;
+  TROUPE_FIELDS(go, id, extra)
+};
+
+template <class Job>
+class interpreter {
+ public:
+  explicit interpreter(workflow& w) : w_(w) {}
+
+  trace run(const input& given) {
+    if (!given.id.empty()) note_payload("input", given);
+    block(current_program->at("flows").at(given.flow));
+    current_link->note(w_.key(), "", "returns", trace_);
+    return trace_;
+  }
+
+ private:
+  using started = std::variant<step<void>, step<go>, step<trace>>;
+
+  void note_payload(const json& id, const auto& got) {
+    current_link->note(w_.key(), id, "receives", {{"id", got.id}, {"extra", got.extra}});
+  }
+
+  void record(const json& s, const char* outcome) {
+    trace_.push_back(s.at("id").get<std::string>() + ' ' + outcome);
+    current_link->note(w_.key(), s.at("id"), outcome);
+  }
+
+  void block(const json& statements) {
+    for (const auto& s : statements) statement(s);
+  }
+
+  void statement(const json& s) {
+    const std::string kind = s.at("do");
+    const std::string id = s.at("id");
+    if (kind == "try") {
+      try_block(s);
+    } else if (kind == "parallel") {
+      parallel(s.at("body"));
+    } else if (kind == "race") {
+      race(s.at("body"));
+    } else if (kind == "shielded") {
+      w_.shielded([&] { block(s.at("body")); });
+    } else if (kind == "if version 2") {
+      if (w_.version() == 2) block(s.at("body"));
+    } else if (kind == "fail") {
+      throw step_failed("the program fails");
+    } else if (kind == "bug") {
+      if (!current_link->is_fixed) throw std::logic_error("a planted bug");
+      current_link->note(w_.key(), id, "reads the time", w_.now().time_since_epoch().count());
+    } else if (kind == "restart") {
+      current_link->note(w_.key(), id, "restarts");
+      w_.restart(input{id});
+    } else if (kind == "send") {
+      w_.send<ledger>("ledger", add{w_.key() + ' ' + id, s.at("handler")});
+      record(s, "started");
+    } else if (const auto one = start(s); !s.contains("no_wait")) {
+      wait(s, one);
+    }
+  }
+
+  void try_block(const json& s) {
+    try {
+      block(s.at("body"));
+    } catch (const run_cancelled&) {
+      throw;
+    } catch (const std::runtime_error&) {
+      block(s.at("catch"));
+      if (s.value("rethrow", false)) throw;
+    }
+  }
+
+  /// Waits for all steps, and then throws the first error.
+  void parallel(const json& body) {
+    std::exception_ptr first;
+    const auto all = start_all(body);
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      try {
+        wait(body[i], all[i]);
+      } catch (const std::runtime_error&) {
+        if (!first) first = std::current_exception();
+      }
+    }
+    if (first) std::rethrow_exception(first);
+  }
+
+  void race(const json& body) {
+    const auto all = start_all(body);
+    const auto first_wins = [&](const auto& a, const auto& b) { return w_.race(a, b) == a; };
+    const auto winner = std::visit(first_wins, all.front(), all.back()) ? 0 : all.size() - 1;
+    wait(body[winner], all[winner]);
+  }
+
+  std::vector<started> start_all(const json& body) {
+    std::vector<started> all;
+    for (const auto& s : body) all.push_back(start(s));
+    return all;
+  }
+
+  started start(const json& s) {
+    const std::string id = s.at("id");
+    const auto one = new_step(s, s.at("do"), id);
+    if (s.contains("undo")) {
+      std::visit([&](const auto& undo) { std::get<0>(one).undo(undo); },
+                 request_for(s.at("undo"), w_.key(), "undo " + id));
+    }
+    record(s, "started");
+    return one;
+  }
+
+  started new_step(const json& s, const std::string& kind, const std::string& id) {
+    if (kind == "call") return w_.call<ledger>("ledger", add{w_.key() + ' ' + id, s.at("handler")});
+    if (kind == "sleep") return w_.sleep(milliseconds(s.value("ms", 0)));
+    if (kind == "signal") return w_.signal<go>();
+    if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{id});
+    const step_limit limit{"service", current_program->at("limit")};
+    const auto effect = [&](const auto& sent) {
+      return s.value("limited", false) ? w_.effect(sent, limit) : w_.effect(sent);
+    };
+    return std::visit(effect, request_for(s, w_.key(), id));
+  }
+
+  void wait(const json& s, const started& one) {
+    const auto get = [&]<class T>(const step<T>& awaited) {
+      const milliseconds deadline(s.value("within_ms", 0));
+      if (deadline.count() > 0 && !awaited.get_for(deadline)) return;
+      awaited.get();
+      if constexpr (std::is_same_v<T, go>) note_payload(s.at("id"), awaited.get());
+      record(s, "ok");
+    };
+    try {
+      std::visit(get, one);
+    } catch (const std::runtime_error& e) {
+      record(s, outcome_of(e));
+      throw;
+    }
+  }
+
+  static const char* outcome_of(const std::runtime_error& e) {
+    if (typeid(e) == typeid(cancelled) || typeid(e) == typeid(run_cancelled)) return "cancelled";
+    return dynamic_cast<const step_uncertain*>(&e) != nullptr ? "uncertain" : "failed";
+  }
+
+  workflow& w_;
+  trace trace_;
+};
+
+template <cancellation_rule Rule>
+struct job {
+  TROUPE_FIELDS(job)
+  using signals = list<go>;
+  static constexpr auto cancellation = Rule;
+
+  static trace run(workflow& w, const input& given) { return interpreter<job>(w).run(given); }
+};
+
+}  // namespace
+
+app app_of(const json& program, std::uint32_t version, stage_link& link) {
+  current_program = &program;
+  current_link = &link;
+  const milliseconds retention(program.at("lifetimes_ms").at(version - 1).get<std::int64_t>());
+  app made("generated", {.version = version, .workflow_retention = retention});
+  made.shards(program.at("shards")).actors<item_list<true>, ledger, step_limits>();
+  add_effects<0, 1, 2, 3>(made, program.at("option_sets"));
+  return program.at("cancellation") == "stop" ? made.workflows<job<cancellation_rule::stop>>()
+                                              : made.workflows<job<cancellation_rule::interrupt>>();
+}
+
+}  // namespace troupe::generated

@@ -1,0 +1,42 @@
+// link: the stage's end of the protocol in ../stages.py, for one trial. Independent of programs.
+#pragma once
+
+#include <cstdint>
+#include <cstdlib>
+#include <functional>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace troupe::generated {
+
+using nlohmann::json;
+
+struct stage_link {
+  /// Ends the process at the end of its input.
+  static json read() {
+    std::string line;
+    if (!std::getline(std::cin, line)) std::_Exit(0);
+    return json::parse(line);
+  }
+
+  json ask(const std::string& kind, json members = json::object()) {
+    members.update({{"kind", kind}, {"time", clock()}});
+    std::cout << members << '\n' << std::flush;
+    return read();
+  }
+
+  /// Leaves out what a replay or another replica repeats.
+  void note(const std::string& run, const json& step, const char* what, const json& value = {}) {
+    json members{{"run", run}, {"step", step}, {"what", what}, {"value", value}};
+    if (noted.insert(members.dump()).second) ask("note", std::move(members));
+  }
+
+  std::function<std::int64_t()> clock = [] { return 0; };
+  bool is_fixed = false;  ///< stands for a deployment that fixes the program's bugs
+  std::set<std::string> noted{};
+};
+
+}  // namespace troupe::generated

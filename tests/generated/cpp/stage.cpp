@@ -1,0 +1,244 @@
+// Runs programs in the simulation of C++ apps, and carries out the actions of ../users.py.
+//
+// testing::explore() has no operator, and its stubs take no time. So this file uses the explorer's
+// parts: the planner and the shrinker in search(), the node faults, and the simulation's hooks.
+#include <algorithm>
+#include <map>
+
+#include "durable/encoding/json.hpp"
+#include "durable/ownership.hpp"
+#include "durable/testing/explore/node_faults.hpp"
+#include "durable/testing/explore/search.hpp"
+#include "durable/testing/simulated_cluster.hpp"
+#include "durable/testing/simulation_hooks.hpp"
+#include "tests/generated/cpp/interpreter.hpp"
+#include "troupe/explore.hpp"
+
+namespace troupe::generated {
+namespace {
+
+namespace explorer = durable::explorer;
+using std::chrono::milliseconds;
+using continuation = std::function<void(const json& result)>;
+
+constexpr milliseconds slice{300};
+
+json result_of(const error& failure) {
+  return {{"error", {{"code", name_of(failure.code)}}}, {"message", failure.message}};
+}
+
+class stage final : public durable::simulation_hooks {
+ public:
+  stage(const json& program, std::uint64_t seed)
+      : second_(app_of(program, 2, link_)),
+        schema_(second_.definition().value()->schema),
+        sim_(app_of(program, 1, link_), {.seed = seed, .repeats = false, .hooks = this}) {
+    link_.clock = [this] { return sim_.now().time_since_epoch().count(); };
+  }
+
+  bool fails(const explorer::plan& plan) {
+    link_.ask("begin");
+    try {
+      sim_.run_for(slice);
+      run_task("opening");
+      for (const auto& next : plan.actions) follow(next);
+      sim_.run_until([this] { return !is_busy(); }, std::chrono::minutes{10});
+      run_task("ending");
+    } catch (const testing::failure& e) {
+      link_.ask("error", {{"text", e.what()}});
+    }
+    return link_.ask("verdict");
+  }
+
+  void committed(durable::committed_entry /*entry*/) override { idle_ = {}; }
+  std::string diverged(durable::applier /*first*/,
+                       const durable::committed_entry& /*later*/) override {
+    return {};
+  }
+  [[nodiscard]] milliseconds stall_of(std::uint32_t /*shard*/) const override { return {}; }
+
+  void attempt(durable::simulated_cluster& cluster,
+               std::shared_ptr<const durable::app_definition> /*app*/,
+               durable::effect_attempt effect,
+               std::function<void(durable::attempt_result)> done) override {
+    const auto sent = durable::decode_or_fail<service_request>("the effect", effect.request);
+    const json served =
+        link_.ask("attempt", {{"run", sent.run}, {"step", sent.step}, {"key", effect.key}});
+    const std::string reply = served.at("reply");
+    durable::attempt_result ended{.should_retry = reply == "error" || reply == "lost",
+                                  .value = durable::encode_result_of([] {}).value(),
+                                  .is_rejection = reply == "reject"};
+    if (ended.should_retry || ended.is_rejection) ended.failure = {error_code::refused, reply, {}};
+    ++unfinished_;
+    cluster.events().after(milliseconds(served.value("ms", 0)), [this, done, ended] {
+      --unfinished_;
+      done(ended);
+    });
+  }
+
+ private:
+  [[nodiscard]] bool is_busy() {
+    return unfinished_ > 0 || faults_.is_active() || sim_.current_leader(0) == 0 ||
+           sim_.current_leader(sim_.shards() - 1) == 0;
+  }
+
+  /// While nothing happens, the clocks jump by ever longer times.
+  void pass(milliseconds time) {
+    for (const auto end = sim_.now() + time; sim_.now() < end;) {
+      idle_ += idle_ + slice;
+      sim_.run_for(slice);
+      if (is_busy()) idle_ = {};
+      if (const auto jump = std::min(idle_, end - sim_.now()); jump > slice) {
+        sim_.cluster().skip(jump);
+      }
+    }
+    idle_ = {};
+  }
+
+  void follow(const explorer::action& next) {
+    sim_.run_for(milliseconds(next.delay_ms));
+    if (next.kind == explorer::action_kind::call) {
+      const auto task = std::to_string(++orders_);
+      const json command = json::parse(next.json).at("command");
+      link_.ask("order", {{"task", task}, {"command", command}, {"key", next.key}});
+      ++unfinished_;
+      continue_task(task, nullptr);
+    } else if (next.kind >= explorer::action_kind::crash) {
+      link_.ask("crash");
+      faults_.begin(next);
+    } else {
+      pass(milliseconds(next.amount));
+    }
+  }
+
+  /// A plan's task runs in the background.
+  void continue_task(const std::string& task, const json& result) {
+    const json action = link_.ask("next", {{"task", task}, {"result", result}});
+    if (action.is_null()) return static_cast<void>(--unfinished_);
+    const auto proceed = [this, task](const json& next = {}) { continue_task(task, next); };
+    if (action.at("do") != "wait") return perform(action, proceed);
+    sim_.cluster().events().after(milliseconds(action.value("ms", 0)), proceed);
+  }
+
+  void run_task(const std::string& task) {
+    for (json result;;) {
+      const json action = link_.ask("next", {{"task", task}, {"result", result}});
+      if (action.is_null()) return;
+      result = nullptr;
+      perform(action, [&](const json& next) { result = next; });
+      sim_.run_until([&] { return !result.is_null(); }, std::chrono::minutes{1});
+    }
+  }
+
+  void perform(const json& action, const continuation& done) {
+    const std::string kind = action.value("route", action.at("do"));
+    if (kind == "call") return call(action, done);
+    if (kind.ends_with("-runs") || kind.ends_with("-actor")) return control(action, done);
+    if (kind == "dead-letters") return done({{"value", {{"items", dead_letters()}}}});
+    if (kind == "activate" && action.at("query").at("version") > sim_.cluster().active_version()) {
+      link_.ask("crash");
+      faults_.upgrade(second_, slice.count());
+      return sim_.cluster().events().after(slice * 10, [done] { done({{"value", nullptr}}); });
+    }
+    if (kind == "wait") pass(milliseconds(action.value("ms", 0)));
+    if (kind == "fix") link_.is_fixed = true;
+    done({{"value", nullptr}});
+  }
+
+  [[nodiscard]] json decoded(const durable::schema_type& type, std::string_view bytes) const {
+    return json::parse(durable::value_to_json(schema_, type, bytes).value());
+  }
+
+  void call(const json& action, const continuation& done) {
+    const durable::actor_address to{action.at("type"), action.at("key")};
+    const std::string name = action.at("name");
+    const auto& handler = schema_.actors.at(to.type).handlers.at(name);
+    const auto body = durable::value_from_json(schema_, handler.message, action.at("body").dump());
+    const auto conclude = [this, &handler, done](const outcome<durable::encoded_reading>& r) {
+      done(r ? json{{"value", decoded(handler.result, r->value)}} : result_of(r.error()));
+    };
+    if (handler.is_query) return sim_.app_client()->query(to, {name, body.value()}, {}, conclude);
+    sim_.app_client()->call(to, {name, body.value()}, {}, conclude);
+  }
+
+  void control(const json& action, const continuation& done) {
+    using enum durable::actor_action;
+    const std::map<std::string, durable::actor_action> routes{{"pause-actor", pause},
+                                                              {"resume-actor", resume},
+                                                              {"delete-runs", erase},
+                                                              {"terminate-runs", terminate_run},
+                                                              {"retry-runs", retry_run}};
+    const durable::control_command command{routes.at(action.at("route")),
+                                           {"job", action.at("query").at("key")}};
+    const auto shard = durable::shard_of(schema_, command.actor, sim_.shards());
+    sim_.shard_group(static_cast<int>(shard))
+        .propose(shared_bytes(durable::encode(command)), {}, [done](const result& r) {
+          done(r ? json{{"value", nullptr}} : result_of(r.error()));
+        });
+  }
+
+  json dead_letters() {
+    auto all = json::array();
+    for (int shard = 0; shard < sim_.shards(); ++shard) {
+      const auto query = durable::encode(durable::dead_letters_query{});
+      const auto read = sim_.await(sim_.shard_group(shard).query(query));
+      const auto page = durable::decode_reply<durable::work_reply>(read.value().data.view());
+      for (const auto& one : page.value().items) {
+        const auto handler = durable::find_public_handler(schema_, one.actor.type, one.name);
+        all.push_back({{"actor", {{"key", one.actor.key}}},
+                       {"sender", {{"key", one.sender.key}}},
+                       {"value", handler ? decoded((*handler)->message, one.payload) : json()}});
+      }
+    }
+    return all;
+  }
+
+  stage_link link_;
+  int orders_ = 0;
+  int unfinished_ = 0;  ///< attempts, and the plan's tasks
+  milliseconds idle_{};
+  const app second_;
+  const durable::schema schema_;
+  testing::simulation sim_;  ///< its events refer to the members above
+  explorer::timeline unused_;
+  explorer::node_faults faults_{sim_, unused_};
+};
+
+std::unique_ptr<explorer::trial_result> run_trial(const json& job, explorer::trial_order order) {
+  const json& program = job.at("program");
+  explorer::plan_space space{.shards = program.at("shards")};
+  for (const json& command : program.at("commands")) {
+    const auto body = [&command] { return json{{"command", command}}.dump(); };
+    space.calls.push_back({"desk", job.at("keys"), "order", body});
+  }
+  auto tried = std::make_unique<explorer::trial_result>();
+  auto& plan = tried->used = std::move(order.given);
+  raft::chance random(plan.seed, raft::node_id{200});
+  if (order.choose) plan.actions = order.choose(space, random);
+  if (stage(program, plan.seed).fails(plan)) tried->failure = {"breaks the rules", ""};
+  return tried;
+}
+
+/// Returns the explorer's report, if it has one.
+std::string explore(const json& job) {
+  const testing::explore_options options{.seeds = 1,
+                                         .first_seed = job.at("program").value("seed", 0U),
+                                         .actions = job.at("actions"),
+                                         .directory = job.at("directory")};
+  try {
+    explorer::search("generated", options, job.at("plan"), std::bind_front(run_trial, job));
+  } catch (const testing::failure& e) {
+    return e.what();
+  }
+  return {};
+}
+
+}  // namespace
+}  // namespace troupe::generated
+
+int main() {
+  troupe::generated::stage_link link;
+  for (auto job = troupe::generated::stage_link::read();;) {
+    job = link.ask("end", {{"report", troupe::generated::explore(job)}});
+  }
+}
