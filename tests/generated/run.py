@@ -25,6 +25,8 @@ STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], SIMULATED),
     "typescript": (["node", HERE / "typescript/stage.mjs"], SIMULATED),
     "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches"}),
+    "processes": ([sys.executable, HERE / "python/processes.py"],
+                  {"restore", "undo", "limit", "try", "parallel", "branches", "fail", "restart"}),
 }
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {
