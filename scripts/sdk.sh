@@ -128,6 +128,22 @@ test_sdk() {
   } | count_lines
 }
 
+run_generated() {
+  "$SDK_BIN/python" tests/generated/run.py "$@" || { note_rerun generated "$@" && return 1; }
+}
+
+# test_generated [ARGUMENT…]: those of tests/generated/run.py. By default, a few seeds of each.
+test_generated() {
+  install_sdk_packages
+  build_for_sdks && try_build release troupe_cpp_stage || return
+  { install_sdk python; install_sdk typescript; } | count_lines
+  [ $# -eq 0 ] || { count_command run_generated "$@"; return; }
+  count_command run_generated --language python --seeds 1..10
+  count_command run_generated --language typescript --seeds 1..10
+  count_command run_generated --language cpp --seeds 1..50
+  count_command run_generated --language python typescript cpp --seeds 1..5
+}
+
 test_uptime() {
   local language
   if [ "$(id -u)" -ne 0 ] || ! unpack_nginx; then

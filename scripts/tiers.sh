@@ -97,6 +97,7 @@ tier_gate() {
   tier_checks || return
   tier_quick
   part sdk tests conformance
+  part generated
   tier_changed --minutes "$CHANGED_MINUTES"
 }
 
@@ -119,6 +120,8 @@ ci_parts() {
   in_background when_idle build_and_lint "$@"
   part process --except $QUICK_PROCESS_TESTS
   part sdk ${SDK_CHECKS#lint apps}
+  part generated
+  part generated --language processes --seeds 15
   part clients --except "$QUICK_CLIENT" "${SLOWEST_CLIENTS[@]}"
   part unit --unsanitized
   part install

@@ -248,6 +248,8 @@ if(Python3_FOUND)
   troupe_static_test("tidy: the house style holds" tidy/tidy.py)
   troupe_static_test("tidy: the documentation fits the tree" tidy/pages.py)
   troupe_static_test("tidy: the gate finds the tests for a change" tidy/select_tests_test.py)
+  troupe_static_test("tidy: the checker of generated programs rejects wrong histories"
+                     generated/rules_test.py)
 
   troupe_suite(docs)
   troupe_static_test("docs: what comments cite is there" nacos/citations_test.py)
@@ -314,6 +316,8 @@ target_link_libraries(linearizability_tests PRIVATE catch_main Catch2::Catch2
 target_compile_options(linearizability_tests PRIVATE -Wall -Wextra -Og)
 catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
                      DISCOVERY_MODE PRE_TEST)
+
+add_subdirectory(generated)
 
 add_dependencies(unsanitized linearizability_tests troupe_simulate)
 if(TROUPE_APPS)

@@ -7,19 +7,16 @@ from history import History
 from rules import LATENCY_MS, Violation
 
 FAULTS = [
-    ("an error page repeats a call", "a call is applied twice",
-     lambda h, v: any(each.get("page") in (302, 404, 405) for each in concurrent(h, v.part))),
-    ("an error page counts as a rejection", "a rejected call is applied",
-     lambda h, v: any(each.get("page") in (302, 404, 405) for each in concurrent(h, v.part))),
     ("a restore rejects a stored call", "a rejected call is applied",
      lambda h, v: any(each.get("do") == "call during a restore" for each in concurrent(h, v.part))),
     ("errors have no cause", "a handler's bug looks like a rejection",
      lambda h, v: True),
     ("repairs repeat handled steps", "a step with at_most_once begins again",
      lambda h, v: h.is_handled(v.part) and h.sent("resume", "retry", run=v.key)),
-    ("a rethrown failure stays stuck", "no command repairs a stuck run",
+    ("a rethrown uncertain step stays stuck", "no command repairs a stuck run",
      lambda h, v: any(block["rethrow"] and block["catch"]
-                      for step in thrown(h, v.key) for block in h.blocks(step, "try"))),
+                      for note in h.noted("uncertain", v.key)
+                      for block in h.blocks(note.step, "try"))),
     ("resume leaves w.now() behind in C++", "a resumed run's time stays behind",
      lambda h, v: h.language == "cpp"),
     ("resume leaves w.now behind in a worker", "a resumed run's time stays behind",
@@ -38,9 +35,6 @@ FAULTS = [
     ("retention frees the permits of running effects", "a limit is exceeded",
      lambda h, v: any(not h.phase(run) and not h.sent("delete", run=run) and not any(
          note.step == step for note in h.noted("ok", run)) for run, step in holders(v))),
-    ("the wait for a permit uses up retries", "a step is given up early",
-     lambda h, v: h.statements[v.part].get("limited") and "retry_period" in h.options(v.part)
-     and any(each.step != v.part or each.run != v.key for each in h.attempts)),
     ("a timeout frees the permit", "a limit is exceeded",
      lambda h, v: h.language != "cpp" and any(
          "timeout" in h.options(step) and "slow" in h.statements[step].get("replies", [])
@@ -85,10 +79,6 @@ def is_overtaken(h: History, v: Violation) -> bool:
 def holders(v: Violation) -> list[list[str]]:
     """The run and step of each attempt that was running when a limit was exceeded."""
     return [each.split() for each in v.detail.split(", ")]
-
-
-def thrown(h: History, run: str) -> list[str]:
-    return [note.step for note in h.noted("failed", run) + h.noted("uncertain", run)]
 
 
 def goes_back_during(h: History, run: str, step: str) -> bool:

@@ -3,7 +3,6 @@
 
 import argparse
 import json
-import os
 import shlex
 import sys
 from collections import defaultdict
@@ -18,7 +17,7 @@ from stages import Stage
 
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parents[1] / "build"
-CPP_STAGE = os.environ.get("TROUPE_CPP_STAGE", BUILD / "release/tests/generated/troupe_cpp_stage")
+CPP_STAGE = BUILD / "release/tests/generated/troupe_cpp_stage"
 SIMULATED = set(programs.FEATURES) - {"restore"}
 # The command of each stage, and the features that it can run.
 STAGES = {
@@ -107,7 +106,7 @@ class Search:
         for violation in found.values():
             print(f"{violation.what}:", *filter(None, violation[1:]))
         print("To repeat it:", shlex.join([
-            sys.executable, sys.argv[0], "--language", *self.options.language,
+            "./test", "generated", "--language", *self.options.language,
             *["--strict"] * self.options.strict, "--repeat", str(path)]))
         return not any(map(self.is_failure, found))
 
