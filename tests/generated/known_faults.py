@@ -7,8 +7,6 @@ from history import History
 from rules import LATENCY_MS, Violation
 
 FAULTS = [
-    ("a restore rejects a stored call", "a rejected call is applied",
-     lambda h, v: any(each.get("do") == "call during a restore" for each in concurrent(h, v.part))),
     ("errors have no cause", "a handler's bug looks like a rejection",
      lambda h, v: True),
     ("repairs repeat handled steps", "a step with at_most_once begins again",
@@ -61,12 +59,6 @@ FAULTS = [
     ("going back moves fields between items", "a stored field changes",
      lambda h, v: h.sent("go back") and h.actors[v.key]["removed"]),
 ]
-
-
-def concurrent(h: History, call: str) -> list[dict]:
-    """The actions of this call, and of those that may share its batch."""
-    return [other.action for own in h.commands if own.body.get("id") == call
-            for other in h.commands if other.sent <= own.replied and own.sent <= other.replied]
 
 
 def is_overtaken(h: History, v: Violation) -> bool:
