@@ -1,6 +1,7 @@
 """What the SDK computes at its first use, when threads meet there or the computation fails."""
 
 import contextlib
+import inspect
 import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -11,7 +12,7 @@ import pydantic
 import pytest
 
 import troupe
-from troupe import _values, _workflow_types
+from troupe import _errors, _values, _workflow_types
 from troupe._actors import type_of
 from troupe._live.effects import Execution
 from troupe._values import Types
@@ -154,3 +155,14 @@ def test_one_thread_at_a_time_completes_a_model(monkeypatch):
     with gate.holding(lambda: _values.fields_of(Deferred)) as fields:
         assert not _values._rebuilds.lock.acquire(blocking=False)
     assert [each.name for each in fields.result()] == ["cents"]
+
+
+def test_one_thread_at_a_time_parses_source_and_a_failure_loses_only_the_line(monkeypatch):
+    def fail(_):
+        raise SystemError("AST constructor recursion depth mismatch")
+
+    gate = Gate()
+    monkeypatch.setattr(inspect, "getsourcelines", gate.before(fail))
+    with gate.holding(lambda: _errors.misdeclared(Gate, "a problem")) as error:
+        assert not _errors.parsing.lock.acquire(blocking=False)
+    assert str(error.result()) == "Gate: a problem"

@@ -10,7 +10,11 @@ from datetime import timedelta
 from types import CodeType, FrameType
 from typing import Any
 
+from ._forks import ProcessLock
+
 log = logging.getLogger("troupe")
+# In Python 3.11.7, `ast.parse` can raise SystemError if two threads call it at once.
+parsing = ProcessLock()
 
 TEXT_BYTES_MAX = 4096
 _PACKAGE = os.path.dirname(__file__) + os.sep
@@ -136,7 +140,8 @@ def describe(error: BaseException, function: object = None) -> str:
 def misdeclared(declared: Any, problem: object) -> DefinitionError:
     """An error that starts with the file and line of a class or function."""
     try:
-        place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
-    except (OSError, TypeError):
+        with parsing.lock:
+            place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
+    except (OSError, TypeError, SystemError):  # The user's threads may parse too.
         place = ""
     return DefinitionError(f"{place}{declared.__qualname__}: {problem}")

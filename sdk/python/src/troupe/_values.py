@@ -15,7 +15,6 @@ import functools
 import inspect
 import math
 import re
-import threading
 import time
 import types
 import typing
@@ -371,19 +370,9 @@ def _names_of_fields(cls: Any) -> set[str]:
     return {each.name for each in dataclasses.fields(cls) if each.init}
 
 
-class _Rebuilds:
-    """Older versions of Pydantic delete a model's validator while they rebuild it, even if another
-    thread has just completed the model."""
-
-    def __init__(self) -> None:
-        self.lock = threading.RLock()
-        _forks.watch(self)
-
-    def after_fork(self) -> None:
-        self.lock = threading.RLock()
-
-
-_rebuilds = _Rebuilds()
+# Older versions of Pydantic delete a model's validator while they rebuild it, even if another
+# thread has just completed the model.
+_rebuilds = _forks.ProcessLock()
 
 
 def fields_of(cls: type) -> list[Field]:

@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from types import CodeType, FrameType
 from typing import Any
 
+from .._errors import parsing
 from .endings import leaves
 from .loop import RunLoop, Task
 from .snapshots import nested
@@ -98,7 +99,8 @@ def _receiver(future: Any) -> Task:
 def _definitions(path: str) -> dict[CodeType, ast.AST]:
     """Code objects compare by content, so a function that was edited since is not found."""
     try:
-        tree = ast.parse("".join(linecache.getlines(path)))
+        with parsing.lock:
+            tree = ast.parse("".join(linecache.getlines(path)))
         codes = nested(compile(tree, path, "exec", dont_inherit=True))
     except (SyntaxError, ValueError):
         return {}
