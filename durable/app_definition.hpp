@@ -181,6 +181,7 @@ class context_backend {
   [[nodiscard]] virtual std::uint32_t version() const = 0;
   [[nodiscard]] virtual bool has_level_3() const = 0;
   [[nodiscard]] virtual bool has_level_4() const = 0;
+  [[nodiscard]] virtual bool has_level_5() const = 0;
   /// The stored schema, which is the same on all replicas, unlike the program's.
   [[nodiscard]] virtual const schema& active_schema() const = 0;
   /// Of the message, request or response that is being handled; otherwise null.

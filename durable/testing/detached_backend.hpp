@@ -29,6 +29,7 @@ class detached_backend final : public context_backend {
   [[nodiscard]] std::uint32_t version() const override { return active_.version; }
   [[nodiscard]] bool has_level_3() const override { return true; }
   [[nodiscard]] bool has_level_4() const override { return true; }
+  [[nodiscard]] bool has_level_5() const override { return true; }
   [[nodiscard]] const schema& active_schema() const override { return active_; }
   [[nodiscard]] const actor_address* sender() const override { return nullptr; }
   std::uint64_t random() override { return new_id(); }

@@ -20,7 +20,7 @@ def levels(cluster):
 
 
 class RestoreFaultsTest(unittest.TestCase):
-    def make(self, size, shards=2, level=4):
+    def make(self, size, shards=2, level=5):
         cluster = self.enterContext(ShardedCluster(size, shards, flags=["--level-max", str(level)]))
         return cluster, pathlib.Path(cluster.directory) / "backup"
 

@@ -36,8 +36,8 @@ class WorkerDeploymentsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(3))
         cls.cluster.start()
-        wait_until(lambda: all(group["level"] >= 4 for node in cls.cluster.nodes
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 4")
+        wait_until(lambda: all(group["level"] >= 5 for node in cls.cluster.nodes
+                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
 
     def request(self, method, target, body=None, headers=None):
         with contextlib.closing(self.cluster.nodes[0].client()) as client:

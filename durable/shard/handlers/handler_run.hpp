@@ -97,6 +97,7 @@ class handler_run final : public live_backend {
   [[nodiscard]] std::uint32_t version() const override { return version_; }
   [[nodiscard]] bool has_level_3() const override { return scope_.mode.has_level_3; }
   [[nodiscard]] bool has_level_4() const override { return scope_.mode.has_level_4; }
+  [[nodiscard]] bool has_level_5() const override { return scope_.mode.has_level_5; }
   [[nodiscard]] const schema& active_schema() const override { return scope_.active; }
   [[nodiscard]] const actor_address* sender() const override { return sender_; }
   std::uint64_t random() override;

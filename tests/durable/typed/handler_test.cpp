@@ -17,6 +17,7 @@ class recording_backend final : public context_backend {
   std::uint32_t version() const override { return 2; }
   bool has_level_3() const override { return is_at_level_3; }
   bool has_level_4() const override { return false; }
+  bool has_level_5() const override { return false; }
   void add_dead_letter(std::string_view, std::string) override {}
   std::uint64_t random() override { return 4; }
   // tests/durable/shard/ covers these with a real shard.
