@@ -45,6 +45,7 @@ class promise {
     if (is_taken_.test_and_set()) return;
     if (const auto done = std::exchange(done_, nullptr)) call_back(done, std::move(r));
   }
+  void fail(error why) { answer(raft::unexpected(std::move(why))); }
   void fail(error_code code, std::string message, std::string leader = {}) {
     answer(raft::unexpected(error{code, std::move(message), std::move(leader)}));
   }

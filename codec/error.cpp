@@ -1,5 +1,7 @@
 #include "codec/error.hpp"
 
+#include <array>
+
 namespace troupe {
 
 std::string_view name_of(error_code code) {
@@ -52,6 +54,14 @@ std::string_view name_of(error_code code) {
       return "cursor_expired";
   }
   return {};  // a number from outside that stands for no code
+}
+
+std::string_view name_of(error_reason reason) {
+  constexpr std::array<std::string_view, 9> names{
+      "",           "rejected",     "handler_failed", "app_stopped", "discarded", "run_not_found",
+      "run_exists", "run_finished", "run_failed"};
+  const auto index = static_cast<std::size_t>(reason);
+  return index < names.size() ? names.at(index) : "";
 }
 
 }  // namespace troupe

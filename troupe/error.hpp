@@ -53,11 +53,28 @@ constexpr bool is_full(error_code code) {
   return code == error_code::overloaded || code == error_code::disk_full;
 }
 
+/// Why a request to an app was refused. The values are stored and on the wire: never renumber them.
+enum class error_reason : std::uint8_t {
+  unspecified = 0,     ///< any other error, and every error below feature level 5
+  rejected = 1,        ///< the handler rejected the request on purpose
+  handler_failed = 2,  ///< the handler threw, broke a rule, or crashed its workers
+  app_stopped = 3,     ///< the app is being restored, or has not been started since
+  discarded = 4,       ///< an operator removed the call before it was handled
+  run_not_found = 5,   ///< no run has this key
+  run_exists = 6,      ///< a run with this key was started with another input
+  run_finished = 7,    ///< the run takes no more commands
+  run_failed = 8,      ///< the run whose result was requested has failed
+};
+
+/// The reason as it appears in JSON, such as "app_stopped". Empty if it is unspecified or unknown.
+std::string_view name_of(error_reason reason);
+
 /// A function that returns an `error` reports success as error_code::ok.
 struct error {
   error_code code = error_code::ok;
-  std::string message;  ///< for people; programs should test `code`
+  std::string message;  ///< for people; programs should test `code` and `reason`
   std::string leader;   ///< the leader's peer address as host:port, if known
+  error_reason reason = error_reason::unspecified;
 };
 
 }  // namespace troupe

@@ -104,6 +104,7 @@ struct reply {
   error_code code = error_code::refused;  ///< on failure, becomes error::code
   raft::log_index index;                  ///< set by Troupe when a session replays an earlier reply
   raft::term term;                        ///< likewise
+  error_reason reason = error_reason::unspecified;  ///< set by an app; becomes error::reason
 
   static reply ok(std::string data = {}) {
     reply r;
