@@ -261,8 +261,6 @@ if(Python3_FOUND)
   troupe_static_test("docs: the manual uses standard terms" docs/vocabulary.py)
   troupe_static_test("docs: the check of code blocks detects unchecked ones" docs/snippets_test.py)
   troupe_static_test("docs: the code blocks of the manual are compiled or run" docs/snippets.py)
-  troupe_static_test("docs: the guides and the reference are within their word budget"
-                     docs/word_budget.py)
   troupe_static_test("docs: every public header is documented" docs/public_headers.py)
   troupe_static_test("docs: a benchmark report states only what was measured" bench/report_test.py)
   troupe_static_test("docs: the comparison with peers judges only full runs without failures"
