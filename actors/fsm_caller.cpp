@@ -75,7 +75,7 @@ void answer_applied(caller_state& state, const raft::entry& e, reply r) {
       done.answer(response{raft::bytes(std::move(r.data)), is_fresh ? e.index : r.index,
                            is_fresh ? e.term : r.term});
     } else {
-      done.fail(r.code, std::move(r.error));
+      done.fail({r.code, std::move(r.error), {}, r.reason});
     }
   }
   // Along a committed log terms never fall (Raft §5.3): what we proposed further up in an earlier

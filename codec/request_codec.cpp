@@ -45,6 +45,9 @@ request_reply take_reply(cursor& c, const std::shared_ptr<const void>& owner) {
   r.index = raft::log_index{c.number("reply.index")};
   r.term = raft::term{c.number("reply.term")};
   r.data = part_of(owner, c.binary("reply.data"));
+  if (r.code != error_code::ok && r.data.size() == 1 && r.data.view().front() != 0) {
+    r.reason = static_cast<error_reason>(std::exchange(r.data, {}).view().front());
+  }
   return r;
 }
 
@@ -118,7 +121,9 @@ void append_reply(const request_reply& r, std::string& out, std::uint32_t protoc
   pack_text(p, cut_text(r.leader, address_bytes_max));
   pack(p, r.index);
   pack(p, r.term);
-  pack_binary(p, r.data.view());
+  // Receivers that know no reasons ignore an error's data.
+  const auto reason = static_cast<char>(r.reason);
+  pack_binary(p, reason == 0 ? r.data.view() : std::string_view(&reason, 1));
 }
 
 raft::expected<std::vector<request>, decode_error> decode_requests(const raft::bytes& body) {

@@ -75,10 +75,25 @@ inline bool final_part(codec::field_reader& r, bool /*is_needed*/) {
   return r.bytes_left() > 0;
 }
 
+/// The rule for a call's value. A failure's reason takes its place, where clients that know no
+/// reasons ignore it.
+struct as_value_or_reason {
+  static void write(codec::field_writer& w, const call_reply& reply) {
+    const auto reason = static_cast<char>(reply.failure.reason);
+    w.binary(reason == 0 ? std::string_view(reply.value) : std::string_view(&reason, 1));
+  }
+  static void read(codec::field_reader& r, std::string_view field, call_reply& reply) {
+    codec::as::binary{}.read(r, field, reply.value);
+    if (reply.failure.code == error_code::ok || reply.value.size() != 1) return;
+    reply.failure.reason = static_cast<error_reason>(reply.value.front());
+    if (reply.failure.reason != error_reason::unspecified) reply.value.clear();
+  }
+};
+
 void fields(auto& f, codec::is<call_reply> auto& m) {
   f("is_stale", m.is_stale);
   f("failure", m.failure, as_error{});
-  f("value", m.value, codec::as::binary{});
+  f("value", m, as_value_or_reason{});
   f("cursor", m.cursor);
   f("revision", m.revision);
   f("position", m.position);

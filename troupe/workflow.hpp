@@ -356,7 +356,10 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
  private:
   static outcome<result_type> result_in(outcome<workflow::status_of<Workflow>> ended) {
     if (!ended) return raft::unexpected(std::move(ended).error());
-    if (ended->phase == durable::run_phase::failed) return reject(ended->error);
+    if (ended->phase == durable::run_phase::failed) {
+      return raft::unexpected(
+          error{error_code::refused, ended->error, {}, error_reason::run_failed});
+    }
     if constexpr (std::is_void_v<result_type>) {
       return {};
     } else if constexpr (durable::is_instance<result_type, std::optional>) {

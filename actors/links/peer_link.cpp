@@ -74,7 +74,7 @@ void answer(forward_request& waiting, codec::request_reply& r) {
   if (r.code == error_code::ok) {
     waiting.done->answer(response{std::move(r.data), r.index, r.term});
   } else {
-    waiting.done->fail(r.code, std::move(r.message), std::move(r.leader));
+    waiting.done->fail({r.code, std::move(r.message), std::move(r.leader), r.reason});
   }
 }
 

@@ -6,11 +6,14 @@ namespace troupe::durable {
 namespace {
 
 /// A handler may pass on any error, but other codes would make the caller retry, or doubt the
-/// outcome.
-error as_rejection(error returned) {
+/// outcome. Only the workflow engine's handlers choose their reason.
+error as_rejection(error returned, const actor_definition& actor) {
   const bool is_final =
       returned.code == error_code::invalid_argument || returned.code == error_code::too_large;
-  return {is_final ? returned.code : error_code::refused, std::move(returned.message), {}};
+  return {is_final ? returned.code : error_code::refused,
+          std::move(returned.message),
+          {},
+          actor.is_workflow ? returned.reason : error_reason::rejected};
 }
 
 }  // namespace
@@ -30,7 +33,7 @@ raft::expected<handler_output, error> run_handler(const app_definition& app,
     actor.migrate(object.get(), c, static_cast<int>(input.migrate_from));
   }
   auto response = handler.invoke(object.get(), c, input);
-  if (!response) return raft::unexpected(as_rejection(std::move(response).error()));
+  if (!response) return raft::unexpected(as_rejection(std::move(response).error(), actor));
   handler_output output{*std::move(response), {}};
   if (handler.is_query) return output;
   value_facts facts;

@@ -571,6 +571,7 @@ std::string openapi_document(const schema& active, const openapi_options& option
   components[error_struct_name] = object_with({{"code", {{"type", "string"}}},
                                                {"message", {{"type", "string"}}},
                                                {"retriable", {{"type", "boolean"}}}});
+  components[error_struct_name]["properties"]["reason"] = {{"type", "string"}};
   components[error_struct_name]["properties"]["leader"] = {{"type", "string"}};
 
   document all;

@@ -96,8 +96,9 @@ reply entry_run::operator()(const call_command& call) {
   if (std::ranges::count(set_aside_, call.actor) > 0) {
     // Not a failed reply, which would undo the pause. Not recorded either, so a retry can run it.
     finish_writing();
-    return reply::ok(encode_reply(
-        call_reply{.failure = {error_code::refused, "an operator set the actor aside", {}}}));
+    const run_result crashed{handler_report::result::failed,
+                             {error_code::refused, "an operator set the actor aside", {}}};
+    return reply::ok(encode_reply(call_reply{.failure = failure_for_client(crashed, w_.mode)}));
   }
   const bool is_queued =
       w_.mode.has_workers && work_.must_wait({.actor = call.actor, .name = call.name});

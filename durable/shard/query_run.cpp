@@ -54,7 +54,7 @@ class query_run {
     if (!target) return failed_reply(std::move(target).error());
     handler_run run(scope_, query.actor, query.caller, 0);
     auto result = run.invoke(*target->type, *target->handler, {.message = query.message});
-    return reply::ok(encode_reply(call_reply{.failure = std::move(result.failure),
+    return reply::ok(encode_reply(call_reply{.failure = failure_for_client(result, scope_.mode),
                                              .value = std::move(result.response),
                                              .cursor = scope_.shard.cursor,
                                              .revision = run.revision(),

@@ -8,6 +8,7 @@
 #include "actors/applying/handler_call.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/entry_run.hpp"
+#include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/query_run.hpp"
 #include "durable/shard/storage/cached_batch.hpp"
 #include "durable/shard/storage/decoded_actors.hpp"
@@ -36,7 +37,8 @@ error check_running(const app_definition& defined, const shard_status& status,
   if (status.is_stopped(sent.stamp.origin)) {
     return {error_code::refused,
             "app " + app + " was restored and is stopped; run: troupectl app start " + app,
-            {}};
+            {},
+            error_reason::app_stopped};
   }
   if (status.schema_version == 0 && !std::holds_alternative<declare_command>(sent.command)) {
     if (defined.has_workers) {
@@ -49,6 +51,16 @@ error check_running(const app_definition& defined, const shard_status& status,
             {}};
   }
   return {};
+}
+
+/// A stopped shard may have accepted this call before, and must not say that it was not applied.
+error refusal_of(const call_command& call, shard_write& w, error why) {
+  if (!w.mode.has_level_5 || why.reason != error_reason::app_stopped) return why;
+  const auto known = call_record(w, call, w.mode.has_workers ? w.active : nullptr).find_reply();
+  if (!known || !known->success || decode_row<call_reply>(known->data).is_stale) return why;
+  why.code = error_code::outcome_unknown;
+  why.message = "an earlier attempt of this call is stored, but " + why.message;
+  return why;
 }
 
 /// A shard that is not running receives nothing, so a backup need not hold it. An unfinished
@@ -219,8 +231,13 @@ reply shard::apply(const command& entry, state_batch& rows) {
     return reply::ok(encode_reply(reported(w.record.status)));
   }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
+  const auto active = applied_->active;  // an abandoned handler may outlive applied_
+  w.active = active.get();
   auto problem = check_running(*app_, w.record.status, *sent);
   if (problem.code != error_code::ok) {
+    if (const auto* call = std::get_if<call_command>(&sent->command)) {
+      return failed_reply(refusal_of(*call, w, std::move(problem)));
+    }
     const bool is_done = sent->stamp.time_ms != 0 && is_for_backup(w.record.status, sent->command);
     return is_done ? reply::ok(encode_reply(w.record.status)) : failed_reply(std::move(problem));
   }
@@ -243,8 +260,6 @@ reply shard::apply(const command& entry, state_batch& rows) {
   }
 
   w.earlier = applied_->earlier.get();
-  const auto active = applied_->active;  // an abandoned handler may outlive applied_
-  w.active = active.get();
   w.program = &app_->schema;
   entry_run current(*app_, group_, *active, w, entry, sent->stamp, is_skipped);
   current.set_aside(std::move(marked.set_aside));

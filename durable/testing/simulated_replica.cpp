@@ -17,7 +17,9 @@ command command_in(const raft::entry& e) {
 }
 
 result to_result(reply replied, raft::log_index index = {}, raft::term term = {}) {
-  if (!replied.success) return raft::unexpected(error{replied.code, std::move(replied.error), {}});
+  if (!replied.success) {
+    return raft::unexpected(error{replied.code, std::move(replied.error), {}, replied.reason});
+  }
   return response{raft::bytes(std::move(replied.data)), index, term};
 }
 

@@ -24,6 +24,8 @@ raft::unexpected<error> no_result(error_code code, std::string why) {
 
 call_reply reply_to_query(const turn& read, item_result given) {
   const bool has_returned = given.how == result_kind::returned;
+  given.failure.reason =
+      given.how == result_kind::rejected ? error_reason::rejected : error_reason::handler_failed;
   return {.failure = has_returned ? error{} : as_final(std::move(given.failure)),
           .value = std::move(given.value),
           .cursor = read.basis.cursor,

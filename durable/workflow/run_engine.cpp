@@ -15,6 +15,10 @@ namespace {
 /// At least the steps of a journal of format 1, which cannot store where to continue.
 constexpr std::size_t reviewed_steps_max = 2000;
 
+encoded_outcome rejection(error_reason reason, std::string why) {
+  return raft::unexpected(error{error_code::refused, std::move(why), {}, reason});
+}
+
 }  // namespace
 
 std::string describe_request(const step_request& request) {
@@ -41,8 +45,10 @@ std::string run_engine::name() const {
 }
 
 encoded_outcome run_engine::reject_finished() const {
-  return reject(name() +
-                (state_.phase.empty() ? " has not been started" : " has already " + state_.phase));
+  if (state_.phase.empty()) {
+    return rejection(error_reason::run_not_found, name() + " has not been started");
+  }
+  return rejection(error_reason::run_finished, name() + " has already " + state_.phase);
 }
 
 // ---- commands ----------------------------------------------------------------------------------
@@ -53,7 +59,8 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
   if (!state_.phase.empty()) {
     if (parent.id != 0) return reject(name() + " already exists; give the child another key");
     if (input_hash == journal_.header().first_input_hash) return unchanged();
-    return reject(name() + " was started with another input; use another key");
+    return rejection(error_reason::run_exists,
+                     name() + " was started with another input; use another key");
   }
   if (new_form() == journal_form::single_field && !journal_.has_room(input.size())) {
     return raft::unexpected(error{error_code::too_large, run_is_full(journal_, "the input"), {}});

@@ -108,7 +108,7 @@ void answer_query(const processor& p, actors::waiting_query& query,
   if (const auto read = view.read_status(); !read.ok()) {
     return fail_reading(done, read);
   }
-  if (!r.success) return done.fail(r.code, std::move(r.error));
+  if (!r.success) return done.fail({r.code, std::move(r.error), {}, r.reason});
   done.answer(response{raft::bytes(std::move(r.data)), {}, {}});
 }
 

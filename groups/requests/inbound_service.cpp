@@ -29,6 +29,7 @@ completion reply_to(std::uint64_t id, std::shared_ptr<actors::reply_sink> sink) 
       reply.code = answered.error().code;
       reply.message = answered.error().message;
       reply.leader = answered.error().leader;
+      reply.reason = answered.error().reason;
     }
     sink->reply(reply);
   };

@@ -82,7 +82,10 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
     // A call that waits for a worker would count as a success.
     if (is_call() && durable::run_phase::is_final(found.phase)) {
       const auto name = "run " + run.type + '/' + durable::printable(run.key);
-      return note_failure(run, {error_code::refused, name + " has already " + found.phase, {}});
+      return note_failure(run, {error_code::refused,
+                                name + " has already " + found.phase,
+                                {},
+                                error_reason::run_finished});
     }
     propose_options options;
     options.timeout =

@@ -58,6 +58,7 @@ unsigned status_of(error_code code) {
 response answer_of(const error& why) {
   nlohmann::ordered_json body{
       {"code", name_of(why.code)}, {"message", why.message}, {"retriable", is_retriable(why.code)}};
+  if (const auto reason = name_of(why.reason); !reason.empty()) body["reason"] = reason;
   if (!why.leader.empty()) body["leader"] = why.leader;
   return json_answer(status_of(why.code), body);
 }

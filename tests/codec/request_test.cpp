@@ -36,6 +36,8 @@ TEST_CASE("requests survive their encoding, any number in a body") {
 TEST_CASE("replies survive their encoding, any number in a body") {
   std::vector<codec::request_reply> replies(2, samples::sample_reply());
   replies[1] = {};
+  replies.emplace_back().code = error_code::refused;
+  replies.back().reason = error_reason::app_stopped;
   std::string body;
   for (const auto& r : replies) {
     codec::append_reply(r, body);

@@ -7,8 +7,6 @@ from history import History
 from rules import LATENCY_MS, Violation
 
 FAULTS = [
-    ("errors have no cause", "a handler's bug looks like a rejection",
-     lambda h, v: True),
     ("repairs repeat handled steps", "a step with at_most_once begins again",
      lambda h, v: h.is_handled(v.part) and h.sent("resume", "retry", run=v.key)),
     ("a rethrown uncertain step stays stuck", "no command repairs a stuck run",

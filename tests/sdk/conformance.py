@@ -228,6 +228,10 @@ class ActorsTest(Case):
         self.assertEqual((status, error["code"], error["message"]), (422, "refused", "too few"))
         self.assert_fails(self.counter.post("fail"), 422, "boom")
 
+    def test_the_reason_tells_a_rejection_from_an_exception(self):
+        self.assertEqual(self.counter.post("take", {"by": 1})[1]["reason"], "rejected")
+        self.assertEqual(self.counter.post("fail")[1]["reason"], "handler_failed")
+
     def test_a_retry_discards_the_changes(self):
         self.assertEqual(self.counter.call("retry", times=2), 3)
         self.assertEqual(self.counter.call("get"), 1)
@@ -386,6 +390,13 @@ class WorkflowsTest(Case):
         run.reaches("completed")
         self.assertEqual(run.post("start", {"count": 1}), (200, None))
         self.assertEqual(run.post("start", {"count": 2})[0], 422)
+
+    def test_the_reason_says_why_a_run_refuses_a_command(self):
+        self.assertEqual(Actor("Sum").post("cancel")[1]["reason"], "run_not_found")
+        run = started("Sum", count=1)
+        run.reaches("completed")
+        self.assertEqual(run.post("start", {"count": 2})[1]["reason"], "run_exists")
+        self.assertEqual(run.post("resume")[1]["reason"], "run_finished")
 
     def test_steps_that_start_before_a_wait_run_in_parallel(self):
         status = started("Fan", count=100, ms=1000).reaches("completed")

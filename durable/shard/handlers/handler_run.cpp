@@ -51,6 +51,17 @@ std::string escaped_for_log(std::string_view text) {
 
 }  // namespace
 
+error failure_for_client(const run_result& result, const shard_mode& mode) {
+  auto failure = result.failure;
+  if (!mode.has_level_5 || failure.code == error_code::ok) {
+    failure.reason = error_reason::unspecified;
+  } else if (failure.reason == error_reason::unspecified) {
+    const bool is_rejected = result.how == handler_report::result::rejected;
+    failure.reason = is_rejected ? error_reason::rejected : error_reason::handler_failed;
+  }
+  return failure;
+}
+
 handler_run::handler_run(const run_scope& scope, const actor_address& actor,
                          const std::string& caller, std::uint64_t ordinal)
     : scope_(scope),

@@ -47,6 +47,9 @@ struct run_result {
   bool responds_later = false;  ///< to a request
 };
 
+/// The result's failure as a client gets it: with its reason, from level 5.
+error failure_for_client(const run_result& result, const shard_mode& mode);
+
 class handler_run final : public live_backend {
  public:
   /// The arguments must outlive it. `ordinal` numbers the entry's handlers.

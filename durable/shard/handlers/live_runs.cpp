@@ -228,7 +228,7 @@ found_turns read_run_turns(const run_scope& scope, const turn_search& search) {
 call_reply answer_for_run(const run_scope& scope, const work_item& query) {
   handler_run run(scope, query.actor, query.caller, 0);
   auto result = run.invoke_engine(query);
-  return {.failure = std::move(result.failure),
+  return {.failure = failure_for_client(result, scope.mode),
           .value = std::move(result.response),
           .cursor = scope.shard.cursor,
           .revision = run.revision(),

@@ -46,7 +46,8 @@ work_item response_to_request(const work_item& request, const std::string& name,
           .sender = request.actor,
           .name = name,
           .payload = std::move(result.response),
-          .failure = std::move(result.failure),
+          // Without its reason, which a queue would not store.
+          .failure = {result.failure.code, std::move(result.failure.message), {}},
           .timer_name = request.timer_name,
           .trace = std::move(trace),
           .tag = request.tag};
@@ -160,7 +161,7 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
   conclude(run, result,
            {.actor = call.actor, .name = call.name, .trace = call.trace, .span = span});
   try_again(w_, call.actor);
-  return call_reply{.failure = std::move(result.failure),
+  return call_reply{.failure = failure_for_client(result, w_.mode),
                     .value = std::move(result.response),
                     .cursor = w_.record.cursor,
                     .revision = run.revision(),
@@ -360,7 +361,8 @@ void work_run::discard(const work_item& item, bool is_deleted) {
     return finish_call(item, failed_with({error_code::refused,
                                           is_deleted ? "an operator deleted the actor"
                                                      : "an operator purged the call",
-                                          {}}));
+                                          {},
+                                          error_reason::discarded}));
   }
   const bool is_response = item.kind == work_kind::response;
   if (!is_response && item.kind != work_kind::request) return;

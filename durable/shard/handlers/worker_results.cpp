@@ -139,7 +139,7 @@ raft::expected<call_reply, error> work_run::queue_call(const call_command& call,
 }
 
 void work_run::finish_call(const work_item& call, run_result result) {
-  auto response = encode_reply(call_reply{.failure = std::move(result.failure),
+  auto response = encode_reply(call_reply{.failure = failure_for_client(result, w_.mode),
                                           .value = std::move(result.response),
                                           .cursor = w_.record.cursor,
                                           .revision = result.revision,

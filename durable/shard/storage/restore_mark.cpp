@@ -33,7 +33,8 @@ error unfinished_restore(const std::string& app) {
           "the restore of app " + app +
               " is unfinished, so its shards may hold data of different times. Wait for it, or if "
               "its node is lost, run: troupectl restore --replace FILE",
-          {}};
+          {},
+          error_reason::app_stopped};
 }
 
 }  // namespace troupe::durable

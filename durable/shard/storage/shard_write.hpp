@@ -72,7 +72,9 @@ inline reply failed_reply(error_code code, std::string message) {
 }
 
 inline reply failed_reply(error failure) {
-  return failed_reply(failure.code, std::move(failure.message));
+  auto rejected = failed_reply(failure.code, std::move(failure.message));
+  rejected.reason = failure.reason;
+  return rejected;
 }
 
 inline void add_to(queue_size& queue, std::uint64_t bytes) {

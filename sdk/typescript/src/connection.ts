@@ -106,11 +106,12 @@ export function responseError(status: number, body: string, token: string): Trou
 /** An error that is known to be a node's, such as one in a batch's results. */
 export function errorOf(status: number, body: string, token: string): TroupeError {
   try {
-    const { code, message, cursor } = JSON.parse(body) as Record<string, unknown>;
+    const { code, message, cursor, reason } = JSON.parse(body) as Record<string, unknown>;
     if (typeof code === "string" && typeof message === "string") {
       const advice = code === "forbidden" && !token ? "; give a token or an account" : "";
       const error = new TroupeError(code, message + advice);
       if (typeof cursor === "string") error.cursor = cursor;
+      if (typeof reason === "string") error.reason = reason;
       return error;
     }
   } catch {

@@ -5,9 +5,14 @@ export class TroupeError extends Error {
   override name = "TroupeError";
   /** Set if a watch failed at an event that is too large: the cursor after that event. */
   declare cursor?: string;
+  /** Tells refusals apart, such as "rejected" and "handler_failed". Not every error has one. */
+  declare reason?: string;
 
-  constructor(readonly code: string, message: string, options?: ErrorOptions) {
+  constructor(
+    readonly code: string, message: string, options?: ErrorOptions & { reason?: string },
+  ) {
     super(message, options);
+    if (options?.reason) this.reason = options.reason;
   }
 }
 

@@ -188,4 +188,33 @@ TEST_CASE("a restored shard serves queries but applies nothing until it is start
   CHECK(s.notes("a") == "1 timer");
 }
 
+TEST_CASE("a stopped shard does not refuse a call that it has stored") {
+  test_shard s;
+  auto call = test_shard::call_of("a", {{verb::note, "1"}});
+  call.id = {.lane = std::string(16, 'l'), .sequence = 1, .position = s.status().position};
+  call.idempotency_key = GENERATE(as<std::string>(), "", "key");
+  s.call(call);
+  s.stamp.origin = 8;
+  CHECK(s.apply(call).code == error_code::outcome_unknown);
+  ++call.id.sequence;
+  call.actor.key = "b";
+  CHECK(s.apply(call).code == error_code::refused);
+  CHECK(s.apply(call).reason == error_reason::app_stopped);
+}
+
+TEST_CASE("from level 5, the reason of a failed call is stored for its repeats") {
+  const bool is_new = GENERATE(false, true);
+  test_shard s({}, probe_app(), true, 0,
+               is_new ? codec::group_level::level_5 : codec::group_level::level_4);
+  const auto last = GENERATE(verb::reject, verb::fail);
+  auto call = test_shard::call_of("a", {{last, "no"}});
+  call.idempotency_key = "key";
+  const auto* const expected = last == verb::reject ? "rejected" : "handler_failed";
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto result = s.call(call);
+    CHECK(name_of(result.failure.reason) == (is_new ? expected : ""));
+    CHECK(result.value.empty());
+  }
+}
+
 }  // namespace troupe::durable::shard_test

@@ -24,7 +24,8 @@ using continuation = std::function<void(const json& result)>;
 constexpr milliseconds slice{300};
 
 json result_of(const error& failure) {
-  return {{"error", {{"code", name_of(failure.code)}}}, {"message", failure.message}};
+  return {{"error", {{"code", name_of(failure.code)}, {"reason", name_of(failure.reason)}}},
+          {"message", failure.message}};
 }
 
 class stage final : public durable::simulation_hooks {

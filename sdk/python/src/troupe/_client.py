@@ -480,7 +480,7 @@ class AsyncRun(Generic[P, R]):
             if status.phase == "completed":
                 return cast(R, status.result)
             if status.phase == "failed":
-                raise Error("refused", status.error)
+                raise Error("refused", status.error, reason="run_failed")
             left = deadline - system.monotonic()
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"

@@ -223,7 +223,8 @@ def _error_of(endpoint: str, status: int, content: bytes) -> Error:
     try:
         body = from_json(content)
         if isinstance(body["code"], str) and isinstance(body["message"], str):
-            error = Error(body["code"], body["message"], bool(body.get("retriable")))
+            error = Error(body["code"], body["message"], bool(body.get("retriable")),
+                          str(body.get("reason", "")))
             error._is_from_node = isinstance(body.get("retriable"), bool)
             return error
     except (ValueError, KeyError, TypeError):

@@ -44,17 +44,19 @@ class Retry(Exception):
 
 
 class Error(Exception):
-    """A failed request. `code` is one of Troupe's error codes, such as "refused"."""
+    """A failed request. `code` is one of Troupe's error codes, such as "refused". `reason` tells
+    refusals apart, such as "rejected" and "handler_failed", and is empty if there is none."""
 
     _status = 0  # Of the HTTP response, if there was one.
     _is_from_node = False  # Otherwise it is from a proxy, or there was no response.
     _is_result = False  # The command's own result, which is the same for all of its attempts.
 
-    def __init__(self, code: str, message: str, retriable: bool = False) -> None:
+    def __init__(self, code: str, message: str, retriable: bool = False, reason: str = "") -> None:
         super().__init__(code, message, retriable)
         self.code = code
         self.message = message
         self.retriable = retriable
+        self.reason = reason
 
     @property
     def _is_foreign(self) -> bool:

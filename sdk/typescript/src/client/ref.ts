@@ -289,7 +289,9 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
       goal.status = value as Status<unknown>;
       // eslint-disable-next-line @typescript-eslint/no-unsafe-return -- Zod's generic output type
       if (status.phase === "completed") return status.result as OutcomeOut<W>;
-      if (status.phase === "failed") throw new TroupeError("refused", status.error);
+      if (status.phase === "failed") {
+        throw new TroupeError("refused", status.error, { reason: "run_failed" });
+      }
       if (hasWaited) continue;
       const waitMs = Math.min(deadline - clock.now(), 6 * POLL_MS);
       if (!await this.#nextPhase(cursor, waitMs, signal)) holds = true;
