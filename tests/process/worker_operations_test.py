@@ -155,7 +155,10 @@ class WorkerOperationsTest(unittest.TestCase):
             for app, shards in apps.items():
                 self.assertIn("troupectl app start " + app, restored)
                 worker = ManualWorker(new.nodes[-1], app, shards)
-                self.assert_refused(call(worker.node, app, "a/add", {"by": 5}), "is stopped")
+                for node in new.nodes:
+                    stopped = call(node, app, "a/add", {"by": 5})
+                    self.assert_refused(stopped, "is stopped")
+                    self.assertEqual(stopped.json()["reason"], "app_stopped")
                 new.ctl("app", "start", app)
                 self.assertEqual({(item["kind"], item["value"]["by"])
                                   for item in worker.actor()["pending"]},

@@ -1,0 +1,47 @@
+"""The worker of upgrade_test.py. It uses only what the SDK of release 0.3.0 has."""
+
+import dataclasses
+import os
+from datetime import timedelta
+
+import troupe
+
+app = troupe.App("trips", shards=2)
+
+
+@app.actor(name="ledger")
+class Ledger:
+    count: int = 0
+
+    @troupe.api
+    def add(self, c: troupe.Context, by: int) -> int:
+        if by < 0:
+            raise troupe.Reject("negative")
+        self.count += by
+        return self.count
+
+
+@dataclasses.dataclass
+class Go:
+    ok: bool = False
+
+
+def act(run: str, step: str) -> None:
+    attempt = troupe.attempt()
+    os.write(1, f"{run} {step} {attempt.key}\n".encode())
+    if step == "charge" and attempt.number == 1:
+        raise ConnectionError("no response")
+
+
+@app.workflow(signals=[Go], cancellation="stop")
+async def trip(w: troupe.Workflow) -> None:
+    limit, pause = troupe.Limit("seats", 2), timedelta(milliseconds=20)
+    await w.run("reserve", act, w.key, "reserve", limit=limit).undo(act, w.key, "release")
+    await w.run("charge", act, w.key, "charge", limit=limit, retry_delay_min=pause)
+    if not (await w.signal(Go)).ok:
+        raise troupe.StepFailed("not approved")
+    await w.call(Ledger, w.key, Ledger.add, 10)
+    w.run("mail", act, w.key, "mail", limit=limit)
+
+
+app.run()
