@@ -81,7 +81,7 @@ const setting settings[] = {
     {node,
      "level-max",
      "N",
-     "4",
+     "5",
      "keeps a rollback possible: the feature level stays at N until troupectl finish-upgrade",
      number<&o::level_max>,
      {.least = 0, .most = static_cast<std::uint64_t>(codec::newest_group_level)}},
