@@ -18,6 +18,10 @@ status_code code_of(const rocksdb::Status& outcome, const std::string& text) {
   if (outcome.IsIncomplete()) {
     return status_code::stalled;
   }
+  // The store is closing or has failed to open, so this is no reason to stop the node.
+  if (text.find(descriptor_wait_ended) != std::string::npos) {
+    return status_code::lacking;
+  }
   // After such an error RocksDB writes nothing until it is opened again, whatever the cause was.
   if (outcome.IsIOError() && !outcome.IsPathNotFound() &&
       outcome.severity() >= rocksdb::Status::kFatalError) {

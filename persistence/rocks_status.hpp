@@ -11,6 +11,9 @@ class Status;
 
 namespace troupe::persistence {
 
+/// In the text of an open's error if it was not allowed to wait any longer.
+inline constexpr std::string_view descriptor_wait_ended = "not waiting for a file descriptor";
+
 /// `doing` and `path` go into the message: "write /data/log: No space left on device".
 status to_status(const rocksdb::Status& outcome, std::string_view doing, std::string_view path);
 

@@ -7,11 +7,13 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <utility>
 
+#include "persistence/database/descriptor_wait.hpp"
 #include "persistence/database/range_deletions.hpp"
 #include "persistence/database/rocks_database.hpp"
 #include "persistence/database/state_keys.hpp"
@@ -151,21 +153,31 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   return options;
 }
 
+/// Views may outlive the store, so the database shares its lifetime with what it depends on.
+struct database_parts {
+  /// False while the store opens, and after begin_closing(): neither may hang.
+  std::atomic<bool> is_running{false};
+  std::unique_ptr<rocksdb::Env> env;
+  std::shared_ptr<rocksdb::DB> db;
+};
+
 }  // namespace
 
 class state_store::impl {
  public:
-  impl(std::shared_ptr<rocksdb::DB> db, const state_store_options& options)
-      : db_(db),
+  impl(const std::shared_ptr<database_parts>& parts, const state_store_options& options)
+      : is_running_(parts->is_running),
+        db_(parts, parts->db.get()),
         writer_(std::make_shared<write_back>(
-            std::move(db), write_back_options{fitted(options.held_bytes_max / 2, options) * 2,
-                                              options.write_pause_max,
-                                              options.write_table_bytes_min, options.writing})),
+            db_, write_back_options{fitted(options.held_bytes_max / 2, options) * 2,
+                                    options.write_pause_max, options.write_table_bytes_min,
+                                    options.writing})),
         table_bytes_(options.snapshot_table_bytes),
         damage_(std::make_shared<damage_watch>(options.damaged)) {
     if (options.damaged) check_.emplace(db_, damage_);
   }
 
+  void begin_closing() { is_running_ = false; }
   status flush();
   [[nodiscard]] const write_back& writer() const { return *writer_; }
   [[nodiscard]] raft::log_index durable_applied(raft::group_id group) const;
@@ -189,6 +201,7 @@ class state_store::impl {
         damage_->note(loaded.error());
         return unexpected(loaded.error());
       }
+      const std::lock_guard changing(groups_mutex_);
       found = groups_.emplace(group, *std::move(loaded)).first;
     }
     const auto& owner = found->second;
@@ -211,18 +224,22 @@ class state_store::impl {
   /// The group's current generation, of which RocksDB has all that is committed by now.
   raft::expected<state_generation, status> written_generation(raft::group_id group) const;
 
+  std::atomic<bool>& is_running_;
   std::shared_ptr<rocksdb::DB> db_;
   std::shared_ptr<write_back> writer_;
   std::uint64_t table_bytes_;
   std::shared_ptr<damage_watch> damage_;
   std::optional<table_check> check_;
   mutable std::mutex mutex_;
+  /// Changing groups_ needs both mutexes, and reading it either. This one is never held during disk
+  /// work, so an I/O thread may take it.
+  mutable std::mutex groups_mutex_;
   std::map<raft::group_id, std::shared_ptr<group_ownership>> groups_;
   std::map<raft::group_id, raft::log_index> durable_;
 };
 
 std::shared_ptr<group_ownership> state_store::impl::find(raft::group_id group) const {
-  const std::lock_guard guard(mutex_);
+  const std::lock_guard guard(groups_mutex_);
   const auto found = groups_.find(group);
   return found == groups_.end() ? nullptr : found->second;
 }
@@ -305,6 +322,7 @@ raft::expected<pinned_state, status> state_store::impl::pin(raft::group_id group
   const auto key = state_key(generation, state_space::applied);
   const auto point = decode_applied_point(key, moment->get(key).value_or(""));
   if (!point) return unexpected(moment->failure().ok() ? absent : moment->failure());
+  moment->bypass_cache();
   return pinned_state{*point, make_stored_view(std::move(moment), generation_prefix(generation))};
 }
 
@@ -354,7 +372,7 @@ void state_store::impl::distrust(raft::group_id group) {
 /// starts from what the database has, as after a crash.
 status state_store::impl::abandon_held(std::span<const raft::group_id> groups) {
   for (const auto group : groups) {
-    const std::lock_guard guard(mutex_);
+    const std::scoped_lock guard(mutex_, groups_mutex_);
     if (const auto owner = groups_.extract(group)) owner.mapped()->held->is_abandoned = true;
   }
   const auto written = writer_->write_all();
@@ -403,7 +421,7 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
   auto erased = to_status(db_->Write(writes, &ranges), "write state in", db_->GetName());
   if (!erased.ok()) return erased;
   for (const auto group : groups) {
-    const std::lock_guard guard(mutex_);
+    const std::scoped_lock guard(mutex_, groups_mutex_);
     groups_.erase(group);
     durable_.erase(group);
   }
@@ -470,23 +488,36 @@ raft::expected<content, status> state_store::impl::content_of(raft::group_id gro
   if (!written) {
     return unexpected(written.error());
   }
-  auto found = persistence::content_of(*db_, *written);
+  auto found = persistence::content_of(*db_, *written, is_running_);
   if (!found) damage_->note(found.error());
   return found;
 }
 
 raft::expected<std::unique_ptr<state_store>, status> state_store::open(
     const state_store_options& options) {
-  auto db = open_database(options_for(options), options.path, state_version_key(), state_version);
+  const auto parts = std::make_shared<database_parts>();
+  auto of_database = options_for(options);
+  parts->env =
+      with_descriptor_wait(*of_database.env, options.path,
+                           [&is_running = parts->is_running] { return is_running.load(); });
+  of_database.env = parts->env.get();
+  auto db = open_database(of_database, options.path, state_version_key(), state_version);
   if (!db) {
     return unexpected(db.error());
   }
-  return std::unique_ptr<state_store>(
-      new state_store(std::make_shared<impl>(std::move(*db), options)));
+  parts->db = std::move(*db);
+  parts->is_running = true;
+  return std::unique_ptr<state_store>(new state_store(std::make_shared<impl>(parts, options)));
 }
 
 state_store::state_store(std::shared_ptr<impl> held) : impl_(std::move(held)) {}
-state_store::~state_store() = default;
+state_store::~state_store() {
+  begin_closing();
+}
+
+void state_store::begin_closing() {
+  impl_->begin_closing();
+}
 
 raft::expected<std::shared_ptr<group_state>, status> state_store::open_group(
     raft::group_id group, const raft::configuration& initial) {

@@ -61,6 +61,10 @@ class state_store {
   state_store(const state_store&) = delete;
   state_store& operator=(const state_store&) = delete;
 
+  /// Ends what could delay a stop. From now on content_of() fails with fenced, and a write that
+  /// gets no file descriptor fails with lacking instead of waiting for one.
+  void begin_closing();
+
   /// Takes the group over: commits through group_state objects opened earlier are fenced. A group
   /// that is new to the store gets `initial` as its configuration, which must be the one that its
   /// log begins with.

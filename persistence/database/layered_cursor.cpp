@@ -23,11 +23,13 @@ std::uint64_t tombstones_skipped() {
 
 layered_cursor::layered_cursor(rocksdb::DB& db, const rocksdb::Snapshot* snapshot,
                                const std::vector<change_layer>& newest_first, state_gaps& gaps,
-                               std::uint64_t version, const key_range& range, scan_order order)
+                               std::uint64_t version, const key_range& range, scan_order order,
+                               bool fills_cache)
     : db_(db),
       snapshot_(snapshot),
       range_(range),
       is_descending_(order == scan_order::descending),
+      fills_cache_(fills_cache),
       gaps_(gaps, version, range),
       run_start_(is_descending_ ? range.end : range.start) {
   for (const auto& layer : newest_first) {
@@ -84,6 +86,7 @@ void layered_cursor::open_segment(const std::string& edge) {
   }
   rocksdb::ReadOptions reads;
   reads.snapshot = snapshot_;
+  reads.fill_cache = fills_cache_;
   reads.iterate_lower_bound = is_descending_ ? &lower_bound_ : nullptr;
   reads.iterate_upper_bound = &upper_bound_;
   below_.reset(db_.NewIterator(reads));

@@ -38,7 +38,7 @@ class layered_cursor {
   /// change while this lives.
   layered_cursor(rocksdb::DB& db, const rocksdb::Snapshot* snapshot,
                  const std::vector<change_layer>& newest_first, state_gaps& gaps,
-                 std::uint64_t version, const key_range& range, scan_order order);
+                 std::uint64_t version, const key_range& range, scan_order order, bool fills_cache);
   layered_cursor(const layered_cursor&) = delete;
   layered_cursor& operator=(const layered_cursor&) = delete;
 
@@ -84,6 +84,7 @@ class layered_cursor {
   const rocksdb::Snapshot* snapshot_;
   const key_range& range_;
   const bool is_descending_;
+  const bool fills_cache_;
   state_gaps::scan gaps_;
   std::vector<portion> layers_;  ///< newest first
   key_range segment_;

@@ -141,6 +141,7 @@ status delete_range(rocksdb::DB& db, const std::string& from, const std::string&
 status check_table(rocksdb::DB& db, const std::string& path, const std::string& prefix) {
   rocksdb::SstFileReader table(db.GetOptions());
   if (const auto opened = table.Open(path); !opened.ok()) {
+    if (auto why = to_status(opened, "open", path); why.code() == status_code::lacking) return why;
     return {status_code::corrupt, path + " is not a table file: " + opened.ToString()};
   }
   // The manifest's checksum covers the file as the sender read it back, damage included.
@@ -250,7 +251,8 @@ status drop_other_generations(rocksdb::DB& db, const state_generation& kept) {
                       generation_prefix({kept.group, raft::log_index{UINT64_MAX}}));
 }
 
-raft::expected<content, status> content_of(rocksdb::DB& db, const state_generation& generation) {
+raft::expected<content, status> content_of(rocksdb::DB& db, const state_generation& generation,
+                                           const std::atomic<bool>& is_wanted) {
   frozen_generation from(db, generation);
   const auto point = from.point();
   if (!point) return unexpected(point.error());
@@ -260,6 +262,7 @@ raft::expected<content, status> content_of(rocksdb::DB& db, const state_generati
   std::uint64_t data_hash = sum.hash();
   auto done =
       from.for_each([&](state_space space, std::string_view key, std::string_view value) -> status {
+        if (!is_wanted) return {status_code::fenced, "the state store is closing"};
         if (space == state_space::applied || space == state_space::configuration) return {};
         const codec::backup_record r{static_cast<char>(space), key, value};
         if (counts_all || !tells_of_cluster(generation.group, r)) sum.add(r);

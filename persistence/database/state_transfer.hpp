@@ -2,6 +2,7 @@
 // it. Knows nothing of who may write meanwhile; state_store does.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -47,6 +48,8 @@ struct content {
 
   [[nodiscard]] std::uint64_t compared_hash() const { return data_hash.value_or(hash); }
 };
-raft::expected<content, status> content_of(rocksdb::DB& db, const state_generation& generation);
+/// Fails with fenced as soon as `is_wanted` is false.
+raft::expected<content, status> content_of(rocksdb::DB& db, const state_generation& generation,
+                                           const std::atomic<bool>& is_wanted);
 
 }  // namespace troupe::persistence

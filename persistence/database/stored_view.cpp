@@ -118,7 +118,7 @@ layered_cursor stored_moment::cursor(const key_range& range, scan_order order,
   for (const auto& held : held_) {
     if (!held.is_written) layers.push_back({held.log.get(), held.count});
   }
-  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range, order};
+  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range, order, fills_cache_};
 }
 
 void stored_moment::note(const rocksdb::Status& failure) const {

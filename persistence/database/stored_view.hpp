@@ -54,6 +54,8 @@ class stored_moment {
   void note(const rocksdb::Status& failure) const;
   /// Before the moment is shared: all reads count as failed.
   void fail(status why) { failed_ = std::move(why); }
+  /// Before the moment is shared: its scans do not evict other blocks from the cache.
+  void bypass_cache() { fills_cache_ = false; }
   [[nodiscard]] status failure() const;
 
  private:
@@ -64,6 +66,7 @@ class stored_moment {
   const rocksdb::Snapshot* snapshot_ = nullptr;
   std::shared_ptr<state_gaps> gaps_;
   std::uint64_t gaps_version_ = 0;
+  bool fills_cache_ = true;
   std::vector<changes_seen> held_;
   std::vector<std::string> discarded_;  ///< the prefixes that `held_` deletes
   mutable std::mutex mutex_;            ///< guards what follows it

@@ -80,9 +80,8 @@ raft::expected<std::string_view, status> read_segment(const rocksdb::RandomAcces
   return std::string_view(buffer.data(), got);
 }
 
-segment_writer::segment_writer(rocksdb::Env& env, const std::string& directory,
-                               const segment_header& header)
-    : env_(&env), directory_(directory), number_(header.number), salt_(header.salt) {}
+segment_writer::segment_writer(const std::string& directory, const segment_header& header)
+    : directory_(directory), number_(header.number), salt_(header.salt) {}
 segment_writer::segment_writer(segment_writer&&) noexcept = default;
 
 segment_writer::~segment_writer() {
@@ -93,7 +92,10 @@ segment_writer::~segment_writer() {
 raft::expected<segment_writer, status> segment_writer::create(rocksdb::Env& env,
                                                               const std::string& directory,
                                                               const segment_header& header) {
-  segment_writer made(env, directory, header);
+  segment_writer made(directory, header);
+  if (const auto opened = env.NewDirectory(directory, &made.unsynced_directory_); !opened.ok()) {
+    return unexpected(to_status(opened, "open", directory));
+  }
   const auto path = segment_path(directory, header.number);
   if (const auto created = env.NewWritableFile(path, &made.file_, plain_files()); !created.ok()) {
     return unexpected(to_status(created, "create", path));
@@ -116,11 +118,8 @@ status segment_writer::append(std::string_view frame) {
 
 status segment_writer::sync() {
   auto outcome = file_->Sync();
-  if (outcome.ok() && !named_) {
-    std::unique_ptr<rocksdb::Directory> directory;
-    outcome = env_->NewDirectory(directory_, &directory);
-    if (outcome.ok()) outcome = directory->Fsync();
-    named_ = outcome.ok();
+  if (outcome.ok() && unsynced_directory_) {
+    outcome = std::exchange(unsynced_directory_, nullptr)->Fsync();
   }
   return to_status(outcome, "sync", segment_path(directory_, number_));
 }

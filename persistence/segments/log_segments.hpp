@@ -13,6 +13,7 @@
 #include "raft/expected.hpp"
 
 namespace rocksdb {
+class Directory;
 class Env;
 class RandomAccessFile;
 class WritableFile;
@@ -55,16 +56,16 @@ class segment_writer {
   [[nodiscard]] const segment_file& file() const { return readable_; }
 
  private:
-  segment_writer(rocksdb::Env& env, const std::string& directory, const segment_header& header);
+  segment_writer(const std::string& directory, const segment_header& header);
 
-  rocksdb::Env* env_;
   std::string directory_;
   segment_number number_;
   segment_salt salt_;
   std::unique_ptr<rocksdb::WritableFile> file_;
   segment_file readable_;
   std::uint64_t bytes_ = 0;
-  bool named_ = false;  ///< the directory is synced
+  /// Null after the first sync. It is opened beforehand, because any failure of sync() is final.
+  std::unique_ptr<rocksdb::Directory> unsynced_directory_;
 };
 
 }  // namespace troupe::persistence

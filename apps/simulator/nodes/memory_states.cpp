@@ -83,9 +83,22 @@ raft::expected<snapshot_manifest, status> state_store::export_snapshot(raft::gro
 status state_store::install_snapshot(raft::group_id, const std::string&) {
   return without_snapshots();
 }
-raft::expected<pinned_state, status> state_store::pin(raft::group_id) const {
-  return raft::unexpected(without_snapshots());
+raft::expected<pinned_state, status> state_store::pin(raft::group_id group) const {
+  const auto found = impl_->groups.find(group);
+  if (found == impl_->groups.end() || found->second->applied().is_none()) {
+    return raft::unexpected(status(status_code::absent, "nothing is applied"));
+  }
+  // Only comparisons pin a state here, and they read only the processor's keys.
+  memory_changes records;
+  for (const auto& [key, value] : found->second->keys()) {
+    records.emplace_hint(records.end(), static_cast<char>(state_space::data) + key, value);
+  }
+  memory_space copy;
+  copy.apply(std::move(records));
+  const auto point = found->second->point();
+  return pinned_state{{point.index, point.term}, copy.view()};
 }
+void state_store::begin_closing() {}
 status state_store::flush() {
   return {};
 }
