@@ -13,6 +13,7 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
+#include "groups/tables/app_table.hpp"
 #include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
 #include "node/registry/group_removal.hpp"
@@ -148,6 +149,7 @@ raft::expected<std::unique_ptr<node>, start_failure> node::internals::open(
   parts->stored = std::make_shared<groups::stored_groups>(
       parts->system(), *parts->log, *parts->states, parts->options.data_directory);
   parts->stored->after_erasing = [&inside = *parts](auto id) { return inside.forget_group(id); };
+  parts->stored->after_adding = [apps = parts->apps] { apps->finish_adding(); };
   groups::serve_removals(removal_parts_of(*parts));
   std::unique_ptr<node> opened(new node(std::move(parts)));
   if (auto why = start_directory(*opened->internals_); why.code != error_code::ok) {
@@ -284,9 +286,12 @@ void node::hand_over_leadership(std::chrono::milliseconds patience) {
 
 void node::finish_requests(std::chrono::milliseconds patience) {
   internals_->finish_requests(patience);
+  // A server next waits for its own users of the store, such as a backup.
+  internals_->states->begin_closing();
 }
 
 void node::stop() {
+  internals_->states->begin_closing();
   if (internals_->upkeep) internals_->upkeep->stop();
   internals_->stored->stop();
   internals_->stop();

@@ -336,10 +336,15 @@ bool check_name(self_pointer self, const routed_ptr& p) {
   const auto& o = self->state.options;
   const std::string app(app_named_by(p->group));
   std::uint32_t shard_count = 0;
-  bool may_be_new = false;
+  // Clients and other nodes reach a starting node before it has its groups and the directory.
+  const bool is_remote = p->from == request_source::redirected;
+  const bool is_adding = o.apps->is_adding();
+  bool has_directory = is_remote && below_level_2(*o.facts, {}).code != error_code::refused;
+  bool is_listed = false;
   o.cluster->read([&](const placement::directory& known) {
     if (const auto* record = placement::lookup(known.apps, app)) shard_count = record->shard_count;
-    may_be_new = !known.nodes.empty() && !known.group_ids.contains(app);
+    has_directory = has_directory || !known.nodes.empty();
+    is_listed = known.group_ids.contains(app);
   });
   if (const auto added = shard_count == 0 ? o.apps->find(app) : nullptr) {
     shard_count = added->shard_count;
@@ -351,7 +356,11 @@ bool check_name(self_pointer self, const routed_ptr& p) {
   if (names_a_shard(p->group, app, shard_count)) return true;
   if (shard_count != 0 && p->group == shard_count_name(app)) {
     p->done->answer(response{raft::bytes(std::to_string(shard_count)), {}, {}});
-  } else if (shard_count == 0 && may_be_new && codec::is_valid_group_name(app) &&
+  } else if (shard_count == 0 && is_remote &&
+             (o.groups->find(p->group) ||
+              (is_adding && !o.groups->find(app) && (is_listed || !has_directory)))) {
+    p->done->fail(error_code::no_leader, "this node has not started group '" + p->group + "' yet");
+  } else if (shard_count == 0 && has_directory && !is_listed && codec::is_valid_group_name(app) &&
              !p->has_current_directory) {
     look_again(self, p);
   } else {

@@ -80,6 +80,10 @@ class app_table {
     return make_worker_app_.load();
   }
 
+  /// Whether the program may still add groups and apps; see node::finish_adding().
+  [[nodiscard]] bool is_adding() const { return is_adding_; }
+  void finish_adding() { is_adding_ = false; }
+
  private:
   using by_name = std::map<std::string, app_spec_ptr, std::less<>>;
 
@@ -87,6 +91,7 @@ class app_table {
   std::mutex writing_;
   /// Replaced as a whole, because every request to an actor reads it.
   std::atomic<std::shared_ptr<const by_name>> apps_{std::make_shared<const by_name>()};
+  std::atomic<bool> is_adding_{true};
 };
 
 }  // namespace troupe::groups

@@ -128,6 +128,7 @@ void stored_groups::finish_adding() {
     const auto& shown = found.emplace(group, describe(group)).first->second.stored;
     actors::log_warning("group {}: {}", shown.name, shown.problems.front().message);
   }
+  after_adding();
   const std::lock_guard lock(guard_);
   unregistered_ = std::move(found);
   is_adding_ = false;

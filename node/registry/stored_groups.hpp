@@ -58,6 +58,8 @@ class stored_groups {
 
   /// Set before the first erase(). Called on the erasing thread, and may block.
   std::function<error(raft::group_id)> after_erasing;
+  /// Set before the first claim(). Called when is_adding() becomes false.
+  std::function<void()> after_adding = [] {};
 
  private:
   struct erasure {

@@ -1,6 +1,7 @@
-// Native clients' requests to a node that is shutting down.
+// Native clients' requests to a node that is starting or shutting down.
 #include "cluster_fixture.hpp"
 #include "groups/client.hpp"
+#include "groups/directory/cluster_directory.hpp"
 
 namespace finish_requests_test {
 
@@ -52,6 +53,32 @@ TEST_CASE("a stopping node rejects new requests and completes accepted ones") {
   gate.set_value();
   CHECK(text_of(taken.get()) == "7");
   CHECK(finished.wait_for(patience) == std::future_status::ready);
+}
+
+TEST_CASE("a starting node does not deny a group that its program has yet to add") {
+  const auto level = GENERATE(codec::group_level::level_1, codec::newest_group_level);
+  cluster c(1, {}, [level](node_options& o) { o.level_max = level; });
+  REQUIRE(c.at(1).add(std::make_shared<counter>()).code == error_code::ok);
+  c.at(1).finish_adding();
+  c.await_leader();
+  if (level >= codec::group_level::level_2) {
+    REQUIRE(eventually([&] { return c.at(1).inside().cluster->route("counter").has_value(); }));
+  }
+  c.stop(raft::node_id{1});
+  c.start(raft::node_id{1});
+  client_options o;
+  o.endpoints = {c.members().begin()->second};
+  const auto client = client::connect(o);
+  REQUIRE(client);
+  const auto ask = [&](const std::string& group, std::chrono::milliseconds timeout) {
+    const auto r = (*client)->group(group).query("", {timeout}).get();
+    return r ? error_code::ok : r.error().code;
+  };
+  CHECK(is_retriable(ask("counter", std::chrono::milliseconds{500})));
+  REQUIRE(c.at(1).add(std::make_shared<counter>()).code == error_code::ok);
+  c.at(1).finish_adding();
+  CHECK(ask("counter", patience) == error_code::ok);
+  CHECK(ask("other", patience) == error_code::unknown_group);
 }
 
 }  // namespace finish_requests_test
