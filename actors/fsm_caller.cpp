@@ -315,6 +315,7 @@ void apply_for_host(self_pointer self) {
     return try_again_after(self, stall_pause);
   }
   if (done.status.ok()) {
+    if (is_comparison(e)) state.options.at_comparison();
     state.gate->reload();
     tell_member(state, e);
   }

@@ -50,6 +50,8 @@ struct fsm_caller_options {
   /// Whether nothing but queries needs these entries on this replica now. A busy follower then
   /// collects entries (applying/late_apply.hpp) until a query comes.
   std::function<bool(const raft::entries&)> may_apply_late = {};
+  /// Called after a `compare` entry is applied, and before the next entry is. Must not block.
+  std::function<void()> at_comparison = [] {};
 };
 
 fsm_caller_actor spawn_fsm_caller(caf::actor_system& system, fsm_caller_options options);

@@ -27,6 +27,8 @@ enum class control_kind : std::uint8_t {
   halt = 6,            ///< stop in the handler that hangs there, and respond with a halt_reply
   rebuild = 7,         ///< a replica that is suspended there is rebuilt from another one
   reject_queries = 8,  ///< of the actors of `handlers`
+  /// Level 5. Changes nothing: each replica hashes its state as it is at this entry.
+  compare = 9,
 };
 
 /// A handler of a durable actor. The texts are percent-encoded, so that no key can add a word or a

@@ -23,6 +23,7 @@
 #include "groups/address.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
 #include "groups/tables/app_table.hpp"
@@ -127,6 +128,7 @@ std::optional<start_failure> node::internals::start() {
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
   groups::serve_reports(*others, *this, *system_, options.data_directory);
   start_io();
+  start_content_checker();
   if (auto failed = listen()) return failed;
   start_registry();
   start_replica_keeper();
@@ -215,6 +217,15 @@ void node::internals::start_io() {
   for (std::size_t i = 0; i < threads; ++i) {
     io_threads_.emplace_back([this] { actors::run_handlers(io); });
   }
+}
+
+void node::internals::start_content_checker() {
+  checker_ = std::make_shared<groups::content_checker>(*system_, *this, snapshotter);
+  monitors->on_comparison([this](raft::group_id group) { checker_->reached(group); });
+  others->serve(std::string(groups::hash_question),
+                [this](const raft::bytes& request, completion done) {
+                  checker_->respond(request, std::move(done));
+                });
 }
 
 void node::internals::start_registry() {
@@ -342,6 +353,7 @@ void node::internals::stop() {
     if (std::exchange(stopped_, true)) return;
   }
   if (backend) backend->stop();
+  if (checker_) checker_->stop();
   planner_.stop_and_wait();
   disk.stop();
   if (backend) backend->stop_timer();

@@ -30,6 +30,7 @@ struct app_record;
 
 namespace groups {
 struct app_spec;
+class content_checker;
 class directory_keeper;
 class replica_keeper;
 }  // namespace groups
@@ -77,6 +78,7 @@ class node::internals : public groups::registry_options,
   boost::asio::io_context io;
 
   [[nodiscard]] caf::actor_system& system() { return *system_; }
+  [[nodiscard]] groups::content_checker& checker() { return *checker_; }
   [[nodiscard]] std::optional<groups::registry_actor> registry();
 
  private:
@@ -96,6 +98,7 @@ class node::internals : public groups::registry_options,
   void stop_for_name_conflict(const std::string& name);
   void start_shard(groups::group_spec spec);
   bool stop_shards(const std::set<raft::group_id>& ids);
+  void start_content_checker();
   void start_registry();
   void registry_ended();
   void end_registry();
@@ -132,6 +135,8 @@ class node::internals : public groups::registry_options,
   bool stopping_ = false;
   bool stopped_ = false;
   std::once_flag fatal_once_;
+
+  std::shared_ptr<groups::content_checker> checker_;  ///< set once, by start()
 };
 
 }  // namespace troupe

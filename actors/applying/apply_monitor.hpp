@@ -111,11 +111,21 @@ class apply_monitors {
   /// The groups whose monitors changed since the last call; each is listed once.
   std::vector<raft::group_id> take_changed();
 
+  /// `listener` is called whenever a replica's state is at a `compare` entry. Set it before any
+  /// replica starts.
+  void on_comparison(std::function<void(raft::group_id)> listener) {
+    on_comparison_ = std::move(listener);
+  }
+  void reached_comparison(raft::group_id group) const {
+    if (on_comparison_) on_comparison_(group);
+  }
+
  private:
   fault_log faults_;
   mutable std::mutex guard_;
   std::map<raft::group_id, version_range> declared_;
   std::vector<raft::group_id> changed_;
+  std::function<void(raft::group_id)> on_comparison_;
 };
 
 class apply_monitor {

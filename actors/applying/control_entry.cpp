@@ -18,6 +18,12 @@ std::optional<entry_id> skipped_by(const raft::entry& e) {
   return entry_id{raft::log_index{decided->number}, decided->term};
 }
 
+bool is_comparison(const raft::entry& e) {
+  if (e.type != raft::entry_type::control) return false;
+  const auto decided = codec::decode_control(e.data.view());
+  return decided && decided->kind == codec::control_kind::compare;
+}
+
 void record_skip(persistence::state_batch& own, raft::log_index index) {
   if (persistence::was_skipped(own, index)) return;
   persistence::put_skipped(own, index);
@@ -54,6 +60,7 @@ reply apply_control(persistence::state_batch& own, const raft::entry& e) {
     case codec::control_kind::halt:
     case codec::control_kind::rebuild:
     case codec::control_kind::reject_queries:
+    case codec::control_kind::compare:
       break;
   }
   return reply::ok();

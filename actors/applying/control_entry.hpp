@@ -14,6 +14,9 @@ namespace troupe::actors {
 /// The entry that `e` orders every replica to skip, or to apply with actors set aside.
 std::optional<entry_id> skipped_by(const raft::entry& e);
 
+/// Whether the replicas are compared at `e`.
+bool is_comparison(const raft::entry& e);
+
 /// Records that the command at `index` was not applied. Digests from before no longer compare.
 void record_skip(persistence::state_batch& own, raft::log_index index);
 

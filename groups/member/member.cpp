@@ -131,6 +131,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
       return gate->may_apply_late(entries);
     };
   }
+  caller.at_comparison = [all = node_.monitors, id = spec_.id] { all->reached_comparison(id); };
   if (entry_) caller.hold = entry_->hold();
   fsm_caller_ = actors::spawn_fsm_caller(system, std::move(caller));
   control_.emplace(processor_control::replica{node_, spec_, level_, *core_, *monitor_, *fsm_caller_,

@@ -137,8 +137,11 @@ void processor_control::commit(control_request&& r) {
   const auto reject = [&](const std::string& why) {
     r.done->fail(error_code::refused, "group '" + of_.spec.name + "': " + why);
   };
-  if (of_.level.level() < codec::group_level::level_2) {
-    return reject("this needs level 2. Upgrade every node, then run troupectl finish-upgrade");
+  const auto needed = wanted.kind == control_kind::compare ? codec::group_level::level_5
+                                                           : codec::group_level::level_2;
+  if (of_.level.level() < needed) {
+    return reject("this needs level " + std::to_string(static_cast<std::uint32_t>(needed)) +
+                  ". Upgrade every node, then run troupectl finish-upgrade");
   }
   if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");
   const actors::entry_id entry{raft::log_index{wanted.number}, wanted.term};

@@ -2,217 +2,302 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
+#include <utility>
 
-#include "actors/logging.hpp"
+#include "actors/gather.hpp"
+#include "actors/loop_actor.hpp"
+#include "groups/replicas/control.hpp"
 #include "groups/tables/neighbours.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::groups {
 namespace {
 
-/// A large state takes long to read; a node that times out is asked again in a later round.
-constexpr std::chrono::seconds response_timeout{30};
+/// Between two checks of the same group, and of any two groups.
+constexpr std::chrono::milliseconds same_group_pause{5'000};
+constexpr std::chrono::milliseconds next_group_pause{200};
 constexpr int pause_per_reading = 200;
+/// A slice that takes longer was interrupted, for example because the process was paused.
+constexpr std::chrono::milliseconds slice_time_max{50};
+constexpr std::chrono::seconds hash_timeout{5};
+constexpr std::chrono::seconds content_timeout{30};
+constexpr long pinned_states_max = 32;
+constexpr std::size_t checker_requests_max = 4096;
 
-/// The shortest pause between groups; also the pause while some node is waiting for data.
-constexpr std::chrono::milliseconds short_pause{200};
+}  // namespace
 
-bool is_same_entry(const replica& one, const replica& other) {
-  return one.content.index == other.content.index && one.content.term == other.content.term;
-}
-
-/// Results that later comparisons need. Comparisons finish on any thread.
-struct findings {
-  std::mutex guard;
-  /// Per group: the last entry at which all replicas were found equal.
-  std::map<raft::group_id, raft::log_index> same_at;
-  /// This many groups are checked without the usual pause.
-  std::size_t urgent = 0;
-};
-
-struct checker_state {
-  static inline const char* name = "content_checker";
-  checker_state() = default;
-  content_checker_options options;
-  std::vector<raft::group_id> left;  ///< of this round
-  std::size_t groups_in_round = 0;
-  std::shared_ptr<findings> found = std::make_shared<findings>();
-};
-
-using self_pointer = actors::woken_actor::stateful_pointer<checker_state>;
-
-/// Collects the replicas' responses. The destructor evaluates them, so an unreachable node blocks
-/// no thread.
-class comparison {
+class content_checker::worker {
  public:
-  comparison(group_entry_ptr entry, replica own, std::size_t members,
-             std::shared_ptr<findings> found, std::size_t groups)
-      : entry_(std::move(entry)),
-        own_(own),
-        members_(members),
-        found_(std::move(found)),
-        groups_(groups) {}
-  comparison(const comparison&) = delete;
-  comparison& operator=(const comparison&) = delete;
-  ~comparison() { judge(); }  // NOLINT(bugprone-exception-escape): only bad_alloc
+  worker(caf::actor_system& system, const node_parts& node, snapshotter_ptr snapshotter)
+      : node_(node),
+        snapshotter_(std::move(snapshotter)),
+        clock_(system.clock()),
+        check_at_(clock_.now() + same_group_pause) {
+    loop_.start(system, [this](clock::time_point now) { return step(now); });
+  }
 
-  void add(raft::node_id node, const result& answer) {
-    const std::lock_guard guard(mutex_);
-    if (is_lack_of_data(answer)) awaiting_data_ = node;
-    if (const auto held = replica_of(answer)) others_.push_back({node, *held});
+  void compare(const std::string& group, comparison_done done) {
+    const auto entry = node_.groups->find(group);
+    if (!entry) {
+      return done(raft::unexpected(error{
+          error_code::unknown_group, "this node has no replica of group '" + group + "'", {}}));
+    }
+    // An older leader could not even decode the request.
+    if (entry->level() < codec::group_level::level_5) {
+      return done(raft::unexpected(
+          error{error_code::refused, "group '" + group + "' is below feature level 5", {}}));
+    }
+    const auto once =
+        actors::gather<comparison_result>(std::move(done), raft::unexpected(dropped()))
+            .callback([](comparison_result& kept, comparison_result r) { kept = std::move(r); });
+    request({entry, [once](compared_replica& r) { r.compare(once); }});
+  }
+
+  void reached(raft::group_id group) {
+    const auto entry = node_.groups->find(group);
+    if (!entry) return;
+    // A replica that replays its log may reach many entries before the next step.
+    if (auto pinned = pin(*entry)) {
+      inbox_.post([&](mail& m) { m.reached.insert_or_assign(entry, *std::move(pinned)); });
+    }
+  }
+
+  void respond(const raft::bytes& data, completion done) {
+    const auto promised = std::make_shared<actors::promise>(std::move(done), dropped());
+    const auto asked = codec::decode_hash_request(data.view());
+    if (!asked) return promised->fail(error_code::invalid_argument, asked.error().what);
+    const auto entry = node_.groups->find(asked->group);
+    if (!entry) return promised->fail(error_code::unknown_group, "no such group");
+    request({entry, [this, promised, index = asked->index,
+                     applied = entry->monitor()->facts().applied](compared_replica& r) {
+               const auto held = r.respond(index, applied, clock_.now());
+               promised->answer(response{raft::bytes(codec::encode_hash_reply(held)), {}, {}});
+             }});
+  }
+
+  void stop() {
+    loop_.stop_and_wait();
+    static_cast<void>(inbox_.take());
+    replicas_.clear();
   }
 
  private:
-  void judge() const {
-    compare();
-    help();
-    // The group may be quiesced, and repairs others or transfers leadership only when woken.
-    const bool is_wanted = entry_->differs() || !awaiting_data_.is_none();
-    const auto member = is_wanted ? entry_->actor() : std::nullopt;
-    if (member) actors::send(*member, actors::flush{});
+  struct input {
+    group_entry_ptr entry;
+    std::function<void(compared_replica&)> handle;
+  };
+  struct mail {
+    std::map<group_entry_ptr, pinned_replica> reached;
+    std::vector<input> inputs;
+  };
+
+  static error dropped() {
+    return {error_code::overloaded, "the node is stopping, or has too many comparisons", {}};
   }
 
-  /// A replica that was found wrong stays so until it is replaced or found correct.
-  void compare() const {
-    const auto others = differing(own_, others_);
-    if (others.empty()) return agree();
-    const auto all = weigh(own_, others_, members_, same_at());
-    if (all == verdict_on_data::right) entry_->set_to_heal(others.front());
-    const auto known = entry_->differs();
-    if (known && (known->is_ours || known->has_no_majority) && all == verdict_on_data::open) return;
-    const bool is_ours = all == verdict_on_data::wrong;
-    // Below level 2 the hashes also cover the responses in sessions, which may differ.
-    const bool has_no_majority =
-        entry_->level() >= codec::group_level::level_2 &&
-        agreeing(own_, others_) + others.size() == members_ &&
-        weigh(own_, others_, members_, raft::log_index::max()) == verdict_on_data::open;
-    const difference found{own_.content.index, is_ours, has_no_majority};
-    if (known == found) return;
-    entry_->set_differs(found);
-    for (const auto node : others) {
-      actors::log_error("group {}: this node and node {} hold different data at entry {}{}",
-                        entry_->name(), to_string(node), to_string(own_.content.index),
-                        is_ours ? ", and most nodes agree with that node" : "");
+  void request(input in) const {
+    inbox_.post([&](mail& m) {
+      if (m.inputs.size() < checker_requests_max) m.inputs.push_back(std::move(in));
+    });
+  }
+
+  /// A callback for any thread, which runs `handle` on the loop. It may outlive this object.
+  template <class Value>
+  std::function<void(Value)> on_loop(const group_entry_ptr& entry,
+                                     std::function<void(Value)> handle) const {
+    return [inbox = inbox_, entry, handle = std::move(handle)](const Value& value) {
+      inbox.post([&](mail& m) {
+        m.inputs.push_back({entry, [handle, value](compared_replica&) { handle(value); }});
+      });
+    };
+  }
+
+  [[nodiscard]] std::optional<pinned_replica> pin(const group_entry& entry) const {
+    if (pin_count_.use_count() > pinned_states_max) return std::nullopt;
+    const auto start = entry.monitor()->facts().start;
+    auto state = node_.states->pin(entry.id());
+    if (!state) return std::nullopt;
+    const auto counted =
+        std::make_shared<std::pair<decltype(state->records), std::shared_ptr<int>>>(state->records,
+                                                                                    pin_count_);
+    return pinned_replica{start, {state->point, {counted, counted->first.get()}}};
+  }
+
+  /// Null if the group has left this node. One that comes back has another entry.
+  compared_replica* replica_for(const group_entry_ptr& entry) {
+    if (node_.groups->find(entry->id()) != entry) return nullptr;
+    const auto known = replicas_.find(entry->id());
+    if (known != replicas_.end() && known->second.entry() == entry) return &known->second;
+    compared_replica::host io{
+        node_.facts->self, [this, entry] { return pin(*entry); },
+        [this, entry](raft::log_index index, std::function<void(hash_replies)> done) {
+          poll(*entry, index, on_loop(entry, std::move(done)));
+        },
+        [this, entry](completion done) {
+          send_control(entry, {codec::control_kind::compare}, true,
+                       on_loop<result>(entry, std::move(done)));
+        }};
+    return &replicas_.insert_or_assign(entry->id(), compared_replica(entry, std::move(io)))
+                .first->second;
+  }
+
+  template <class Value, class Add>
+  void ask_members(const group_entry& entry, std::string_view part, const raft::bytes& data,
+                   std::chrono::milliseconds timeout, const actors::gather<Value>& all,
+                   Add add) const {
+    for (const auto node : entry.monitor()->facts().members.members()) {
+      if (node == node_.facts->self) continue;
+      ask_part(*node_.links, node, part, data, clock_.now(), timeout,
+               all.callback([node, add](Value& value, const result& r) { add(value, node, r); }));
     }
   }
 
-  void agree() const {
-    const auto count = agreeing(own_, others_);
-    if (count * 2 > members_) entry_->set_differs(std::nullopt);
-    if (count < members_) return;
-    const std::lock_guard guard(found_->guard);
-    found_->same_at[entry_->id()] = own_.content.index;
+  void poll(const group_entry& entry, raft::log_index index,
+            std::function<void(hash_replies)> done) const {
+    ask_members(entry, hash_question, raft::bytes(codec::encode_hash_request({entry.id(), index})),
+                hash_timeout, actors::gather<hash_replies>(std::move(done)),
+                [](hash_replies& replies, raft::node_id node, const result& r) {
+                  if (!r) return;
+                  if (const auto held = codec::decode_hash_reply(r->data.view()))
+                    replies[node] = *held;
+                });
   }
 
-  /// Any healthy replica can repair a node that has no state or cannot apply an entry.
-  void help() const {
-    const auto differs = entry_->differs();
-    const bool is_sound = !(differs && differs->is_ours) && !wants_data(*entry_);
-    if (awaiting_data_.is_none() || !is_sound) return;
-    entry_->set_to_heal(awaiting_data_);
-    const std::lock_guard guard(found_->guard);
-    found_->urgent = groups_;
+  clock::time_point step(clock::time_point now) {
+    auto arrived = inbox_.take();
+    for (auto& [entry, pinned] : arrived.reached) {
+      if (auto* const r = woken(entry, now)) r->reached(std::move(pinned), now);
+    }
+    for (const auto& in : arrived.inputs) {
+      if (auto* const r = woken(in.entry, now)) in.handle(*r);
+    }
+    if (now >= check_at_) check_next(now);
+    if (now >= rests_until_) advance_next(now);
+    return due_.empty() ? check_at_
+                        : std::min(check_at_, std::max(rests_until_, first_due()->second));
   }
 
-  [[nodiscard]] raft::log_index same_at() const {
-    const std::lock_guard guard(found_->guard);
-    const auto at = found_->same_at.find(entry_->id());
-    return at == found_->same_at.end() ? raft::log_index{} : at->second;
+  /// replica_for(), for an input.
+  compared_replica* woken(const group_entry_ptr& entry, clock::time_point now) {
+    auto* const r = replica_for(entry);
+    if (r == nullptr) return nullptr;
+    auto& due = due_.try_emplace(entry->id(), now).first->second;
+    due = std::min(due, now);
+    return r;
   }
 
-  group_entry_ptr entry_;
-  replica own_;
-  std::size_t members_;
-  std::shared_ptr<findings> found_;
-  std::size_t groups_;
-  std::mutex mutex_;
-  std::vector<other_replica> others_;
-  raft::node_id awaiting_data_;  ///< waits for a snapshot; one node per round
+  using due_times = std::map<raft::group_id, clock::time_point>;
+  due_times::iterator first_due() {
+    return std::ranges::min_element(due_, {}, &due_times::value_type::second);
+  }
+
+  /// Replicas take turns, so a large one does not delay the others. Reading uses half of the time.
+  void advance_next(clock::time_point now) {
+    const auto next = first_due();
+    if (next == due_.end() || next->second > now) return;
+    auto& r = replicas_.at(next->first);
+    const bool is_checking = r.is_checking();
+    next->second = r.advance(now);
+    if (next->second == clock::time_point::max()) due_.erase(next);
+    const auto took = std::min<clock::duration>(clock_.now() - now, slice_time_max);
+    rests_until_ = now + 2 * took;
+    if (is_checking) add_reading_time(took);
+  }
+
+  void add_reading_time(clock::duration took) {
+    paid_until_ = std::max(paid_until_, clock_.now()) + took * pause_per_reading;
+    check_at_ = std::max(check_at_, paid_until_);
+  }
+
+  void begin_pass() {
+    for (const auto& entry : node_.groups->all()) {
+      if (entry->level() >= codec::group_level::level_1) left_.push_back(entry->id());
+    }
+    pause_ =
+        std::max(next_group_pause, same_group_pause / std::max<std::int64_t>(std::ssize(left_), 1));
+    const auto has_left = [this](const auto& each) { return !node_.groups->find(each.first); };
+    std::erase_if(replicas_, has_left);
+    std::erase_if(due_, [this](const auto& each) { return !replicas_.contains(each.first); });
+  }
+
+  void check_next(clock::time_point now) {
+    if (left_.empty()) begin_pass();
+    check_at_ = now + pause_;
+    if (left_.empty() || !snapshotter_job_.expired()) return;
+    const auto entry = node_.groups->find(left_.back());
+    left_.pop_back();
+    if (!entry || !entry->monitor()->facts().members.contains(node_.facts->self)) return;
+    if (entry->level() < codec::group_level::level_5) return check_below_level_5(entry, now);
+    if (auto* const r = woken(entry, now)) r->check(now);
+  }
+
+  void check_below_level_5(const group_entry_ptr& entry, clock::time_point now) {
+    using content = raft::expected<persistence::content, persistence::status>;
+    const auto snapshotter = snapshotter_->get();
+    if (!snapshotter) return;
+    const auto job = std::make_shared<int>();
+    snapshotter_job_ = job;
+    auto ask = on_loop<content>(entry, [this, entry, now, job](const content& own) {
+      add_reading_time(clock_.now() - now);
+      if (!own) return;
+      const actors::gather<collected_hashes> all(
+          on_loop<collected_hashes>(entry,
+                                    [this, entry](const collected_hashes& found) {
+                                      if (auto* const r = replica_for(entry)) r->conclude(found);
+                                    }),
+          {{{own->point.index, own->point.term, own->compared_hash()}, entry->copied_at()},
+           entry->monitor()->facts().members.members().size()});
+      ask_members(*entry, content_question, raft::bytes(entry->name()), content_timeout, all,
+                  [](collected_hashes& found, raft::node_id node, const result& r) {
+                    if (is_lack_of_data(r)) found.awaiting_data = node;
+                    if (const auto held = replica_of(r)) found.others.push_back({node, *held});
+                  });
+    });
+    actors::send(*snapshotter, actors::content_job{entry->id(), std::move(ask)});
+  }
+
+  const node_parts& node_;
+  const snapshotter_ptr snapshotter_;
+  caf::actor_clock& clock_;
+  const std::shared_ptr<int> pin_count_ = std::make_shared<int>();  ///< shared by each pinned state
+
+  // Only the loop uses these.
+  std::map<raft::group_id, compared_replica> replicas_;
+  due_times due_;                     ///< of the replicas that have work
+  std::vector<raft::group_id> left_;  ///< of this pass over the groups
+  std::chrono::milliseconds pause_{};
+  clock::time_point check_at_;
+  clock::time_point paid_until_{};  ///< the end of the pause for what the checks have read
+  clock::time_point rests_until_{};
+  std::weak_ptr<int> snapshotter_job_;  ///< expires when it is handled or dropped
+
+  actors::loop_actor loop_{"content_checker", actors::loop_actor::runs::detached};
+  actors::inbox<mail> inbox_{loop_};
 };
 
-void ask_others(const content_checker_options& o, const std::shared_ptr<findings>& found,
-                const group_entry_ptr& entry, const replica& own, std::size_t groups,
-                clock::time_point now) {
-  const auto members = entry->monitor()->facts().members.members();
-  if (std::ranges::count(members, o.facts->self) == 0) return;
-  const auto all = std::make_shared<comparison>(entry, own, members.size(), found, groups);
-  for (const auto node : members) {
-    if (node == o.facts->self || !o.links->find(node)) continue;
-    ask_part(*o.links, node, content_question, raft::bytes(entry->name()), now, response_timeout,
-             [all, node](const result& answer) { all->add(node, answer); });
-  }
+content_checker::content_checker(caf::actor_system& system, const node_parts& node,
+                                 snapshotter_ptr snapshotter)
+    : worker_(std::make_unique<worker>(system, node, std::move(snapshotter))) {}
+
+content_checker::~content_checker() {
+  stop();
 }
 
-void wake_after(self_pointer self, clock::duration pause) {
-  actors::send(self->state.options.ticker,
-               actors::wake_request{self->clock().now() + pause, actors::woken_actor(self)});
+void content_checker::compare(const std::string& group, comparison_done done) {
+  worker_->compare(group, std::move(done));
 }
 
-/// A round takes the groups whose members all support the request.
-void begin_round(checker_state& state) {
-  const auto& local = *state.options.groups;
-  for (const auto& entry : local.all()) {
-    if (entry->level() >= codec::group_level::level_1) state.left.push_back(entry->id());
-  }
-  state.groups_in_round = state.left.size();
-  const std::lock_guard guard(state.found->guard);
-  std::erase_if(state.found->same_at, [&](const auto& same) { return !local.find(same.first); });
+void content_checker::reached(raft::group_id group) {
+  worker_->reached(group);
 }
 
-/// Null if no group is left in this round.
-group_entry_ptr take_next_group(checker_state& state) {
-  if (state.left.empty()) begin_round(state);
-  group_entry_ptr entry;
-  for (; !entry && !state.left.empty(); state.left.pop_back()) {
-    entry = state.options.groups->find(state.left.back());
-  }
-  return entry;
+void content_checker::respond(const raft::bytes& request, completion done) {
+  worker_->respond(request, std::move(done));
 }
 
-std::chrono::milliseconds next_pause(const content_checker_options& o, std::size_t groups,
-                                     findings& found) {
-  const std::lock_guard guard(found.guard);
-  if (found.urgent == 0) {
-    return std::max(std::min(short_pause, o.pause_min),
-                    o.pause_min / static_cast<std::int64_t>(groups));
-  }
-  --found.urgent;
-  return std::min(short_pause, o.pause_min);
+void content_checker::stop() {
+  worker_->stop();
 }
-
-void look_at_next(self_pointer self) {
-  auto& state = self->state;
-  const auto& o = state.options;
-  const auto entry = take_next_group(state);
-  if (!entry) return wake_after(self, o.pause_min);
-  const auto begun = self->clock().now();
-  const auto me = caf::actor_cast<caf::weak_actor_ptr>(self);
-  auto done = [o, entry, begun, me, groups = state.groups_in_round, all = state.found,
-               &time = self->clock()](const auto& found) {
-    const auto now = time.now();
-    if (found) {
-      const group_content own{found->point.index, found->point.term, found->compared_hash()};
-      ask_others(o, all, entry, {own, entry->copied_at()}, groups, now);
-    }
-    if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(me)) {
-      const auto pause = std::max<actors::clock::duration>(next_pause(o, groups, *all),
-                                                           (now - begun) * pause_per_reading);
-      actors::send(o.ticker,
-                   actors::wake_request{now + pause, caf::actor_cast<actors::woken_actor>(alive)});
-    }
-  };
-  actors::send(o.snapshotter, actors::content_job{entry->id(), std::move(done)});
-}
-
-actors::woken_actor::behavior_type make_checker(self_pointer self,
-                                                content_checker_options options) {
-  self->state.options = std::move(options);
-  wake_after(self, self->state.options.pause_min);
-  return {[=](actors::woken) { look_at_next(self); }};
-}
-
-}  // namespace
 
 response to_response(const replica& held) {
   std::string data;
@@ -236,41 +321,6 @@ response lacks_data() {
 
 bool is_lack_of_data(const result& answer) {
   return answer && answer->data.empty();
-}
-
-std::vector<raft::node_id> differing(const replica& own, const std::vector<other_replica>& others) {
-  std::vector<raft::node_id> found;
-  for (const auto& [node, held] : others) {
-    if (is_same_entry(held, own) && held.content.hash != own.content.hash) found.push_back(node);
-  }
-  return found;
-}
-
-std::size_t agreeing(const replica& own, const std::vector<other_replica>& others) {
-  const auto agrees = [&](const other_replica& o) {
-    return is_same_entry(o.held, own) && o.held.content.hash == own.content.hash;
-  };
-  return 1 + static_cast<std::size_t>(std::count_if(others.begin(), others.end(), agrees));
-}
-
-verdict_on_data weigh(const replica& own, const std::vector<other_replica>& others,
-                      std::size_t members, raft::log_index same_at) {
-  std::map<std::uint64_t, std::size_t> witnesses;
-  const auto receive = [&](const replica& held) {
-    if (is_same_entry(held, own) && held.copied_at <= same_at) ++witnesses[held.content.hash];
-  };
-  receive(own);
-  for (const auto& other : others) receive(other.held);
-  for (const auto& [hash, count] : witnesses) {
-    if (count * 2 <= members) continue;
-    return hash == own.content.hash ? verdict_on_data::right : verdict_on_data::wrong;
-  }
-  return verdict_on_data::open;
-}
-
-actors::woken_actor spawn_content_checker(caf::actor_system& system,
-                                          content_checker_options options) {
-  return system.spawn(make_checker, std::move(options));
 }
 
 }  // namespace troupe::groups

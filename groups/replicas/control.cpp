@@ -13,7 +13,8 @@ void groups::send_control(const std::shared_ptr<group_entry>& entry, const codec
     return done(raft::unexpected(error{error_code::unknown_group, "there is no such group", {}}));
   }
   // Not through the member, which restarts after a query is abandoned.
-  if (wanted.kind > codec::control_kind::halt) {
+  if (wanted.kind == codec::control_kind::rebuild ||
+      wanted.kind == codec::control_kind::reject_queries) {
     follow_decision(*entry->monitor(), wanted);
     return done(response{});
   }

@@ -17,7 +17,6 @@
 #include "groups/address.hpp"
 #include "groups/member/directory_wakeups.hpp"
 #include "groups/member/group_actor.hpp"
-#include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/tables/peer_names.hpp"
@@ -59,7 +58,6 @@ struct registry_state {
   caf::actor_addr log_writer;                          ///< its batcher exits with it
   roster_keeper_actor roster_keeper;
   actors::snapshot_intake_actor intake;
-  std::optional<actors::woken_actor> content_checker;
   actors::woken_actor replica_watch;
   actors::woken_actor address_finder;
   std::shared_ptr<void> wakeups;
@@ -175,15 +173,6 @@ void start_log_reader(self_pointer self) {
       adopt(self, "log_reader", actors::spawn_log_reader(self->system(), o.log, o.fatal));
 }
 
-void start_content_checker(self_pointer self) {
-  const auto& s = self->state.shared;
-  auto& checker = self->state.content_checker;
-  if (checker) actors::kill(*checker);
-  checker = adopt(
-      self, "content_checker",
-      spawn_content_checker(self->system(), {s.facts, s.groups, s.links, s.snapshotter, s.ticker}));
-}
-
 void start_replica_watch(self_pointer self) {
   const auto& o = self->state.options;
   if (!o.reports) return;
@@ -203,7 +192,6 @@ void start_snapshotter(self_pointer self) {
       actors::spawn_snapshotter(
           self->system(), {o.log, o.states, o.snapshots_path + "/outgoing", o.fatal, name_of}));
   o.snapshotter->set(s.snapshotter);
-  start_content_checker(self);
 }
 
 /// No member holds it: what was being received is sent again.
@@ -398,7 +386,6 @@ bool replace_shared(self_pointer self, const caf::actor_addr& who) {
     start_forwarder(self);
   } else if (who == s.ticker.address()) {
     s.ticker = adopt(self, "ticker", actors::spawn_ticker(self->system(), s.facts->tick));
-    start_content_checker(self);
     actors::kill(s.forwarder);
     start_forwarder(self);
     for (const auto& [node, known] : self->state.linked) {
@@ -442,7 +429,6 @@ void child_ended(self_pointer self, const caf::down_msg& m) {
   if (m.source == state.address_finder.address()) return start_address_finder(self);
   if (m.source == state.replica_watch.address()) return start_replica_watch(self);
   if (m.source == state.intake.address()) return start_intake(self);
-  if (m.source == state.content_checker->address()) return start_content_checker(self);
   if (const auto worker = state.options.queries->replace(m.source))
     adopt(self, "query_worker", *worker);
 }

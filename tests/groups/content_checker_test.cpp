@@ -1,6 +1,8 @@
 // Background comparison of replicas' contents.
 #include "groups/replicas/content_checker.hpp"
 
+#include <rocksdb/db.h>
+
 #include <atomic>
 
 #include "cluster_fixture.hpp"
@@ -56,8 +58,12 @@ struct checker_rig {
                     job.done(found);
                   }};
         }));
-    t.keep(groups::spawn_content_checker(*t.system,
-                                         {known, directory, links, snapshotter, *t.ticker}));
+    const auto published = std::make_shared<actors::published<actors::snapshotter_actor>>();
+    published->set(snapshotter);
+    parts.facts = known;
+    parts.groups = directory;
+    parts.links = links;
+    checker.emplace(*t.system, parts, published);
   }
 
   void add(const groups::group_entry_ptr& group, codec::group_level level) const {
@@ -74,6 +80,8 @@ struct checker_rig {
   groups::group_entry_ptr entry =
       std::make_shared<groups::group_entry>("g", codec::group_id_of("g"));
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
+  groups::node_parts parts;
+  std::optional<groups::content_checker> checker;
 };
 
 }  // namespace
@@ -146,6 +154,7 @@ TEST_CASE("a replica that was found wrong stays so until a majority agrees with 
     REQUIRE(r.t.pass_until([&] { return r.link->requests.size() == 2; }));
     for (auto& asked : r.link->requests) asked.done->answer(groups::to_response(at(index, hash)));
     r.link->requests.clear();
+    r.t.run();
     return r.entry->differs();
   };
   const groups::difference found{raft::log_index{7}, true};
@@ -163,6 +172,7 @@ TEST_CASE("a node that has lost its data receives it from a replica that is not 
     auto asked = std::exchange(r.link->requests, {});
     asked[0].done->answer(std::move(first));
     asked[1].done->answer(std::move(second));
+    r.t.run();
     return r.entry->take_to_heal();
   };
   CHECK_FALSE(answer(groups::lacks_data(), groups::to_response(at(6, 1))).is_none());
@@ -236,6 +246,39 @@ TEST_CASE("when the only two replicas differ, neither is replaced") {
   CHECK_FALSE(cluster::same_content(c.at(1), c.at(2)));
   CHECK(cluster::reasons_of(c.at(1)).empty());
   CHECK(cluster::reasons_of(c.at(2)).empty());
+}
+
+TEST_CASE("a value that changes outside apply is found and repaired under steady writes") {
+  std::string data;
+  cluster c(3, {"counter"}, [&](node_options& o) { data = o.data_directory; });
+  const raft::node_id wrong{3};
+  REQUIRE(eventually([&] {
+    return c.at(1).group("counter").propose("1").get() &&
+           cluster::group_of(c.at(3)).level >= codec::group_level::level_5;
+  }));
+  c.stop(wrong);
+  {
+    rocksdb::DB* opened = nullptr;
+    REQUIRE(rocksdb::DB::Open({}, data + "/state", &opened).ok());
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    const auto keys =
+        persistence::state_key({codec::group_id_of("counter"), {}}, persistence::state_space::data);
+    REQUIRE(db->Put({}, keys + "stray", "1").ok());
+  }
+  const std::jthread writer([group = c.at(1).group("counter")](const std::stop_token& stop) {
+    while (!stop.stop_requested()) group.propose("1").wait();
+  });
+  c.start(wrong);
+  const auto replica = c.at(3).inside().groups->find("counter");
+  REQUIRE(eventually([&] { return !replica->monitor()->facts().rebuilt_at.is_none(); }));
+  CHECK(eventually([&] {
+    const auto found = std::make_shared<std::promise<bool>>();
+    auto is_equal = found->get_future();
+    c.at(2).inside().checker().compare("counter", [found](const groups::comparison_result& r) {
+      found->set_value(r && r->are_all_equal());
+    });
+    return is_equal.get();
+  }));
 }
 
 }  // namespace content_checker_test
