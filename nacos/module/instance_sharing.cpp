@@ -19,10 +19,10 @@ constexpr std::chrono::milliseconds save_tick{1'000};
 /// Responses arrive within a second.
 constexpr std::chrono::milliseconds share_timeout{4'000};
 
-std::uint64_t steady_now_ms() {
+std::uint64_t steady_now_us() {
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
   return static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+      std::chrono::duration_cast<std::chrono::microseconds>(now).count());
 }
 
 std::uint64_t any_number() {
@@ -41,7 +41,7 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
   o.copies.self = {self, any_number()};
   o.copies.grace_ms = static_cast<std::uint64_t>(grace.count());
   o.wall_ms = system_now_ms;
-  o.steady_ms = steady_now_ms;
+  o.steady_us = steady_now_us;
   o.others = [others] {
     std::vector<raft::node_id> all;
     for (const auto& other : others->others()) all.push_back(other.node);
@@ -62,10 +62,12 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
     });
   };
   // A group activates a level only when every node supports it.
-  o.has_level_2 = [groups = on->inside().groups] {
+  const auto has = [groups = on->inside().groups](codec::group_level level) {
     const auto naming = groups->find(std::string(http::instances_group));
-    return naming && naming->level() >= codec::group_level::level_2;
+    return naming && naming->level() >= level;
   };
+  o.has_level_2 = [has] { return has(codec::group_level::level_2); };
+  o.has_level_5 = [has] { return has(codec::group_level::level_5); };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
   // A weak pointer, because `shared` holds the catalogue.
   shown->stamp_by([weak = std::weak_ptr(shared)] {
@@ -78,12 +80,13 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
 instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
                                    const http::naming_services& naming)
     : on_(on),
+      shared_(naming.shared),
       file_(on->inside().options.data_directory, naming.shared),
       disk_(std::make_unique<actors::blocking_work>(1, 1)) {
   const auto shared = naming.shared;
   shared->on_visit([own = std::weak_ptr(naming.ephemeral)](const naming::visit& v) {
     if (const auto to = own.lock()) {
-      to->visited_elsewhere(v.name.service, v.name.address, v.deregisters);
+      to->visited_elsewhere(v.name.service, v.name.address, v.deregisters, v.until_us);
     }
   });
   on->inside().others->serve(
@@ -96,12 +99,13 @@ instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
   ticks_ = std::make_unique<naming::periodic>(on->io(), share_tick, [shared] { shared->tick(); });
   saves_ = std::make_unique<naming::periodic>(on->io(), save_tick, [this] {
     // Rejected while the previous save is in progress.
-    static_cast<void>(disk_->post([this] { file_.keep(steady_now_ms()); }));
+    static_cast<void>(disk_->post([this] { file_.keep(steady_now_us() / 1'000); }));
   });
 }
 
 instance_sharing::~instance_sharing() {
   on_->inside().others->serve(std::string(naming::copies_part), nullptr);
+  shared_->stop();
   saves_.reset();
   disk_.reset();
   file_.finish();

@@ -28,6 +28,7 @@ class instance_sharing {
 
  private:
   const std::shared_ptr<node> on_;
+  std::shared_ptr<naming::shared_instances> shared_;
   std::unique_ptr<naming::periodic> ticks_;
   naming::copies_file file_;
   std::unique_ptr<actors::blocking_work> disk_;  ///< the thread that uses the file

@@ -194,7 +194,7 @@ beat_answer ephemeral_instances::beat(const service_key& service, const std::str
 }
 
 void ephemeral_instances::visited_elsewhere(const service_key& service, const std::string& address,
-                                            bool deregisters) {
+                                            bool deregisters, std::uint64_t until_us) {
   const std::lock_guard lock(mutex_);
   const auto now = advance();
   auto* e = find(service, address);
@@ -203,6 +203,7 @@ void ephemeral_instances::visited_elsewhere(const service_key& service, const st
     hear(service, address, now);
     return;
   }
+  if (e->registered_us > until_us) return;
   e->registered.reset();
   settle(*e);
 }

@@ -89,8 +89,10 @@ class ephemeral_instances {
   std::set<std::string> take_doubted();
   /// A sign of life; also of what was registered at another node.
   beat_answer beat(const service_key& service, const std::string& ip, std::uint16_t port);
-  /// Another node heard the client of something that is registered here.
-  void visited_elsewhere(const service_key& service, const std::string& address, bool deregisters);
+  /// Another node heard the client of something that is registered here. A deregistration spares
+  /// a registration from after `until_us`.
+  void visited_elsewhere(const service_key& service, const std::string& address, bool deregisters,
+                         std::uint64_t until_us);
 
   /// Turns unhealthy or removes whoever is due. To be called every second or so.
   void check();

@@ -47,18 +47,37 @@ const owner_records::record* copies::visited(const instance_name& name, bool der
   const owner_records::record* latest = nullptr;
   for (auto& [owner, copy] : copies_) {
     auto* r = copy.records.find(name.service, name.address);
-    if (!r || !r->instance || !r->beats || r->is_withdrawn) continue;
-    visits_[owner].insert({name, deregisters});
+    if (!r || !r->instance || r->is_withdrawn) continue;
+    // A connection's instance stays, but may hide an earlier one of a heartbeat client.
+    if (deregisters && (r->beats || has_level_5_)) {
+      visits_[owner].insert({name, true, r->registered_us});
+      urgent_.insert(owner);
+    }
+    if (!r->beats) continue;
     if (deregisters) {
       r->is_withdrawn = true;
-      urgent_.insert(owner);
       changed_.push_back(name);
+    } else {
+      visits_[owner].insert({name, false});
     }
     // A superseded registration is of no use to the node that takes over.
     if (r->superseded_ms != 0) continue;
     if (!latest || latest->registered_us < r->registered_us) latest = r;
   }
   return latest;
+}
+
+void copies::withdraw_at(raft::node_id node, const instance_name& name, std::uint64_t until_us) {
+  auto& waiting = missed_[node];
+  while (waiting.size() >= missed_max) waiting.pop_front();
+  waiting.push_back({name, true, until_us});
+}
+
+bool copies::is_elsewhere(const instance_name& name) const {
+  return std::ranges::any_of(copies_, [&](const auto& each) {
+    const auto* r = each.second.records.find(name.service, name.address);
+    return r && r->instance;
+  });
 }
 
 bool copies::is_without_owner(const instance_name& name) const {
@@ -152,19 +171,29 @@ host_ptr copies::shown(const instance_name& name) {
 
 // ---- sending requests ----
 
+void copies::set_peers(const std::vector<raft::node_id>& others) {
+  peers_.set_peers(others);
+  rounds_.set_peers(others);
+  std::erase_if(missed_,
+                [&](const auto& m) { return std::ranges::find(others, m.first) == others.end(); });
+}
+
 std::vector<raft::node_id> copies::due() const {
   std::vector<raft::node_id> out;
   for (const auto node : peers_.all()) {
     const auto owner = peers_.owner_at(node);
     // Heartbeats can wait for the next request.
-    const bool is_urgent = owner && urgent_.contains(*owner);
-    if (peers_.is_due(node, now_ms_, is_urgent)) out.push_back(node);
+    const bool is_urgent = missed_.contains(node) || (owner && urgent_.contains(*owner));
+    if (rounds_.is_due(node) || peers_.is_due(node, now_ms_, is_urgent)) out.push_back(node);
   }
   return out;
 }
 
-sync_request copies::ask(raft::node_id node) {
-  sync_request q;
+copies::sent_request copies::ask(raft::node_id node) {
+  sent_request sent{node, {}};
+  auto& q = sent.question;
+  q.is_level_5 = has_level_5_;
+  q.is_immediate = rounds_.is_due(node);
   q.from = options_.self;
   q.time_ms = time_.at(steady_ms_);
   const auto has = [&](const instance_owner& owner) {
@@ -185,20 +214,33 @@ sync_request copies::ask(raft::node_id node) {
     const bool waits_for_it = other.remembered != 0 && !is_behind(other);
     if (waits_for_it ? copies_.contains(who) : peers_.best_source(who, now_ms_) == node) has(who);
   }
-  if (owner) {
+  add_visits(sent);
+  peers_.asked(node, now_ms_);
+  if (q.is_immediate) rounds_.asked(node, now_ms_);
+  return sent;
+}
+
+void copies::add_visits(sent_request& sent) {
+  auto& out = sent.question.visits;
+  if (const auto missed = missed_.find(sent.to); missed != missed_.end()) {
+    auto& waiting = missed->second;
+    for (; !waiting.empty() && out.size() < visits_at_once; waiting.pop_front()) {
+      out.push_back(std::move(waiting.front()));
+    }
+    if (waiting.empty()) missed_.erase(missed);
+  }
+  sent.missed = out.size();
+  if (const auto owner = peers_.owner_at(sent.to)) {
     auto& waiting = visits_[*owner];
-    auto& sent = sent_visits_[node];
-    while (!waiting.empty() && q.visits.size() < visits_at_once) {
-      q.visits.push_back(std::move(waiting.extract(waiting.begin()).value()));
-      sent.push_back(q.visits.back());
+    while (!waiting.empty() && out.size() < visits_at_once) {
+      out.push_back(std::move(waiting.extract(waiting.begin()).value()));
     }
     if (waiting.empty()) {
       visits_.erase(*owner);
       urgent_.erase(*owner);
     }
   }
-  peers_.asked(node, now_ms_);
-  return q;
+  sent.has_all_visits = out.size() < visits_at_once;
 }
 
 bool copies::is_behind(const owner_status& of) const {
@@ -222,22 +264,26 @@ std::vector<owner_status> copies::known_owners(const instance_owner& asker) cons
   return out;
 }
 
-void copies::failed(raft::node_id node, bool has_no_copies) {
-  peers_.failed(node, has_no_copies, now_ms_);
-  const auto owner = peers_.owner_at(node);
-  const auto sent = sent_visits_.extract(node);
-  if (!owner || !sent) return;
-  for (const auto& v : sent.mapped()) {
-    visits_[*owner].insert(v);
-    if (v.deregisters) urgent_.insert(*owner);
+void copies::failed(const sent_request& sent, bool has_no_copies) {
+  peers_.failed(sent.to, has_no_copies, now_ms_);
+  rounds_.failed(sent.to, sent.question.is_immediate);
+  const auto& visits = sent.question.visits;
+  for (auto i = sent.missed; i > 0; --i) missed_[sent.to].push_front(visits[i - 1]);
+  const auto owner = peers_.owner_at(sent.to);
+  if (!owner) return;
+  for (auto i = sent.missed; i < visits.size(); ++i) {
+    visits_[*owner].insert(visits[i]);
+    if (visits[i].deregisters) urgent_.insert(*owner);
   }
 }
 
-void copies::take(raft::node_id node, const sync_response& answer) {
+void copies::take(const sent_request& sent, const sync_response& answer) {
   time_.observe(answer.time_ms, steady_ms_);
-  peers_.answered(node, answer, now_ms_);
+  peers_.answered(sent.to, answer, now_ms_);
+  // The peer's own changes come first.
+  const bool has_all_changes = answer.updates.empty() || answer.updates.front().complete;
+  rounds_.answered(sent.to, sent.question.is_immediate, sent.has_all_visits && has_all_changes);
   awake_since_ms_ = std::min(awake_since_ms_, now_ms_ - answer.awake_ms);
-  sent_visits_.erase(node);
   for (const auto& update : answer.updates) apply_update(answer.from.who, update);
 }
 
@@ -252,6 +298,9 @@ void copies::apply_update(const instance_owner& source, const owner_update& upda
   if (copy.is_over) return;  // a new copy starts once the old one is removed
   copy.is_leaving = update.of.leaving;
   copy.take(source.node, update, now_ms_, changed_);
+  for (const auto& c : update.changes) {
+    latest_registered_us_ = std::max(latest_registered_us_, c.registered_us);
+  }
   if (copy.is_leaving) return;
   // Instances that were hidden while their owner was unresponsive may be visible now.
   if (const auto hidden = hidden_.extract(owner)) {
@@ -292,7 +341,7 @@ std::optional<sync_response> copies::answer(const sync_request& question, bool n
     if (of.remembered != 0 && has->revision >= of.remembered && !has->in_full) continue;
     add(copy->second.records, copy->second.revision(), *has, of);
   }
-  if (!has_changes && !now) return std::nullopt;
+  if (!has_changes && !now && !question.is_immediate) return std::nullopt;
   return a;
 }
 

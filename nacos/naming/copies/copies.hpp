@@ -9,9 +9,11 @@
 // directions work.
 //
 // An address is listed once, however many nodes publish it: the latest registration wins on all
-// nodes.
+// nodes. A deregistration names the registration that it ends, so it spares a later one however
+// long it is in transit.
 //
-// Limits: each owner limits its own instances; there is one pending visit per instance.
+// Limits: each owner limits its own instances; there is one pending visit per registration, and
+// missed_max deregistrations per unreachable peer, beyond which the oldest are dropped.
 #pragma once
 
 #include <algorithm>
@@ -29,6 +31,7 @@
 #include "nacos/naming/copies/owner_copy.hpp"
 #include "nacos/naming/copies/owner_records.hpp"
 #include "nacos/naming/copies/peer_liveness.hpp"
+#include "nacos/naming/copies/sync_rounds.hpp"
 #include "nacos/naming/copies/update_batch.hpp"
 
 namespace troupe::naming {
@@ -42,6 +45,8 @@ struct copies_options {
 
 class copies {
  public:
+  static constexpr std::size_t missed_max = 20'000;
+
   /// Takes the wall-clock time and the monotonic time.
   copies(copies_options o, std::uint64_t wall_ms, std::uint64_t steady_ms);
 
@@ -51,6 +56,11 @@ class copies {
   [[nodiscard]] bool is_waking() const { return now_ms_ - woke_ms_ < peer_liveness::late_after_ms; }
   /// The time of day that the nodes share.
   [[nodiscard]] const cluster_time& time() const { return time_; }
+  /// The highest timestamp of any registration that another node has reported.
+  [[nodiscard]] std::uint64_t latest_registered_us() const { return latest_registered_us_; }
+  /// All nodes read requests of feature level 5 from now on.
+  void enable_level_5() { has_level_5_ = true; }
+  [[nodiscard]] bool has_level_5() const { return has_level_5_; }
 
   // ---- clients of this node
   /// Registers or changes an instance that this node owns.
@@ -61,6 +71,10 @@ class copies {
   /// A client contacted this node about another node's instance; the owner is notified. Returns the
   /// record, or null if there is none whose client sends heartbeats.
   const owner_records::record* visited(const instance_name& name, bool deregisters);
+  /// Sends a deregistration to a peer whose registrations this node may have missed. Level 5.
+  void withdraw_at(raft::node_id node, const instance_name& name, std::uint64_t until_us);
+  /// True if another node has this instance, or has not confirmed its removal yet.
+  [[nodiscard]] bool is_elsewhere(const instance_name& name) const;
   /// True if the owner of this instance is unresponsive, shutting down or has restarted.
   [[nodiscard]] bool is_without_owner(const instance_name& name) const;
   /// This node is shutting down. Its peers keep its instances.
@@ -91,16 +105,28 @@ class copies {
   host_ptr shown(const instance_name& name);
 
   // ---- peers
-  void set_peers(const std::vector<raft::node_id>& others) { peers_.set_peers(others); }
+  void set_peers(const std::vector<raft::node_id>& others);
+  /// Starts a round that fetches all changes of the peers and delivers all visits. Level 5.
+  sync_rounds::ticket begin_round() { return rounds_.begin(now_ms_); }
+  [[nodiscard]] std::optional<sync_rounds::outcome> outcome_of(const sync_rounds::ticket& t) const {
+    return rounds_.outcome_of(t, now_ms_);
+  }
   /// The peers that are due for a request.
   [[nodiscard]] std::vector<raft::node_id> due() const;
   /// The time until the peer may be asked again; 0 if it may be asked now.
   [[nodiscard]] std::uint64_t pause_left_ms(raft::node_id node) const {
     return peers_.pause_left_ms(node, now_ms_);
   }
-  sync_request ask(raft::node_id node);
-  void take(raft::node_id node, const sync_response& answer);
-  void failed(raft::node_id node, bool has_no_copies);
+  /// A request in flight. Pass it to take() or failed() when it ends.
+  struct sent_request {
+    raft::node_id to;
+    sync_request question;
+    std::size_t missed = 0;  ///< this many of the first visits come from withdraw_at()
+    bool has_all_visits = true;
+  };
+  sent_request ask(raft::node_id node);
+  void take(const sent_request& sent, const sync_response& answer);
+  void failed(const sent_request& sent, bool has_no_copies);
   /// Returns nothing if there are no changes, unless `now` is set.
   std::optional<sync_response> answer(const sync_request& question, bool now);
 
@@ -126,6 +152,7 @@ class copies {
   [[nodiscard]] std::vector<candidate> candidates(const instance_name& name);
   /// A superseded record becomes visible again only if its owner is alive.
   bool is_back(const candidate& c);
+  void add_visits(sent_request& sent);
   void apply_update(const instance_owner& source, const owner_update& update);
   /// True if a peer has more of the owner `of` than this node.
   [[nodiscard]] bool is_behind(const owner_status& of) const;
@@ -154,12 +181,15 @@ class copies {
   bool has_caught_up_ = false;
   bool leaving_ = false;
   bool ready_ = false;
+  bool has_level_5_ = false;
+  std::uint64_t latest_registered_us_ = 0;
 
   owner_records own_;
   std::map<instance_owner, owner_copy> copies_;
   /// Expired owners and when they expired. Peers may remember them a little longer.
   std::map<instance_owner, std::uint64_t> over_;
   peer_liveness peers_;
+  sync_rounds rounds_;
   std::deque<instance_name> changed_;
   std::set<instance_name> contested_;
   std::deque<owner_update> recalled_;  ///< saved instances not merged yet
@@ -168,7 +198,7 @@ class copies {
   std::map<instance_owner, std::set<instance_name>> hidden_;
   std::map<instance_owner, std::set<visit>> visits_;
   std::set<instance_owner> urgent_;  ///< owners with a deregistration among their visits
-  std::map<raft::node_id, std::vector<visit>> sent_visits_;  ///< sent but not acknowledged
+  std::map<raft::node_id, std::deque<visit>> missed_;  ///< see withdraw_at(); oldest first
 };
 
 }  // namespace troupe::naming

@@ -20,6 +20,7 @@ using processors::payload_writer;
 constexpr std::uint32_t copies_version = 1;
 constexpr std::uint64_t operation_sync = 1;
 constexpr std::uint64_t operation_long_sync = 2;
+constexpr std::uint64_t operation_ordered_sync = 3;
 
 /// The reader's limits exceed the writer's, because a later release may write more.
 constexpr std::size_t fields_max = 4U << 20U;
@@ -171,8 +172,8 @@ owner_update read_update(payload_reader& r, bool is_long) {
 }  // namespace
 
 std::string encode(const sync_request& q) {
-  payload_writer w(copies_version, payload_kind::query, 6);
-  w.integer(operation_sync);
+  payload_writer w(copies_version, payload_kind::query, q.is_level_5 ? 7 : 6);
+  w.integer(q.is_level_5 ? operation_ordered_sync : operation_sync);
   write(w, q.from);
   w.integer(q.time_ms).array(size_of(q.has));
   for (const auto& has : q.has) {
@@ -182,17 +183,21 @@ std::string encode(const sync_request& q) {
   }
   w.array(size_of(q.visits));
   for (const auto& v : q.visits) {
-    w.array(5);
+    w.array(q.is_level_5 ? 6 : 5);
     write(w, v.name);
     w.boolean(v.deregisters);
+    if (q.is_level_5) w.integer(v.deregisters ? v.until_us : 0);
   }
+  if (q.is_level_5) w.boolean(q.is_immediate);
   return std::move(w).take();
 }
 
 raft::expected<sync_request, codec::decode_error> decode_question(std::string_view bytes) {
   payload_reader r(bytes, copies_version, payload_kind::query, fields_max);
-  r.expect(operation_sync);
+  const auto operation = r.integer("operation");
   sync_request q;
+  q.is_level_5 = operation == operation_ordered_sync;
+  if (!q.is_level_5 && operation != operation_sync) r.fail("operation: is unknown");
   q.from = read_owner(r);
   q.time_ms = r.integer("time", state::proposer_ms_max);
   const auto owners = r.array("owners", owners_max);
@@ -206,12 +211,14 @@ raft::expected<sync_request, codec::decode_error> decode_question(std::string_vi
   }
   const auto visits = r.array("visits", records_max);
   for (std::size_t i = 0; i < visits && r.ok(); ++i) {
-    r.tuple("visit", 5);
+    r.tuple("visit", q.is_level_5 ? 6 : 5);
     visit v;
     v.name = read_instance_name(r);
     v.deregisters = r.boolean("deregisters");
+    if (q.is_level_5) v.until_us = r.integer("until");
     q.visits.push_back(std::move(v));
   }
+  if (q.is_level_5) q.is_immediate = r.boolean("immediate");
   return r.finish(std::move(q));
 }
 

@@ -52,6 +52,8 @@ struct copy_position {
 struct visit {
   instance_name name;
   bool deregisters = false;  ///< otherwise it sent a heartbeat
+  /// A deregistration spares a registration with a later timestamp. Sent from feature level 5.
+  std::uint64_t until_us = UINT64_MAX;
   friend auto operator<=>(const visit&, const visit&) = default;
 };
 
@@ -61,6 +63,8 @@ struct sync_request {
   /// Positions for the receiver, and for owners that the sender cannot reach itself.
   std::vector<copy_position> has;
   std::vector<visit> visits;
+  bool is_level_5 = false;    ///< selects the form that has `is_immediate` and visit::until_us
+  bool is_immediate = false;  ///< the response must not wait for a change
 };
 
 struct owner_status {

@@ -1,5 +1,7 @@
 #include "nacos/naming/copies/shared_instances.hpp"
 
+#include <algorithm>
+#include <numeric>
 #include <thread>
 #include <utility>
 
@@ -33,13 +35,13 @@ instance_name name_of(const service_key& key, std::string_view client) {
 shared_instances::shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o)
     : catalogue_(std::move(shown)),
       options_(std::move(o)),
-      copies_(options_.copies, options_.wall_ms(), options_.steady_ms()) {
+      copies_(options_.copies, options_.wall_ms(), steady_ms()) {
   catalogue_->expect_copies();
 }
 
 std::unique_lock<std::mutex> shared_instances::at_this_moment() const {
   std::unique_lock lock(mutex_);
-  copies_.advance(options_.steady_ms());
+  copies_.advance(steady_ms());
   return lock;
 }
 
@@ -80,6 +82,10 @@ void shared_instances::publish_withheld() {
     show(first.key());
     ++changes_;
   }
+}
+
+void shared_instances::update_level() {
+  if (!copies_.has_level_5() && options_.has_level_5()) copies_.enable_level_5();
 }
 
 void shared_instances::warn_about_clocks() {
@@ -143,6 +149,7 @@ void shared_instances::flush() {
   auto ready = answers(false);
   ask_due(std::move(lock));
   give(std::move(ready));
+  finish_rounds();
 }
 
 ephemeral_display::elsewhere shared_instances::beaten_here(const service_key& key,
@@ -156,10 +163,11 @@ ephemeral_display::elsewhere shared_instances::beaten_here(const service_key& ke
 
 bool shared_instances::withdrawn_here(const service_key& key, const std::string& address) {
   auto lock = at_this_moment();
-  if (!copies_.visited({key, address}, true)) return false;
+  const instance_name name{key, address};
+  const bool was_found = copies_.visited(name, true) != nullptr;
   show_changed();
   schedule_flush(std::move(lock));
-  return true;
+  return was_found;
 }
 
 std::vector<std::pair<service_key, std::string>> shared_instances::take_contested() {
@@ -185,10 +193,73 @@ void shared_instances::leave() {
   give(std::move(ready));
 }
 
+// ---- waiting for the peers ----
+
+void shared_instances::await_round(round_callback done) {
+  auto lock = at_this_moment();
+  update_level();
+  if (!copies_.has_level_5()) {
+    lock.unlock();
+    return done({});
+  }
+  if (has_stopped_ || rounds_.size() >= rounds_max) {
+    lock.unlock();
+    return done({options_.others(), false});
+  }
+  rounds_.emplace_back(copies_.begin_round(), std::move(done));
+  schedule_flush(std::move(lock));
+}
+
+void shared_instances::finish_rounds() {
+  while (true) {
+    std::unique_lock lock(mutex_);
+    if (rounds_.empty()) return;
+    const auto outcome = copies_.outcome_of(rounds_.front().first);
+    if (!outcome) return;
+    const auto done = std::move(rounds_.front().second);
+    rounds_.pop_front();
+    lock.unlock();
+    done(*outcome);
+  }
+}
+
+void shared_instances::stop() {
+  decltype(rounds_) dropped;  // destroyed after unlocking
+  const std::lock_guard lock(mutex_);
+  has_stopped_ = true;
+  dropped.swap(rounds_);
+}
+
+void shared_instances::catch_up(std::function<void(bool)> done) {
+  await_round([done = std::move(done)](const auto& round) { done(round.is_complete); });
+}
+
+/// The first round finds the registrations, and the second delivers their removal, so the order
+/// needs no clock. Only a peer that missed the first is sent a time. Any moment between request and
+/// response would do; the middle tolerates the largest error of the shared time.
+void shared_instances::deregister(const instance_name& name, std::function<bool()> withdraw,
+                                  std::function<void(bool, bool)> done) {
+  await_round([this, name, began_us = now_us(), withdraw = std::move(withdraw),
+               done = std::move(done)](const sync_rounds::outcome& round) {
+    auto lock = at_this_moment();
+    const auto until_us = std::midpoint(began_us, now_us());
+    for (const auto node : round.missed) copies_.withdraw_at(node, name, until_us);
+    lock.unlock();
+    const bool was_found = withdraw();
+    lock.lock();
+    const bool is_elsewhere = copies_.is_elsewhere(name);
+    lock.unlock();
+    if (!is_elsewhere) return done(was_found, round.is_complete);
+    await_round([done, was_found, is_complete = round.is_complete](const auto&) {
+      done(was_found, is_complete);
+    });
+  });
+}
+
 // ---- serving requests ----
 
 shared_instances::ready_answers shared_instances::answers(bool all) {
-  const auto now = options_.steady_ms();
+  const auto now = steady_ms();
   ready_answers out;
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     auto& w = at->second;
@@ -235,7 +306,7 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
     if (auto a = copies_.answer(*q, false)) {
       ready.emplace_back(std::move(done), std::move(*a));
     } else {
-      waiting_[node] = {std::move(*q), options_.steady_ms(), std::move(done)};
+      waiting_[node] = {std::move(*q), steady_ms(), std::move(done)};
     }
   }
   give(std::move(ready));
@@ -244,19 +315,21 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
 // ---- sending requests ----
 
 void shared_instances::ask_due(std::unique_lock<std::mutex> lock) {
-  std::vector<std::pair<raft::node_id, sync_request>> questions;
-  for (const auto node : copies_.due()) questions.emplace_back(node, copies_.ask(node));
+  std::vector<copies::sent_request> requests;
+  for (const auto node : copies_.due()) requests.push_back(copies_.ask(node));
   lock.unlock();
-  for (auto& [node, question] : questions) {
-    question.has.push_back(reads_long_answers);
-    options_.ask(node, raft::bytes(encode(question)),
-                 [weak = weak_from_this(), node = node](const result& r) {
-                   if (const auto self = weak.lock()) self->answered(node, r);
+  for (auto& each : requests) {
+    each.question.has.push_back(reads_long_answers);
+    const auto sent = std::make_shared<const copies::sent_request>(std::move(each));
+    options_.ask(sent->to, raft::bytes(encode(sent->question)),
+                 [weak = weak_from_this(), sent](const result& r) {
+                   if (const auto self = weak.lock()) self->answered(*sent, r);
                  });
   }
 }
 
-void shared_instances::answered(raft::node_id node, const result& r) {
+void shared_instances::answered(const copies::sent_request& sent, const result& r) {
+  const auto node = sent.to;
   auto a = r ? decode_answer(r->data.view()) : raft::unexpected(codec::decode_error{std::string()});
   auto lock = at_this_moment();
   if (!a) {
@@ -265,15 +338,19 @@ void shared_instances::answered(raft::node_id node, const result& r) {
       actors::log_error("ephemeral instance sync with node {} failed: {}", to_string(node), why);
     }
     const bool has_none = !r && r.error().code == error_code::unknown_group;
-    return copies_.failed(node, has_none);
+    copies_.failed(sent, has_none);
+    lock.unlock();
+    return finish_rounds();
   }
-  copies_.take(node, *a);
+  copies_.take(sent, *a);
+  latest_registered_us_ = copies_.latest_registered_us();
   show_changed();
   // Waiting requests may need the changes from this response.
   auto ready = answers(false);
   const auto pause_ms = copies_.pause_left_ms(node);
   ask_due(std::move(lock));
   give(std::move(ready));
+  finish_rounds();
   if (pause_ms == 0) return;
   options_.after(pause_ms, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->ask_due(self->at_this_moment());
@@ -284,6 +361,7 @@ void shared_instances::tick() {
   const auto others = options_.others();
   auto lock = at_this_moment();
   copies_.set_peers(others);
+  update_level();
   copies_.expire();
   show_changed();
   review();
@@ -295,6 +373,7 @@ void shared_instances::tick() {
   auto ready = answers(false);
   ask_due(std::move(lock));
   give(std::move(ready));
+  finish_rounds();
 }
 
 // ---- on disk ------------------------------------------------------------------------------------
@@ -324,7 +403,13 @@ std::vector<raft::node_id> shared_instances::ready_nodes() const {
 }
 
 std::uint64_t shared_instances::time_ms() const {
-  return copies_.time().at(options_.steady_ms());
+  return copies_.time().at(steady_ms());
+}
+
+std::uint64_t shared_instances::now_us() const {
+  const auto steady_us = options_.steady_us();
+  const auto time_us = copies_.time().at(steady_us / 1'000) * 1'000 + steady_us % 1'000;
+  return std::max(time_us, latest_registered_us_ + 1);
 }
 
 std::vector<copies::owner_figures> shared_instances::figures() const {

@@ -6,11 +6,13 @@
 // all changes since the previous one, so batches form only under load.
 //
 // Thread-safe. Waits only for its lock, which is held at most for the time to process one response.
-// Limit: one waiting request per peer; a newer one completes the older.
+// Limit: one waiting request per peer; a newer one completes the older. Beyond rounds_max callers
+// that wait for the peers, a further one continues as if no peer had responded.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -27,9 +29,9 @@ namespace troupe::naming {
 
 struct shared_instances_options {
   copies_options copies;
-  /// Wall-clock and monotonic time, in milliseconds.
+  /// Wall-clock time in milliseconds, and monotonic time in microseconds.
   std::function<std::uint64_t()> wall_ms;
-  std::function<std::uint64_t()> steady_ms;
+  std::function<std::uint64_t()> steady_us;
   /// All other nodes of the cluster.
   std::function<std::vector<raft::node_id>()> others;
   /// Sends a request to the same component on another node.
@@ -39,12 +41,26 @@ struct shared_instances_options {
   std::function<void(std::uint64_t delay_ms, std::function<void()> work)> after;
   /// Whether all nodes support feature level 2, which allows several instances at one address.
   std::function<bool()> has_level_2 = [] { return true; };
+  /// The same for level 5, which orders deregistrations and lets a node wait for its peers.
+  std::function<bool()> has_level_5 = [] { return true; };
 };
 
 class shared_instances final : public ephemeral_display,
                                public std::enable_shared_from_this<shared_instances> {
  public:
+  static constexpr std::size_t rounds_max = 65'536;
+
   shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o);
+
+  // ---- requests that depend on other nodes' instances. nacos/behaviour#order-of-requests.
+  // Callbacks run on any thread, possibly inside the call. Below level 5 nothing waits.
+  /// Calls `done` once the catalogue has all that the reachable peers had acknowledged before this
+  /// call, or with false if one of them is too slow.
+  void catch_up(std::function<void(bool is_complete)> done);
+  /// Ends the registrations that heartbeat clients made at any node before this call, and none that
+  /// they make after `done`. `withdraw` is ephemeral_instances::withdraw for this name.
+  void deregister(const instance_name& name, std::function<bool()> withdraw,
+                  std::function<void(bool was_found, bool is_complete)> done);
 
   // ---- graceful shutdown
   /// This node is shutting down. From now on, peers keep the instances of closed connections for
@@ -59,6 +75,8 @@ class shared_instances final : public ephemeral_display,
   void answer(const raft::bytes& question, completion done);
   /// Call this about every 50 ms.
   void tick();
+  /// Call this at shutdown. Drops the callers that wait for peers, which may own this object.
+  void stop();
   /// Called when clients contacted a peer about this node's instances. Set it before answer().
   void on_visit(std::function<void(const visit&)> callback) { visited_ = std::move(callback); }
 
@@ -81,7 +99,7 @@ class shared_instances final : public ephemeral_display,
   std::optional<ephemeral_refusal> put_ephemeral(const service_key& key,
                                                  ephemeral_registration r) override;
   bool erase_ephemeral(const service_key& key, std::string_view client) override;
-  [[nodiscard]] std::uint64_t now_us() const override { return time_ms() * 1'000; }
+  [[nodiscard]] std::uint64_t now_us() const override;
   [[nodiscard]] bool is_leaving() const override { return is_leaving_; }
   [[nodiscard]] bool is_waking() const override;
   elsewhere beaten_here(const service_key& key, const std::string& address) override;
@@ -97,18 +115,24 @@ class shared_instances final : public ephemeral_display,
   /// Responses to send after the lock is released.
   using ready_answers = std::vector<std::pair<completion, sync_response>>;
 
+  using round_callback = std::function<void(const sync_rounds::outcome&)>;
+
+  [[nodiscard]] std::uint64_t steady_ms() const { return options_.steady_us() / 1'000; }
   [[nodiscard]] std::unique_lock<std::mutex> at_this_moment() const;
   // Under the lock:
   void show(const instance_name& name);
   void show_changed();
   void review();
   void publish_withheld();
+  void update_level();
   void warn_about_clocks();
   [[nodiscard]] ready_answers answers(bool all);
   void ask_due(std::unique_lock<std::mutex> lock);
   void schedule_flush(std::unique_lock<std::mutex> lock);
 
-  void answered(raft::node_id node, const result& r);
+  void await_round(round_callback done);
+  void finish_rounds();
+  void answered(const copies::sent_request& sent, const result& r);
   void flush();
   /// Also notifies the catalogue's watchers.
   void give(ready_answers all);
@@ -118,14 +142,17 @@ class shared_instances final : public ephemeral_display,
   std::function<void(const visit&)> visited_;
   std::atomic<bool> is_leaving_{false};
   std::atomic<std::uint64_t> changes_{0};
+  std::atomic<std::uint64_t> latest_registered_us_{0};  ///< that of `copies_`, without the lock
 
   mutable std::mutex mutex_;  ///< taken before the catalogue's
   mutable copies copies_;     ///< mutable because reads advance its time
   std::map<raft::node_id, waiting> waiting_;
+  std::deque<std::pair<sync_rounds::ticket, round_callback>> rounds_;  ///< oldest first
   /// Instances with an ordinal, until the cluster has the level for them. Older nodes would confuse
   /// them with the other instance at their address. Bounded by the instances of this node.
   std::map<instance_name, ephemeral_registration> withheld_;
   bool is_flush_scheduled_ = false;
+  bool has_stopped_ = false;
   bool has_warned_of_level_ = false;
   std::uint64_t warned_ms_ = 0;  ///< the clock difference that was last logged
 };

@@ -82,6 +82,17 @@ TEST_CASE("a sync request has the documented bytes") {
         "c3");
 }
 
+TEST_CASE("a sync request of level 5 has the documented bytes") {
+  auto q = question();
+  q.is_level_5 = q.is_immediate = true;
+  q.has.clear();
+  q.visits = {{{{"n", "g", "s"}, "a"}, true, 5}};
+  CHECK(hex(encode(q)) == "990102030107cd03e8909196a16ea167a173a161c305c3");
+  const auto read = decode_question(encode(q)).value();
+  CHECK(read.is_immediate);
+  CHECK(read.visits == q.visits);
+}
+
 TEST_CASE("sync requests and responses survive a round trip") {
   const auto q = decode_question(encode(question()));
   REQUIRE(q);

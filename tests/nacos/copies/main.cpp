@@ -8,6 +8,7 @@
 #include <cstring>
 #include <string>
 
+#include "tests/nacos/copies/ordering_run.hpp"
 #include "tests/nacos/copies/world.hpp"
 #include "tests/simulation/chance.hpp"
 
@@ -218,7 +219,11 @@ class run {
     if (c.beats) {
       if (random_.one_in(2)) return;  // without deregistering
       const auto n = any_node();
-      if (n != nodes_) world_.own(n).withdraw(orders, c.ip, 80);
+      if (n == nodes_) return;
+      world_.shared(n).deregister(
+          {orders, c.ip + ":80"},
+          [this, n, ip = c.ip] { return world_.own(n).withdraw(orders, ip, 80); },
+          [](bool, bool) {});
     } else if (c.is_connected) {
       leave_home(c);
     }
@@ -394,7 +399,8 @@ int main(int argc, char** argv) {
   std::uint64_t failed = 0;
   constexpr std::uint64_t explained_max = 10;
   for (auto seed = first; seed <= last; ++seed) {
-    const auto wrong = run(seed, traces).check();
+    auto wrong = run(seed, traces).check();
+    if (wrong.empty()) wrong = ordering_run(seed, traces).check();
     if (wrong.empty()) continue;
     if (++failed > explained_max) continue;
     std::printf("seed %llu: %s\n  %s --seeds %llu --trace\n", static_cast<unsigned long long>(seed),

@@ -380,6 +380,80 @@ TEST_CASE("a deregistration at another node does not wait for the end of the lon
   CHECK(w.run_until([&] { return w.all_show(""); }, 10));
 }
 
+TEST_CASE("a deregistration during a partition ends earlier registrations and spares later ones") {
+  world w(3);
+  w.enroll(0, "10.0.0.1", "old");
+  w.run_for(2 * second);
+  w.cut_off(2);
+  w.enroll(0, "10.0.0.2", "unseen");
+  REQUIRE(w.withdraw(2, "10.0.0.1"));
+  REQUIRE(w.withdraw(2, "10.0.0.2"));
+  CHECK(w.list(2).empty());
+  w.enroll(0, "10.0.0.1", "new");
+  w.run_for(20 * second);
+  w.mend_all();
+  w.run_for(10 * second);
+  CHECK(w.all_show("10.0.0.1=new"));
+}
+
+TEST_CASE("a deregistration ends a registration that a connection's instance hides") {
+  world w(2);
+  w.enroll(0, "10.0.0.1", "http");
+  w.connect(0, "10.0.0.1", "grpc");
+  w.run_for(2 * second);
+  REQUIRE(w.withdraw(1, "10.0.0.1"));
+  CHECK(w.all_show("10.0.0.1=grpc"));
+  w.disconnect(0, "10.0.0.1");
+  w.run_for(second);
+  CHECK(w.all_show(""));
+}
+
+TEST_CASE("a registration supersedes one that its node has seen, although its clock is behind") {
+  world w(2);
+  w.set_delay(0);
+  w.run_for(2 * second);
+  for (int i = 0; i < 5'000; ++i) w.enroll(1, "10.0.0.1", "old");  // each takes a microsecond
+  REQUIRE(w.catch_up(0));
+  w.enroll(0, "10.0.0.1", "new");
+  w.run_for(second);
+  CHECK(w.all_show("10.0.0.1=new"));
+}
+
+TEST_CASE("concurrent catch-ups share their requests, and fetch more than one batch") {
+  world w(2);
+  w.run_for(2 * second);
+  for (int i = 0; i < 1'500; ++i) w.connect(0, ip_of(i));
+  const auto before = w.requests_sent();
+  int complete = 0;
+  for (int i = 0; i < 100; ++i) w.shared(1).catch_up([&](bool is) { complete += is ? 1 : 0; });
+  REQUIRE(w.run_until([&] { return complete == 100; }, second));
+  CHECK(w.ips(1).size() == 1'500);
+  CHECK(w.requests_sent() - before < 10);
+}
+
+TEST_CASE("a slow peer fails catch-ups until it counts as down, and delays only the first") {
+  world w(3);
+  w.run_for(2 * second);
+  w.freeze(0);
+  CHECK_FALSE(w.catch_up(1));
+  const auto began_ms = w.now_ms();
+  CHECK_FALSE(w.catch_up(1));
+  CHECK(w.now_ms() - began_ms < 10);
+  w.run_for(4 * second);
+  CHECK(w.catch_up(1));
+}
+
+TEST_CASE("below level 5 a deregistration does not wait, and still reaches the owner") {
+  world w(2);
+  w.set_level_5(false);
+  w.enroll(0, "10.0.0.1", "one");
+  w.run_for(2 * second);
+  const auto began_ms = w.now_ms();
+  REQUIRE(w.withdraw(1, "10.0.0.1"));
+  CHECK(w.now_ms() == began_ms);
+  CHECK(w.run_until([&] { return w.all_show(""); }, second));
+}
+
 TEST_CASE("an address that two nodes publish is listed once, with the latest registration") {
   world w(3);
   w.connect(0, "10.0.0.1", "old");

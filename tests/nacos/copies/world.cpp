@@ -71,8 +71,9 @@ void world::start(std::size_t n) {
   s.copies.self = {raft::node_id{n + 1}, o.run};
   s.copies.grace_ms = grace_ms_;
   s.wall_ms = [this, n] { return epoch_ms + now_ms_ + nodes_[n].ahead_ms; };
-  s.steady_ms = [this] { return now_ms_; };
+  s.steady_us = [this] { return now_ms_ * 1'000; };
   s.has_level_2 = [this] { return has_level_2_; };
+  s.has_level_5 = [this] { return has_level_5_; };
   s.others = [this, n] {
     std::vector<raft::node_id> all;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -92,7 +93,7 @@ void world::start(std::size_t n) {
   o.own = std::make_unique<naming::ephemeral_instances>(
       o.shown, [this] { return now_ms_; }, naming::ephemeral_instances::options(), o.shared);
   o.shared->on_visit([own = o.own.get()](const naming::visit& v) {
-    own->visited_elsewhere(v.name.service, v.name.address, v.deregisters);
+    own->visited_elsewhere(v.name.service, v.name.address, v.deregisters, v.until_us);
   });
   // Stagger the nodes' ticks.
   at(now_ms_ + n * 7, [this, n, run = o.run] { tick(n, run); });
@@ -203,6 +204,31 @@ void world::deregister(std::size_t n, const std::string& ip) {
 void world::disconnect(std::size_t n, const std::string& ip) {
   while (own(n).end(ip)) {
   }
+}
+
+void world::enroll(std::size_t n, const std::string& ip, const std::string& says) {
+  naming::host h;
+  h.ip = ip;
+  h.port = 80;
+  h.metadata["says"] = says;
+  h.metadata["preserved.heart.beat.timeout"] = "3600000";
+  h.metadata["preserved.ip.delete.timeout"] = "3600000";
+  own(n).enroll(orders, h);
+}
+
+bool world::withdraw(std::size_t n, const std::string& ip) {
+  const auto is_done = std::make_shared<bool>(false);
+  shared(n).deregister(
+      {orders, ip + ":80"}, [this, n, ip] { return own(n).withdraw(orders, ip, 80); },
+      [is_done](bool, bool) { *is_done = true; });
+  return run_until([&] { return *is_done; }, 3 * second);
+}
+
+bool world::catch_up(std::size_t n) {
+  const auto outcome = std::make_shared<std::optional<bool>>();
+  shared(n).catch_up([outcome](bool is_complete) { *outcome = is_complete; });
+  run_until([&] { return outcome->has_value(); }, 3 * second);
+  return outcome->value_or(false);
 }
 
 // ---- listed instances ----

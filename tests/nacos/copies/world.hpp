@@ -59,6 +59,8 @@ class world {
   [[nodiscard]] naming::ephemeral_instances& own(std::size_t n) { return *nodes_.at(n).own; }
 
   void set_level_2(bool is_active) { has_level_2_ = is_active; }
+  /// Nodes that have seen level 5 keep it.
+  void set_level_5(bool is_active) { has_level_5_ = is_active; }
 
   // ---- links, one per direction
   void cut(std::size_t from, std::size_t to) { cut_.insert({from, to}); }
@@ -76,6 +78,12 @@ class world {
   void deregister(std::size_t n, const std::string& ip);
   /// Closes the client's connection to that node.
   void disconnect(std::size_t n, const std::string& ip);
+  /// Registers an instance as over HTTP, with timeouts that make heartbeats unnecessary.
+  void enroll(std::size_t n, const std::string& ip, const std::string& says);
+  /// Deregisters as over HTTP, and runs until the response. Returns false if none comes in 3 s.
+  bool withdraw(std::size_t n, const std::string& ip);
+  /// Runs until node `n` has caught up with its peers. Returns false if that failed.
+  bool catch_up(std::size_t n);
 
   /// The list of node `n`, as "10.0.0.1 10.0.0.2=says 10.0.0.3!"; ! marks unhealthy.
   [[nodiscard]] std::string list(std::size_t n) const;
@@ -112,6 +120,7 @@ class world {
   std::uint64_t now_ms_ = 1'000'000;
   std::uint64_t runs_ = 0;
   bool has_level_2_ = true;
+  bool has_level_5_ = true;
   std::uint64_t delay_ms_ = 1;
   std::uint64_t bytes_ = 0;
   std::uint64_t requests_ = 0;
