@@ -59,6 +59,8 @@ config_centre::config_centre(view_ptr view, const server_options& options,
       table_(std::move(table)),
       polls_(std::move(polls)),
       barrier_(barrier_check(view_, agreed_wait_)),
+      catch_up_(view_, {processors::configuration::group_name},
+                std::max(agreed_wait_, catch_up::usual_timeout)),
       next_request_(any_number()) {}
 
 processors::stamp config_centre::next_stamp() {

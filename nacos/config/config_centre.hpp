@@ -15,7 +15,8 @@
 #include "http/wire/server_options.hpp"
 #include "nacos/config/config_polls.hpp"
 #include "nacos/config/config_table.hpp"
-#include "nacos/config/read_barrier.hpp"
+#include "nacos/operations/catch_up.hpp"
+#include "nacos/operations/read_barrier.hpp"
 #include "nacos/operations/refusal.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
 
@@ -37,6 +38,11 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   /// Continues, on the connection's strand, once this node shows whatever was committed when it
   /// began. Without a leader for a while it goes on as when_current(): what it shows may be old.
   void when_agreed(const caller& by, std::function<void()> then);
+
+  /// Like when_agreed(), but responds with 503 instead of going on without a leader.
+  void require(const caller& by, request_step then) const {
+    catch_up_.require(by, std::move(then));
+  }
 
   /// The first half of when_agreed(), with a check that concurrent reads share. If it has not
   /// passed, the caller must ask the group itself.
@@ -90,6 +96,7 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   std::shared_ptr<const config_table> table_;
   std::shared_ptr<config_polls> polls_;
   read_barrier barrier_;
+  catch_up catch_up_;
   std::atomic<bool> is_current_{false};                               ///< once and for all
   std::atomic<codec::group_level> level_{codec::group_level::first};  ///< never goes down
   mutable std::atomic<std::chrono::steady_clock::time_point> leaderless_until_{};

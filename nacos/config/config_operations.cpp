@@ -66,6 +66,17 @@ void publish_at(codec::group_level level, config_centre& centre, const publicati
               "nothing was published"));
 }
 
+/// Continues with the group's level. If that is too low for gray releases, it is not a stale one.
+void with_release_level(config_centre& centre, const caller& by,
+                        std::function<void(codec::group_level)> then) {
+  centre.when_level_known(by.call, [centre = centre.shared_from_this(), by,
+                                    then = std::move(then)](codec::group_level level) {
+    if (level >= codec::group_level::level_1) return then(level);
+    centre->require(by,
+                    [centre, then](const caller& to) { centre->when_level_known(to.call, then); });
+  });
+}
+
 /// A configuration has at most one beta release, whatever its addresses.
 constexpr cfg::audience any_beta{cfg::audience_kind::beta, "*"};
 
@@ -73,6 +84,16 @@ using read_callback = std::function<void(const read_config&)>;
 
 read_config read_of(const config_cache::entry& cached) {
   return {cached.found, {}, true, cached.content_json};
+}
+
+/// Clients drop their copy of a configuration that is reported as missing. So only a client that
+/// asked for a local read learns that from a node that may be behind.
+read_callback unless_missing_locally(const caller& by, const read_request& r, read_callback then) {
+  if (r.wanted) return then;
+  return [by, then = std::move(then)](const read_config& read) {
+    if (read.found.item || read.is_agreed) return then(read);
+    by.refuse(not_caught_up("no leader has confirmed that the configuration does not exist"));
+  };
 }
 
 void query_config(config_centre& centre, const caller& by, const read_request& r,
@@ -110,7 +131,7 @@ void read_from_group(config_centre& centre, const caller& by, const read_request
   const auto version = centre.table().cache().version_of(key);
   query_config(centre, by, r, waited,
                [centre = centre.shared_from_this(), by, r, key = std::move(key), version,
-                then = std::move(then)](const read_config& read) {
+                then = unless_missing_locally(by, r, std::move(then))](const read_config& read) {
                  // The table shows everything that was applied before the reply arrived.
                  const auto& table = centre->table();
                  const auto tag = trimmed(r.tag);
@@ -143,9 +164,12 @@ void publish_config(config_centre& centre, const caller& by, const publish_reque
   p->what.md5 = p->md5;
   p->what.source = config_source_of(*by.call, r.user);
   p->what.stamp = centre.next_stamp();
-  centre.when_level_known(by.call,
-                          [centre = centre.shared_from_this(), p, then = std::move(then)](
-                              codec::group_level level) { publish_at(level, *centre, p, then); });
+  auto publish = [centre = centre.shared_from_this(), p, then = std::move(then)](
+                     codec::group_level level) { publish_at(level, *centre, p, then); };
+  if (to->kind != cfg::audience_kind::everybody) {
+    return with_release_level(centre, by, std::move(publish));
+  }
+  centre.when_level_known(by.call, std::move(publish));
 }
 
 void describe_config(config_centre& centre, const caller& by, const publish_request& r,
@@ -189,17 +213,19 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
   }
   const auto of = r.is_beta ? any_beta : cfg::audience{cfg::audience_kind::tag, tag};
   auto command = cfg::encode(cfg::release_remove{r.key, of, source, centre.next_stamp()});
-  centre.when_level_known(by.call, [centre = centre.shared_from_this(), by, then = std::move(then),
-                                    command = std::move(command)](auto level) {
-    // Older nodes do not understand this command, and have no releases to remove.
-    if (level < codec::group_level::level_1) return then();
-    centre->propose(by, command, [then](const cfg::write_reply&) { then(); });
-  });
+  with_release_level(centre, by,
+                     [centre = centre.shared_from_this(), by, then = std::move(then),
+                      command = std::move(command)](auto level) {
+                       // Older nodes do not understand this command, and have no releases to
+                       // remove.
+                       if (level < codec::group_level::level_1) return then();
+                       centre->propose(by, command, [then](const cfg::write_reply&) { then(); });
+                     });
 }
 
 void find_config(config_centre& centre, const caller& by, const read_request& r,
                  std::function<void(const read_config&)> then) {
-  query_config(centre, by, r, {}, std::move(then));
+  query_config(centre, by, r, {}, unless_missing_locally(by, r, std::move(then)));
 }
 
 void read_config_of(config_centre& centre, const caller& by, const read_request& r,

@@ -17,7 +17,7 @@ void add_naming_routes(router& routes, const view_ptr& view, const server_option
   add_naming_overlay_routes(routes, view, parts.naming, options);
   add_naming_service_routes(routes, view, parts.naming, options);
   add_naming_cluster_routes(routes, view, parts.naming, options);
-  add_naming_catalog_routes(routes, parts.naming);
+  add_naming_catalog_routes(routes, view, parts.naming);
   add_naming_target_routes(routes, parts.naming, parts.access.accounts);
   add_naming_client_routes(routes, parts.naming, others, options);
   add_naming_subscriber_routes(routes, parts.naming, others);
@@ -51,7 +51,7 @@ extension nacos_extension(boost::asio::io_context& io, const view_ptr& view,
     add_raft_operation_routes(routes, view, io, parts.cluster, parts.access);
     add_namespace_routes(routes, view, parts);
     add_server_state_routes(routes, view, parts);
-    add_service_console_routes(routes, parts.naming.catalogue, parts.access.accounts);
+    add_service_console_routes(routes, view, parts);
     add_aliases(routes, options);
     add_v3_admin_routes(routes);  // last: it translates to the routes above
   };

@@ -22,9 +22,7 @@ void add_raft_operation_routes(router& routes, const view_ptr& view, boost::asio
                                const cluster_services& cluster, const access_services& access);
 void add_namespace_routes(router& routes, const view_ptr& view, const nacos_parts& parts);
 void add_server_state_routes(router& routes, const view_ptr& view, const nacos_parts& parts);
-void add_service_console_routes(router& routes,
-                                const std::shared_ptr<const naming::catalogue>& services,
-                                const std::shared_ptr<const account_table>& accounts);
+void add_service_console_routes(router& routes, const view_ptr& view, const nacos_parts& parts);
 void add_nacos_metrics(const nacos_parts& from, const node_status& node,
                        std::vector<prometheus::MetricFamily>& all);
 

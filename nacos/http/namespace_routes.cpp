@@ -11,6 +11,7 @@
 #include "nacos/config/config_table.hpp"
 #include "nacos/http/nacos_extension.hpp"
 #include "nacos/http/namespace_table.hpp"
+#include "nacos/operations/catch_up.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -139,15 +140,22 @@ handler namespace_api::handled_by(method m, std::vector<const char*> required, b
 }
 
 void namespace_api::add_to(router& routes) {
+  const auto with = std::make_shared<catch_up>(view_, catch_up::group_names{namespaces_group});
+  const auto lookup = [&with](const handler& read, response (*format)(const refusal&)) {
+    return [with, read, format](const exchange_ptr& call, const std::string&) {
+      confirm_not_found(with, {call, format}, [read](const caller& to) { read(to.call, {}); });
+    };
+  };
   const std::string plural = "/nacos/v1/console/namespaces";
-  routes.add("GET", plural, handled_by(&namespace_api::list_v1));
+  routes.add("GET", plural, lookup(handled_by(&namespace_api::list_v1), refusal_text));
   routes.add("POST", plural, handled_by(&namespace_api::add_v1, {"namespaceName"}));
   routes.add("PUT", plural,
              handled_by(&namespace_api::update_v1, {"namespace", "namespaceShowName"}));
   routes.add("DELETE", plural, handled_by(&namespace_api::remove_v1, {"namespaceId"}));
   const std::string single = "/nacos/v2/console/namespace";
   routes.add("GET", single + "/list", handled_by(&namespace_api::list_v2));
-  routes.add("GET", single, handled_by(&namespace_api::show_v2, {"namespaceId"}, true));
+  routes.add("GET", single,
+             lookup(handled_by(&namespace_api::show_v2, {"namespaceId"}, true), refusal_result));
   routes.add("POST", single, handled_by(&namespace_api::add_v2, {"namespaceName"}, true));
   routes.add("PUT", single,
              handled_by(&namespace_api::update_v2, {"namespaceId", "namespaceName"}, true));

@@ -5,6 +5,7 @@
 #include "http/wire/long_answer.hpp"
 #include "http/wire/text_forms.hpp"
 #include "nacos/http/nacos_extension.hpp"
+#include "nacos/operations/naming_catch_up.hpp"
 
 namespace troupe::http {
 
@@ -153,20 +154,27 @@ void show_service(const exchange_ptr& call, const naming::catalogue& services,
   call->respond(json_answer(out));
 }
 
+response console_unavailable(const refusal& why) {
+  return answer_of({error_code::no_leader, why.text, {}});
+}
+
 }  // namespace
 
-void add_service_console_routes(router& routes,
-                                const std::shared_ptr<const naming::catalogue>& services,
-                                const std::shared_ptr<const account_table>& accounts) {
+void add_service_console_routes(router& routes, const view_ptr& view, const nacos_parts& parts) {
+  const auto services = parts.naming.catalogue;
+  const auto accounts = parts.access.accounts;
   routes.add("GET", "/admin/v1/naming/services",
              [services, accounts](const exchange_ptr& call, const std::string&) {
                post_aside(
                    call, [services, accounts, call] { list_services(call, *services, *accounts); });
              });
+  const request_step show = [services, accounts](const caller& to) {
+    post_aside(to.call, [services, accounts, to] { show_service(to.call, *services, *accounts); });
+  };
   routes.add("GET", "/admin/v1/naming/service",
-             [services, accounts](const exchange_ptr& call, const std::string&) {
-               post_aside(call,
-                          [services, accounts, call] { show_service(call, *services, *accounts); });
+             [with = std::make_shared<naming_catch_up>(view, parts.naming), show](
+                 const exchange_ptr& call, const std::string&) {
+               confirm_not_found(with, {call, console_unavailable}, show);
              });
 }
 

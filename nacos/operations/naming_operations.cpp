@@ -23,29 +23,67 @@ std::optional<refusal> refusal_of(std::optional<naming::ephemeral_failure> why,
   return failure_of({error_code::overloaded, text, {}}, {});
 }
 
-refusal refusal_of(const error& why) {
-  // Nacos reports these rules as unchecked exceptions, whose text carries the code.
-  const bool is_rule = why.code == error_code::refused && why.message.starts_with("errCode: 400,");
-  return is_rule ? invalid(why.message, nacos_code::server_error)
-                 : failure_of(why, instances_group);
-}
-
 }  // namespace
 
+naming_operations::naming_operations(const view_ptr& view, naming_services services,
+                                     const server_options& options,
+                                     std::chrono::milliseconds write_timeout)
+    : services_(std::move(services)),
+      writes_(view, options),
+      write_timeout_(write_timeout),
+      catch_up_(std::make_shared<naming_catch_up>(view, services_, write_timeout)) {}
+
+bool naming_operations::is_ephemeral(const naming::service_key& service) const {
+  const auto known = services_.catalogue->summary_of(service);
+  return known && known->ephemeral;
+}
+
+bool naming_operations::is_ephemeral(const registration& r) const {
+  return r.ephemeral ? *r.ephemeral : services_.switches->now()->default_instance_ephemeral;
+}
+
 void naming_operations::register_instance(const caller& by, registration r,
-                                          const std::function<void()>& then,
-                                          const propose_options& options) {
-  if (r.ephemeral.value_or(services_.switches->now()->default_instance_ephemeral)) {
+                                          const std::function<void()>& then) {
+  if (!is_ephemeral(r)) return register_persistent(by, std::move(r), then);
+  if (is_ephemeral(r.service)) return register_now(by, std::move(r), then, write_timeout_);
+  catch_up_->before_first_ephemeral(by, r.service,
+                                    [self = shared_from_this(), r, then](const caller& to) {
+                                      // Catching up may have changed the default kind.
+                                      if (!self->is_ephemeral(r))
+                                        return self->register_persistent(to, r, then);
+                                      self->register_now(to, r, then, self->write_timeout_);
+                                    });
+}
+
+void naming_operations::register_persistent(const caller& by, registration r,
+                                            const std::function<void()>& then) {
+  using std::chrono::milliseconds;
+  const auto deadline = std::chrono::steady_clock::now() + write_timeout_;
+  const auto wanted = std::make_shared<registration>(std::move(r));
+  catch_up_->before_instance_write(
+      by, wanted->service,
+      [self = shared_from_this(), wanted, then, deadline](const caller& to) {
+        const auto left =
+            std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now());
+        if (left <= milliseconds(0)) return to.refuse(not_caught_up("catching up took too long"));
+        self->register_now(to, std::move(*wanted), then, left);
+      },
+      !wanted->ephemeral.has_value());
+}
+
+void naming_operations::register_now(const caller& by, registration r,
+                                     const std::function<void()>& then,
+                                     std::chrono::milliseconds timeout) {
+  if (is_ephemeral(r)) {
     const auto failed = register_ephemeral(std::move(r));
     return failed ? by.refuse(*failed) : then();
   }
-  const auto known = services_.catalogue->summary_of(r.service);
-  if (known && known->ephemeral) {
+  if (is_ephemeral(r.service)) {
     return by.refuse(invalid(mixing_text(r.service, false), nacos_code::server_error));
   }
   const auto stamp = writes_.stamp();
   r.instance.generated_id = generated_id(r, *services_.catalogue, stamp);
-  propose(by, processors::naming::verb_add, r, stamp, then, options);
+  propose(by, processors::naming::verb_add, r, stamp, then, timeout);
 }
 
 std::optional<refusal> naming_operations::register_ephemeral(registration r) {
@@ -53,28 +91,60 @@ std::optional<refusal> naming_operations::register_ephemeral(registration r) {
   return refusal_of(services_.ephemeral->enroll(r.service, std::move(r.instance)), r.service);
 }
 
-std::optional<refusal> naming_operations::publish(const std::string& connection,
-                                                  const naming::service_key& service,
-                                                  std::vector<registration> instances) {
+void naming_operations::publish(const caller& by, const std::string& connection,
+                                const naming::service_key& service,
+                                std::vector<registration> instances,
+                                const std::function<void()>& then) {
+  if (instances.empty() || is_ephemeral(service)) {
+    return publish_now(by, connection, service, std::move(instances), then);
+  }
+  catch_up_->before_first_ephemeral(
+      by, service,
+      [self = shared_from_this(), connection, service, instances = std::move(instances),
+       then](const caller& to) { self->publish_now(to, connection, service, instances, then); });
+}
+
+void naming_operations::publish_now(const caller& by, const std::string& connection,
+                                    const naming::service_key& service,
+                                    std::vector<registration> instances,
+                                    const std::function<void()>& then) {
   std::vector<naming::host> hosts;
   hosts.reserve(instances.size());
   for (auto& r : instances) {
     r.instance.generated_id = generated_id(r, *services_.catalogue, writes_.stamp());
     hosts.push_back(std::move(r.instance));
   }
-  return refusal_of(services_.ephemeral->publish(connection, service, std::move(hosts)), service);
+  const auto failed =
+      refusal_of(services_.ephemeral->publish(connection, service, std::move(hosts)), service);
+  failed ? by.refuse(*failed) : then();
 }
 
-void naming_operations::deregister_persistent(const caller& by, const registration& r,
-                                              const std::function<void()>& then,
-                                              const propose_options& options) {
-  propose(by, processors::naming::verb_delete, r, writes_.stamp(), then, options);
+void naming_operations::deregister_instance(const caller& by, const registration& r,
+                                            const std::function<void()>& then) {
+  if (!r.ephemeral.value_or(true)) {
+    return propose(by, processors::naming::verb_delete, r, writes_.stamp(), then, write_timeout_);
+  }
+  const auto withdraw = [own = services_.ephemeral, r] {
+    return own->withdraw(r.service, r.instance.ip, r.instance.port);
+  };
+  const auto done = [self = shared_from_this(), by, r, then](bool was_found, bool is_complete) {
+    by.call->post([self, by, r, then, was_found, is_complete] {
+      // Only the group knows whether a service that is unknown here is persistent.
+      if (was_found || r.ephemeral.has_value() || (is_complete && self->is_ephemeral(r.service))) {
+        return then();
+      }
+      self->propose(by, processors::naming::verb_delete, r, self->writes_.stamp(), then,
+                    self->write_timeout_);
+    });
+  };
+  if (!services_.shared) return done(withdraw(), true);
+  services_.shared->deregister({r.service, r.instance.address()}, withdraw, done);
 }
 
 void naming_operations::propose(const caller& by, std::string_view verb, const registration& r,
                                 const processors::naming::stamp& stamp,
                                 const std::function<void()>& then,
-                                const propose_options& options) const {
+                                std::chrono::milliseconds timeout) const {
   const auto& h = r.instance;
   processors::naming::command c;
   c.verb = verb;
@@ -91,9 +161,12 @@ void naming_operations::propose(const caller& by, std::string_view verb, const r
   c.instance.weight = h.weight;
   c.instance.instance_id = h.generated_id;
   c.instance.metadata.assign(h.metadata.begin(), h.metadata.end());
+  propose_options options;
+  options.timeout = timeout;
   writes_.propose(
       by.call, instances_group, processors::naming::encode(c), then,
-      [format = by.format](const error& why) { return format(refusal_of(why)); }, options);
+      [format = by.format](const error& why) { return format(instance_group_failure(why)); },
+      options);
 }
 
 std::string mixing_text(const naming::service_key& s, bool is_persistent) {

@@ -3,44 +3,59 @@
 // nacos/behaviour#registration, #kinds. Independent of transports.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "nacos/operations/naming_catch_up.hpp"
 #include "nacos/operations/naming_requests.hpp"
 #include "nacos/operations/naming_services.hpp"
 #include "nacos/operations/naming_writes.hpp"
 
 namespace troupe::http {
 
-class naming_operations {
+class naming_operations : public std::enable_shared_from_this<naming_operations> {
  public:
-  naming_operations(const view_ptr& view, naming_services services, const server_options& options)
-      : services_(std::move(services)), writes_(view, options) {}
+  /// `write_timeout` includes the time to catch up.
+  naming_operations(const view_ptr& view, naming_services services, const server_options& options,
+                    std::chrono::milliseconds write_timeout = propose_options{}.timeout);
 
   /// Registers either kind. If `r` does not specify one, the operator's switch decides.
-  void register_instance(const caller& by, registration r, const std::function<void()>& then,
-                         const propose_options& options = {});
-  /// Registers an ephemeral instance that heartbeats keep alive.
+  void register_instance(const caller& by, registration r, const std::function<void()>& then);
+  /// Registers an ephemeral instance that heartbeats keep alive. Does not catch up.
   std::optional<refusal> register_ephemeral(registration r);
   /// Replaces the ephemeral instances that a connection has in one service.
-  std::optional<refusal> publish(const std::string& connection, const naming::service_key& service,
-                                 std::vector<registration> instances);
-  void deregister_persistent(const caller& by, const registration& r,
-                             const std::function<void()>& then,
-                             const propose_options& options = {});
+  void publish(const caller& by, const std::string& connection, const naming::service_key& service,
+               std::vector<registration> instances, const std::function<void()>& then);
+  /// If `r` specifies no kind, removes the ephemeral instance, or else the persistent one.
+  void deregister_instance(const caller& by, const registration& r,
+                           const std::function<void()>& then);
+
+  [[nodiscard]] const naming_catch_up_ptr& catching_up() const { return catch_up_; }
 
  private:
+  [[nodiscard]] bool is_ephemeral(const naming::service_key& service) const;
+  [[nodiscard]] bool is_ephemeral(const registration& r) const;
+  void register_persistent(const caller& by, registration r, const std::function<void()>& then);
+  void register_now(const caller& by, registration r, const std::function<void()>& then,
+                    std::chrono::milliseconds timeout);
+  void publish_now(const caller& by, const std::string& connection,
+                   const naming::service_key& service, std::vector<registration> instances,
+                   const std::function<void()>& then);
   void propose(const caller& by, std::string_view verb, const registration& r,
                const processors::naming::stamp& stamp, const std::function<void()>& then,
-               const propose_options& options) const;
+               std::chrono::milliseconds timeout) const;
 
   naming_services services_;
   naming_writes writes_;
+  std::chrono::milliseconds write_timeout_;
+  naming_catch_up_ptr catch_up_;
 };
 
 /// Nacos's exact text for an instance of the wrong kind. `is_persistent` is the service's kind.

@@ -15,6 +15,7 @@
 #include "nacos/naming/list_cache.hpp"
 #include "nacos/naming/push/subscriptions.hpp"
 #include "nacos/naming/switch_board.hpp"
+#include "nacos/state/naming_switches.hpp"
 #include "nacos/state/persistent_instances.hpp"
 #include "nacos/state/service_metadata.hpp"
 
@@ -24,6 +25,7 @@ namespace troupe::http {
 inline constexpr std::string_view instances_group = processors::persistent_instances::group_name;
 /// That of the settings of services and their clusters.
 inline constexpr std::string_view settings_group = processors::service_metadata::group_name;
+inline constexpr std::string_view switches_group = processors::naming_switches::group_name;
 
 struct naming_services {
   /// What every read is answered from; never null.

@@ -18,6 +18,7 @@ sys.path.insert(0, str(CLIENTS))
 from link import Link  # noqa: E402
 
 SERVICE = {"serviceName": "orders"}
+INSTANCE_GROUP = "/admin/v1/groups/naming_persistent_service_v2"
 GRACE_MS = 6000
 FLAGS = ("--ephemeral-grace-ms", str(GRACE_MS))
 LONG = {"preserved.heart.beat.timeout": "600000", "preserved.ip.delete.timeout": "600000"}
@@ -97,6 +98,20 @@ class SharedInstancesTest(unittest.TestCase):
         self.wait_for(["127.0.0.2"], nodes, "a connection ended")
         staying.close()
         self.wait_for([], nodes, "the last one ended")
+
+    def test_the_later_of_two_requests_at_different_nodes_wins(self) -> None:
+        one, two, three = nodes = self.start()
+        for node in nodes:
+            client = node.client()
+            self.addCleanup(client.close)
+            wait_until(lambda: client.request("GET", INSTANCE_GROUP).json()["level"] >= 5,
+                       "the feature level orders deregistrations")
+        kept = [f"127.0.1.{n}" for n in range(10, 50)]
+        for ip in kept:
+            for node, method, port in ((one, "POST", 80), (three, "DELETE", 80), (one, "POST", 80),
+                                       (two, "POST", 81), (three, "DELETE", 81)):
+                call(node, method, ip=ip, port=port, ephemeral="true", metadata=json.dumps(LONG))
+        self.wait_for(kept, nodes, "the last request for each address")
 
     def test_a_graceful_shutdown_leaves_clients_time_to_move(self):
         first, *others = self.start()

@@ -8,6 +8,7 @@
 
 #include "nacos/grpc/requests/lock_waiters.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
+#include "nacos/operations/catch_up.hpp"
 #include "nacos/state/locks/locks.hpp"
 
 namespace troupe::grpc {
@@ -103,6 +104,7 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
  public:
   lock_api(http::view_ptr view, raft::node_id node, std::function<std::uint64_t()> now_ms)
       : view_(std::move(view)),
+        catch_up_(view_, {lock_group}),
         node_(node),
         now_ms_(std::move(now_ms)),
         next_request_(std::random_device{}()) {}
@@ -111,7 +113,7 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   void notify_waiters();
 
  private:
-  void with_level_2(const call_ptr& call, std::function<void()> then);
+  void with_level_2(const call_ptr& call, std::function<void()> then, bool has_caught_up = false);
   void operate_plain(const call_ptr& call, const lock_request& r);
   void operate_owned(const call_ptr& call, lock_request r);
   void respond_owned(const call_ptr& call, const lock_request& r, const locks::owned_reply& said);
@@ -121,6 +123,7 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   processors::stamp next_stamp() { return {now_ms_(), next_request_++, node_}; }
 
   const http::view_ptr view_;
+  const http::catch_up catch_up_;
   const raft::node_id node_;
   const std::function<std::uint64_t()> now_ms_;
   /// Starts at a random value, so that a restarted node does not reuse an ID.
@@ -140,13 +143,19 @@ void lock_api::operate(const call_ptr& call) {
   });
 }
 
-void lock_api::with_level_2(const call_ptr& call, std::function<void()> then) {
+void lock_api::with_level_2(const call_ptr& call, std::function<void()> then, bool has_caught_up) {
   if (has_level_2_) return then();
-  view_->status([self = shared_from_this(), call, then = std::move(then)](const node_status& node) {
+  view_->status([self = shared_from_this(), call, then = std::move(then),
+                 has_caught_up](const node_status& node) {
     for (const auto& g : node.groups) {
       if (g.name == lock_group && g.level >= codec::group_level::level_2) self->has_level_2_ = true;
     }
     if (self->has_level_2_) return call->post(then);
+    if (!has_caught_up) {
+      return self->catch_up_.require({call}, [self, call, then](const http::caller&) {
+        self->with_level_2(call, then, true);
+      });
+    }
     call->refuse(nacos_error::invalid,
                  "RENEW and the lock types REENTRANT and NON_REENTRANT need feature level 2; "
                  "upgrade all nodes");

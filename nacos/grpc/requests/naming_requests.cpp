@@ -136,7 +136,8 @@ class naming_api : public std::enable_shared_from_this<naming_api> {
         subscribers_(std::move(subscribers)),
         steady_ms_(std::move(steady_ms)),
         now_ms_(http::clock_of(options)),
-        operations_(view, services_, options) {}
+        operations_(
+            std::make_shared<http::naming_operations>(view, services_, options, write_timeout)) {}
 
   void instance(const call_ptr& call);
   void batch(const call_ptr& call);
@@ -148,6 +149,7 @@ class naming_api : public std::enable_shared_from_this<naming_api> {
  private:
   void publish(const call_ptr& call, const naming::service_key& service,
                std::vector<http::registration> instances);
+  void published(const call_ptr& call) const;
   void respond_with_list(const call_ptr& call, const naming::service_key& key,
                          const std::string& clusters, bool healthy_only);
   [[nodiscard]] json_members listed(const naming::service_key& key,
@@ -158,16 +160,19 @@ class naming_api : public std::enable_shared_from_this<naming_api> {
   std::shared_ptr<service_subscribers> subscribers_;
   std::function<std::uint64_t()> steady_ms_;
   std::function<std::uint64_t()> now_ms_;
-  http::naming_operations operations_;
+  std::shared_ptr<http::naming_operations> operations_;
 };
 
 // ---- instances ----------------------------------------------------------------------------------
 
 void naming_api::publish(const call_ptr& call, const naming::service_key& service,
                          std::vector<http::registration> instances) {
+  operations_->publish({call}, call->who()->name(), service, std::move(instances),
+                       [self = shared_from_this(), call] { self->published(call); });
+}
+
+void naming_api::published(const call_ptr& call) const {
   const auto& owner = *call->who();
-  const auto failed = operations_.publish(owner.name(), service, std::move(instances));
-  if (failed) return call->refuse(*failed);
   if (owner.has_ended()) {
     // The session's cleanup may have run before these instances were added.
     while (services_.ephemeral->end(owner.name())) {
@@ -224,14 +229,9 @@ void naming_api::persistent(const call_ptr& call) {
   auto r = registration_in(*call, field_at(call->body(), "instance"));
   if (!r) return call->refuse(r.error());
   r->ephemeral = false;
-  propose_options options;
-  options.timeout = write_timeout;
   const auto done = [call] { call->succeed(type_alone(call->body())); };
-  if (type == register_one) {
-    return operations_.register_instance({call}, std::move(*r), done, options);
-  }
-  const auto known = services_.catalogue->summary_of(r->service);
-  known && known->ephemeral ? done() : operations_.deregister_persistent({call}, *r, done, options);
+  if (type == register_one) return operations_->register_instance({call}, std::move(*r), done);
+  operations_->deregister_instance({call}, *r, done);
 }
 
 // ---- lists --------------------------------------------------------------------------------------

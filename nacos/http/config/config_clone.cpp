@@ -109,10 +109,11 @@ void clone_configs(config_centre& centre, const exchange_ptr& call, const config
   }
   cfg::list_ids q;
   for (const auto& [id, names] : *wanted) q.ids.push_back(id);
-  centre.when_agreed(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p, q,
-                                                    wanted = *wanted, policy = *policy] {
+  centre.require(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p, q,
+                                                wanted = *wanted,
+                                                policy = *policy](const caller& by) {
     centre->ask<cfg::list_reply>(
-        caller_of(call, p.dialect()), consistency::local, cfg::encode(q), cfg::decode_list_reply,
+        by, consistency::local, cfg::encode(q), cfg::decode_list_reply,
         [centre, call, p, wanted, policy](const cfg::list_reply& found) {
           std::vector<copied> copies;
           for (const auto& i : found.items) {

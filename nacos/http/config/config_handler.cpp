@@ -20,6 +20,15 @@ handler config_route(config_centre_ptr centre, config_dialect d, config_handler 
   };
 }
 
+config_handler confirming_not_found(config_handler read) {
+  return [read = std::move(read)](config_centre& centre, const exchange_ptr& call,
+                                  const config_parameters& p) {
+    const auto with = centre.shared_from_this();
+    confirm_not_found(with, caller_of(call, p.dialect()),
+                      [with, read, p](const caller& to) { read(*with, to.call, p); });
+  };
+}
+
 std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
                                                 const server_options& options,
                                                 boost::asio::io_context& io,

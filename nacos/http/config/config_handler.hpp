@@ -19,6 +19,8 @@ using config_handler =
     std::function<void(config_centre&, const exchange_ptr&, const config_parameters&)>;
 /// Parses and checks the parameters, then calls `handle`.
 handler config_route(config_centre_ptr centre, config_dialect d, config_handler handle);
+/// For local reads: catches up and repeats the request instead of responding with a first 404.
+config_handler confirming_not_found(config_handler read);
 
 void add_config_item_routes(router& routes, const config_centre_ptr& centre);
 void add_config_history_routes(router& routes, const config_centre_ptr& centre);

@@ -148,7 +148,7 @@ void add_config_history_routes(router& routes, const config_centre_ptr& centre) 
   const std::string v1 = "/nacos/v1/cs/history";
   const std::string v2 = "/nacos/v2/cs/history";
   const auto add = [&](const std::string& path, config_dialect d, config_handler handle) {
-    routes.add("GET", path, config_route(centre, d, handle));
+    routes.add("GET", path, config_route(centre, d, confirming_not_found(std::move(handle))));
   };
   add(v1, config_dialect::v1, list_or_show);
   add(v1 + "/previous", config_dialect::v1, previous);

@@ -271,7 +271,7 @@ void add_config_item_routes(router& routes, const config_centre_ptr& centre) {
       {"PUT", "/metadata", describe},
       {"DELETE", "/batch", remove},
       {"GET", "/list", list_v3},
-      {"GET", "/beta", show_beta},
+      {"GET", "/beta", confirming_not_found(show_beta)},
       {"DELETE", "/beta", end_beta},
       {"GET", "/export", export_configs},
       {"POST", "/import", import_configs},

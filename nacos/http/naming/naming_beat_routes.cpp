@@ -20,17 +20,19 @@ constexpr int code_unknown = 20'404;
 class beat_api : public std::enable_shared_from_this<beat_api> {
  public:
   beat_api(const view_ptr& view, naming_services services, const server_options& options)
-      : services_(std::move(services)), operations_(view, services_, options) {}
+      : services_(std::move(services)),
+        operations_(std::make_shared<naming_operations>(view, services_, options)) {}
 
   void add_to(router& routes);
 
  private:
-  response answer(const naming_parameters& p, const naming_dialect& says);
+  void answer(const exchange_ptr& call, const naming_parameters& p, const naming_dialect& says,
+              bool has_caught_up);
   response registered_by_beat(const naming_parameters& p, const naming_dialect& says);
   [[nodiscard]] response told(int code, std::optional<std::uint64_t> interval_ms) const;
 
   naming_services services_;
-  naming_operations operations_;
+  std::shared_ptr<naming_operations> operations_;
 };
 
 void beat_api::add_to(router& routes) {
@@ -40,7 +42,7 @@ void beat_api::add_to(router& routes) {
     routes.add("PUT", path,
                checked_by(v, [self = shared_from_this()](const auto& call, const auto& p,
                                                          const auto& says) {
-                 call->respond(self->answer(p, says));
+                 self->answer(call, p, says, false);
                }));
   }
 }
@@ -59,25 +61,32 @@ response beat_api::registered_by_beat(const naming_parameters& p, const naming_d
   auto r = read_registration(p, says);
   if (!r) return r.error();
   const auto times = naming::beat_times::of(r->instance.metadata);
-  if (const auto failed = operations_.register_ephemeral(std::move(*r)))
+  if (const auto failed = operations_->register_ephemeral(std::move(*r)))
     return says.refused(*failed);
   return told(code_alive, times.own_interval ? std::optional(times.interval_ms) : std::nullopt);
 }
 
-response beat_api::answer(const naming_parameters& p, const naming_dialect& says) {
+void beat_api::answer(const exchange_ptr& call, const naming_parameters& p,
+                      const naming_dialect& says, bool has_caught_up) {
   const auto sign = read_beat(p, says);
-  if (!sign) return sign.error();
+  if (!sign) return call->respond(sign.error());
   const auto beat = services_.ephemeral->beat(sign->service, sign->ip, sign->port);
-  switch (beat.outcome) {
-    case naming::beat_outcome::alive:
-      return told(code_alive, beat.interval_ms);
-    case naming::beat_outcome::persistent_service:
-      return says.refused(nacos_code::server_error, mixing_text(sign->service, true));
-    case naming::beat_outcome::unknown:
-      break;
+  if (beat.outcome == naming::beat_outcome::alive) {
+    return call->respond(told(code_alive, beat.interval_ms));
   }
-  if (sign->registers) return registered_by_beat(*sign->registers, says);
-  return told(code_unknown, {});
+  if (beat.outcome == naming::beat_outcome::unknown) {
+    return call->respond(sign->registers ? registered_by_beat(*sign->registers, says)
+                                         : told(code_unknown, {}));
+  }
+  if (has_caught_up) {
+    return call->respond(says.refused(nacos_code::server_error, mixing_text(sign->service, true)));
+  }
+  operations_->catching_up()->require(
+      says.caller_of(call),
+      [self = shared_from_this(), p, says](const caller& to) {
+        self->answer(to.call, p, says, true);
+      },
+      sign->service);
 }
 
 }  // namespace

@@ -200,11 +200,14 @@ void show_service(const exchange_ptr& call, const naming_parameters& p, const ca
 
 }  // namespace
 
-void add_naming_catalog_routes(router& routes, const naming_services& naming) {
-  const auto add = [&routes, all = catalogue_ptr(naming.catalogue)](const char* path,
-                                                                    naming_version v, auto answer) {
+void add_naming_catalog_routes(router& routes, const view_ptr& view,
+                               const naming_services& naming) {
+  const auto reader =
+      confirming_not_found(std::make_shared<naming_catch_up>(view, naming), surveyed_by);
+  const auto add = [&routes, &reader, all = catalogue_ptr(naming.catalogue)](
+                       const char* path, naming_version v, auto answer) {
     routes.add("GET", path,
-               surveyed_by(v, [all, answer](const auto& call, const auto& p, const auto& says) {
+               reader(v, [all, answer](const auto& call, const auto& p, const auto& says) {
                  answer(call, p, all, says);
                }));
   };

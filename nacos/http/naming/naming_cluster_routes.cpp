@@ -42,7 +42,8 @@ class cluster_api : public std::enable_shared_from_this<cluster_api> {
 };
 
 void cluster_api::add_to(router& routes, const view_ptr& view) {
-  const auto add = adding_to(routes, shared_from_this(), after_catching_up(view));
+  const auto add = adding_to(routes, shared_from_this(),
+                             after_catching_up(std::make_shared<naming_catch_up>(view, services_)));
   add("PUT", "/nacos/v1/ns/cluster", naming_version::v1, &cluster_api::set_cluster);
   add("PUT", "/nacos/v3/admin/ns/cluster", naming_version::v3, &cluster_api::set_cluster);
   for (const auto* health : {"/health", "/health/instance"}) {

@@ -1,32 +1,8 @@
 #include "nacos/http/naming/naming_handler.hpp"
 
 #include "http/wire/long_answer.hpp"
-#include "nacos/operations/naming_services.hpp"
-#include "nacos/state/naming/naming_settings_messages.hpp"
 
 namespace troupe::http {
-namespace {
-
-/// The local replica serves a linearizable query once it has applied the leader's commit index.
-/// Continues after a failure too: the update goes to another group, which may have a leader.
-void await_replica(const view_ptr& view, std::string_view group, const auto& query,
-                   const exchange_ptr& call, std::function<void()> then) {
-  view->group(std::string(group))
-      .query(raft::bytes(processors::naming::encode(query)),
-             {std::chrono::seconds(1), consistency::linearizable},
-             [call, then = std::move(then)](const result&) { call->post(then); });
-}
-
-void await_catalogue(const view_ptr& view, const exchange_ptr& call, std::function<void()> then) {
-  static constexpr processors::naming::service unused{"-", "-", "-"};
-  await_replica(view, instances_group, processors::naming::list_instances{unused, {}}, call,
-                [view, call, then = std::move(then)] {
-                  await_replica(view, settings_group, processors::naming::get_settings{unused},
-                                call, then);
-                });
-}
-
-}  // namespace
 
 handler read_by(naming_version v, naming_handler handle) {
   return [says = naming_dialect(v), handle = std::move(handle)](const exchange_ptr& call,
@@ -65,12 +41,28 @@ handler surveyed_by(naming_version v, naming_handler handle) {
       });
 }
 
-naming_reader after_catching_up(view_ptr view) {
-  return [view = std::move(view)](naming_version v, naming_handler handle) {
+naming_reader after_catching_up(naming_catch_up_ptr with) {
+  return [with = std::move(with)](naming_version v, naming_handler handle) {
     return checked_by(
-        v, [view, handle = std::move(handle)](const auto& call, const auto& p, const auto& says) {
-          await_catalogue(view, call, [handle, call, p, says] { handle(call, p, says); });
+        v, [with, handle = std::move(handle)](const auto& call, const auto& p, const auto& says) {
+          const auto service = service_of(p, says);
+          // The handler rejects it in its own words, without reading the catalogue.
+          if (!service) return handle(call, p, says);
+          with->require(
+              says.caller_of(call),
+              [handle, p, says](const caller& to) { handle(to.call, p, says); }, *service);
         });
+  };
+}
+
+naming_reader confirming_not_found(naming_catch_up_ptr with, naming_reader reader) {
+  return [with = std::move(with), reader = std::move(reader)](naming_version v,
+                                                              naming_handler handle) -> handler {
+    return [with, says = naming_dialect(v), read = reader(v, std::move(handle))](
+               const exchange_ptr& call, const std::string&) {
+      confirm_not_found(with, says.caller_of(call),
+                        [read](const caller& to) { read(to.call, {}); });
+    };
   };
 }
 

@@ -11,6 +11,7 @@
 #include "http/wire/router.hpp"
 #include "nacos/http/naming/naming_dialect.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
+#include "nacos/operations/naming_catch_up.hpp"
 
 namespace troupe::http {
 
@@ -27,8 +28,10 @@ handler list_checked_by(naming_version v, naming_handler handle);
 /// Like checked_by, but runs on a background thread, for handlers that scan all services.
 handler surveyed_by(naming_version v, naming_handler handle);
 /// Like checked_by, but first waits until the catalogue has all acknowledged services, instances
-/// and settings. For updates, which look up their target there. nacos/behaviour#local-reads.
-naming_reader after_catching_up(view_ptr view);
+/// and settings. For updates, which look up their target there. nacos/behaviour#order-of-requests.
+naming_reader after_catching_up(naming_catch_up_ptr with);
+/// Like `reader`, but catches up and repeats the request instead of responding with a first 404.
+naming_reader confirming_not_found(naming_catch_up_ptr with, naming_reader reader = checked_by);
 
 /// Returns add(verb, path, version, method), which routes to a method of `api` and keeps it alive.
 template <class Api>

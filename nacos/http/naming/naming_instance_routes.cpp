@@ -29,7 +29,7 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
       : services_(std::move(services)),
         accounts_(std::move(accounts)),
         now_ms_(clock_of(options)),
-        operations_(view, services_, options) {}
+        operations_(std::make_shared<naming_operations>(view, services_, options)) {}
 
   void add_to(router& routes);
 
@@ -37,10 +37,11 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
   void enroll(const exchange_ptr& call, const naming_parameters& p, const naming_dialect& says) {
     auto r = read_registration(p, says);
     if (!r) return call->respond(r.error());
-    operations_.register_instance(says.caller_of(call), std::move(*r),
-                                  [call, says] { call->respond(says.done()); });
+    operations_->register_instance(says.caller_of(call), std::move(*r),
+                                   [call, says] { call->respond(says.done()); });
   }
   void enroll_or_beat(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+  void beat(const caller&, const registration&, const naming_dialect&, bool has_caught_up);
   void withdraw(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void show(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void list(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
@@ -57,21 +58,23 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
   naming_services services_;
   std::shared_ptr<const account_table> accounts_;
   std::function<std::uint64_t()> now_ms_;
-  naming_operations operations_;
+  std::shared_ptr<naming_operations> operations_;
 };
 
 void instance_api::add_to(router& routes) {
   const auto add = adding_to(routes, shared_from_this());
   const auto add_list = adding_to(routes, shared_from_this(), list_checked_by);
+  const auto add_lookup =
+      adding_to(routes, shared_from_this(), confirming_not_found(operations_->catching_up()));
   for (const auto v : {naming_version::v1, naming_version::v2}) {
     const std::string instance =
         v == naming_version::v1 ? "/nacos/v1/ns/instance" : "/nacos/v2/ns/instance";
     add("POST", instance, v, &instance_api::enroll);
     add("DELETE", instance, v, &instance_api::withdraw);
-    add("GET", instance, v, &instance_api::show);
+    add_lookup("GET", instance, v, &instance_api::show);
     add_list("GET", instance + "/list", v, &instance_api::list);
   }
-  add("GET", "/nacos/v3/admin/ns/instance", naming_version::v3, &instance_api::show);
+  add_lookup("GET", "/nacos/v3/admin/ns/instance", naming_version::v3, &instance_api::show);
   const std::string client = "/nacos/v3/client/ns/instance";
   add("POST", client, naming_version::v2, &instance_api::enroll_or_beat);
   add("DELETE", client, naming_version::v2, &instance_api::withdraw);
@@ -92,27 +95,30 @@ void instance_api::enroll_or_beat(const exchange_ptr& call, const naming_paramet
   if (!p.flag("heartBeat").value_or(false)) return enroll(call, p, says);
   const auto r = read_identity(p, says);
   if (!r) return call->respond(r.error());
-  const auto beat = services_.ephemeral->beat(r->service, r->instance.ip, r->instance.port).outcome;
-  if (beat == naming::beat_outcome::alive) return call->respond(says.done());
-  // The client then registers. It looks at the code, not at the status.
-  call->respond(beat == naming::beat_outcome::unknown
-                    ? result_error(200, nacos_code::instance_not_found, nullptr)
-                    : says.refused(nacos_code::server_error, mixing_text(r->service, true)));
+  beat(says.caller_of(call), *r, says, false);
 }
 
-/// nacos/behaviour#registration: what is meant by a deregistration that does not say which kind.
+void instance_api::beat(const caller& by, const registration& r, const naming_dialect& says,
+                        bool has_caught_up) {
+  const auto outcome = services_.ephemeral->beat(r.service, r.instance.ip, r.instance.port).outcome;
+  if (outcome == naming::beat_outcome::alive) return by.call->respond(says.done());
+  if (outcome == naming::beat_outcome::unknown) {
+    // The client then registers. It looks at the code, not at the status.
+    return by.call->respond(result_error(200, nacos_code::instance_not_found, nullptr));
+  }
+  if (has_caught_up)
+    return by.refuse(invalid(mixing_text(r.service, true), nacos_code::server_error));
+  operations_->catching_up()->require(
+      by, [self = shared_from_this(), r, says](const caller& to) { self->beat(to, r, says, true); },
+      r.service);
+}
+
 void instance_api::withdraw(const exchange_ptr& call, const naming_parameters& p,
                             const naming_dialect& says) {
   const auto r = read_identity(p, says);
   if (!r) return call->respond(r.error());
-  const bool erased = r->ephemeral.value_or(true) &&
-                      services_.ephemeral->withdraw(r->service, r->instance.ip, r->instance.port);
-  const auto known = services_.catalogue->summary_of(r->service);
-  // A service that is unknown here may be known where the group is further.
-  const bool may_be_persistent = !erased && !(known && known->ephemeral);
-  if (r->ephemeral.value_or(!may_be_persistent)) return call->respond(says.done());
-  operations_.deregister_persistent(says.caller_of(call), *r,
-                                    [call, says] { call->respond(says.done()); });
+  operations_->deregister_instance(says.caller_of(call), *r,
+                                   [call, says] { call->respond(says.done()); });
 }
 
 // ---- reading -----------------------------------------------------------------------------------

@@ -13,7 +13,6 @@
 #include "nacos/operations/naming_services.hpp"
 #include "nacos/operations/naming_writes.hpp"
 #include "nacos/state/naming/naming_switch_messages.hpp"
-#include "nacos/state/naming_switches.hpp"
 
 namespace troupe::http {
 
@@ -21,8 +20,6 @@ namespace {
 
 namespace told = processors::naming;
 using json = nlohmann::ordered_json;
-
-constexpr std::string_view switches_group = processors::naming_switches::group_name;
 
 class operator_api : public std::enable_shared_from_this<operator_api> {
  public:

@@ -28,9 +28,9 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
   overlay_api(const view_ptr& view, naming_services services, const server_options& options)
       : services_(std::move(services)),
         writes_(view, options),
-        operations_(view, services_, options) {}
+        operations_(std::make_shared<naming_operations>(view, services_, options)) {}
 
-  void add_to(router& routes, const view_ptr& view);
+  void add_to(router& routes);
 
  private:
   /// What is changed about which hosts of a service; their order is that of the answer.
@@ -40,6 +40,7 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
     naming::overlay_change change;
   };
 
+  void put(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void update(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void patch(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void merge(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
@@ -53,15 +54,17 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
 
   naming_services services_;
   naming_writes writes_;
-  naming_operations operations_;
+  std::shared_ptr<naming_operations> operations_;
 };
 
-void overlay_api::add_to(router& routes, const view_ptr& view) {
-  const auto add = adding_to(routes, shared_from_this(), after_catching_up(view));
+void overlay_api::add_to(router& routes) {
+  const auto add =
+      adding_to(routes, shared_from_this(), after_catching_up(operations_->catching_up()));
+  const auto add_at_once = adding_to(routes, shared_from_this());
   for (const auto v : {naming_version::v1, naming_version::v2}) {
     const std::string instance =
         v == naming_version::v1 ? "/nacos/v1/ns/instance" : "/nacos/v2/ns/instance";
-    add("PUT", instance, v, &overlay_api::update);
+    add_at_once("PUT", instance, v, &overlay_api::put);
     add("PATCH", instance, v, &overlay_api::patch);
     add("PUT", instance + "/metadata/batch", v, &overlay_api::merge);
     add("DELETE", instance + "/metadata/batch", v, &overlay_api::remove);
@@ -77,6 +80,22 @@ bool registers_by_put(const request& r) {
          agent->version < naming::agent_version{1, 0, 0};
 }
 
+void overlay_api::put(const exchange_ptr& call, const naming_parameters& p,
+                      const naming_dialect& says) {
+  const auto r = read_registration(p, says);
+  if (!r) return call->respond(r.error());
+  const auto& h = r->instance;
+  // A registration decides by itself whether it needs a leader.
+  if (registers_by_put(call->request()) &&
+      !services_.catalogue->find_host(r->service, h.ip, h.port, h.cluster)) {
+    return update(call, p, says);
+  }
+  operations_->catching_up()->require(
+      says.caller_of(call),
+      [self = shared_from_this(), p, says](const caller& to) { self->update(to.call, p, says); },
+      r->service);
+}
+
 /// All of the overlay: what is not said has its default. Also before a persistent instance is known
 /// here.
 void overlay_api::update(const exchange_ptr& call, const naming_parameters& p,
@@ -87,8 +106,8 @@ void overlay_api::update(const exchange_ptr& call, const naming_parameters& p,
   const auto known = services_.catalogue->summary_of(r->service);
   const bool stands = known && services_.catalogue->find_host(r->service, h.ip, h.port, h.cluster);
   if (!stands && registers_by_put(call->request())) {
-    return operations_.register_instance(says.caller_of(call), *r,
-                                         [call, says] { call->respond(says.done()); });
+    return operations_->register_instance(says.caller_of(call), *r,
+                                          [call, says] { call->respond(says.done()); });
   }
   if (!known) {
     return call->respond(says.refused(nacos_code::instance_error,
@@ -235,7 +254,7 @@ void overlay_api::propose(const exchange_ptr& call, const naming_dialect& says,
 
 void add_naming_overlay_routes(router& routes, const view_ptr& view, const naming_services& naming,
                                const server_options& options) {
-  std::make_shared<overlay_api>(view, naming, options)->add_to(routes, view);
+  std::make_shared<overlay_api>(view, naming, options)->add_to(routes);
 }
 
 }  // namespace troupe::http

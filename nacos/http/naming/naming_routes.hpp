@@ -18,7 +18,7 @@ void add_naming_instance_routes(router& routes, const view_ptr& view, const nami
                                 const server_options& options);
 void add_naming_beat_routes(router& routes, const view_ptr& view, const naming_services& naming,
                             const server_options& options);
-void add_naming_catalog_routes(router& routes, const naming_services& naming);
+void add_naming_catalog_routes(router& routes, const view_ptr& view, const naming_services& naming);
 void add_naming_client_routes(router& routes, const naming_services& naming,
                               const other_nodes& others, const server_options& options);
 void add_naming_cluster_routes(router& routes, const view_ptr& view, const naming_services& naming,

@@ -33,9 +33,11 @@ nacos_code code_of(settings_refusal::about what) {
 class service_api : public std::enable_shared_from_this<service_api> {
  public:
   service_api(const view_ptr& view, naming_services services, const server_options& options)
-      : services_(std::move(services)), writes_(view, options) {}
+      : services_(std::move(services)),
+        writes_(view, options),
+        catch_up_(std::make_shared<naming_catch_up>(view, services_)) {}
 
-  void add_to(router& routes, const view_ptr& view);
+  void add_to(router& routes);
 
  private:
   void create(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
@@ -49,16 +51,21 @@ class service_api : public std::enable_shared_from_this<service_api> {
   [[nodiscard]] std::optional<naming::service_summary> find(const service_name& s) const {
     return services_.catalogue->summary_of(s);
   }
+  /// Creates the service with `settings`, or removes it if there are none.
+  void write_service(const exchange_ptr& call, const naming_dialect& says, const service_name& s,
+                     const std::optional<told::service_settings>& settings);
+  [[nodiscard]] response details(const naming_dialect& says, const service_name& s) const;
   void write_settings(const exchange_ptr& call, const naming_dialect& says, const service_name& s,
                       std::string_view verb, const told::service_settings& settings);
 
   naming_services services_;
   naming_writes writes_;
+  naming_catch_up_ptr catch_up_;
 };
 
-void service_api::add_to(router& routes, const view_ptr& view) {
+void service_api::add_to(router& routes) {
   const auto add = adding_to(routes, shared_from_this());
-  const auto update = adding_to(routes, shared_from_this(), after_catching_up(view));
+  const auto update = adding_to(routes, shared_from_this(), after_catching_up(catch_up_));
   const auto survey = adding_to(routes, shared_from_this(), surveyed_by);
   for (const auto v : {naming_version::v1, naming_version::v2}) {
     const std::string service =
@@ -101,6 +108,26 @@ void service_api::write_settings(const exchange_ptr& call, const naming_dialect&
 
 // ---- writing -----------------------------------------------------------------------------------
 
+void service_api::write_service(const exchange_ptr& call, const naming_dialect& says,
+                                const service_name& s,
+                                const std::optional<told::service_settings>& settings) {
+  if (const auto known = find(s); known && known->ephemeral) {
+    return call->respond(settings ? says.refused(nacos_code::service_already_exist,
+                                                 told::service_exists_text(s.view()))
+                                  : says.refused(nacos_code::service_delete_failure,
+                                                 told::service_not_empty_text(s.view())));
+  }
+  const told::service_command c{settings ? told::verb_service_add : told::verb_service_remove,
+                                s.view(), writes_.stamp()};
+  writes_.propose(
+      call, instances_group, told::encode(c),
+      [self = shared_from_this(), call, says, s, settings] {
+        self->write_settings(call, says, s, settings ? told::verb_change : told::verb_delete,
+                             settings.value_or(told::service_settings{}));
+      },
+      [says, s](const error& why) { return service_refused(says, s, why); });
+}
+
 void service_api::create(const exchange_ptr& call, const naming_parameters& p,
                          const naming_dialect& says) {
   const auto s = service_of(p, says);
@@ -114,17 +141,11 @@ void service_api::create(const exchange_ptr& call, const naming_parameters& p,
         nacos_code::parameter_validate_error,
         "ephemeral: cannot create an ephemeral service; register an instance instead"));
   }
-  if (const auto known = find(*s); known && known->ephemeral) {
-    return call->respond(
-        says.refused(nacos_code::service_already_exist, told::service_exists_text(s->view())));
-  }
-  const told::service_command c{told::verb_service_add, s->view(), writes_.stamp()};
-  writes_.propose(
-      call, instances_group, told::encode(c),
-      [self = shared_from_this(), call, says, s = *s, settings = *settings] {
-        self->write_settings(call, says, s, told::verb_change, settings);
-      },
-      [says, s = *s](const error& why) { return service_refused(says, s, why); });
+  catch_up_->before_instance_write(
+      says.caller_of(call), *s,
+      [self = shared_from_this(), says, s = *s, settings = *settings](const caller& to) {
+        self->write_service(to.call, says, s, settings);
+      });
 }
 
 void service_api::change(const exchange_ptr& call, const naming_parameters& p,
@@ -151,17 +172,10 @@ void service_api::remove(const exchange_ptr& call, const naming_parameters& p,
                          const naming_dialect& says) {
   const auto s = service_of(p, says);
   if (!s) return call->respond(s.error());
-  if (const auto known = find(*s); known && known->ephemeral) {
-    return call->respond(
-        says.refused(nacos_code::service_delete_failure, told::service_not_empty_text(s->view())));
-  }
-  const told::service_command c{told::verb_service_remove, s->view(), writes_.stamp()};
-  writes_.propose(
-      call, instances_group, told::encode(c),
-      [self = shared_from_this(), call, says, s = *s] {
-        self->write_settings(call, says, s, told::verb_delete, {});
-      },
-      [says, s = *s](const error& why) { return service_refused(says, s, why); });
+  catch_up_->before_instance_write(says.caller_of(call), *s,
+                                   [self = shared_from_this(), says, s = *s](const caller& to) {
+                                     self->write_service(to.call, says, s, std::nullopt);
+                                   });
 }
 
 // ---- reading -----------------------------------------------------------------------------------
@@ -186,14 +200,23 @@ void service_api::show(const exchange_ptr& call, const naming_parameters& p,
                        const naming_dialect& says) {
   const auto s = service_of(p, says);
   if (!s) return call->respond(s.error());
-  const auto known = services_.catalogue->find(*s);
+  if (auto found = details(says, *s); found.status == 200) return call->respond(std::move(found));
+  catch_up_->require(
+      says.caller_of(call),
+      [self = shared_from_this(), says, s = *s](const caller& to) {
+        to.call->respond(self->details(says, s));
+      },
+      *s);
+}
+
+response service_api::details(const naming_dialect& says, const service_name& s) const {
+  const auto known = services_.catalogue->find(s);
   if (!known) {
-    return call->respond(
-        says.refused(nacos_code::service_not_exist, told::service_not_found_text(s->view())));
+    return says.refused(nacos_code::service_not_exist, told::service_not_found_text(s.view()));
   }
   const auto settings = known->settings ? *known->settings : told::service_settings{};
-  call->respond(
-      says.data(says.is_v1() ? shown_v1(*known, settings) : service_details(*known, says.is_v3())));
+  return says.data(says.is_v1() ? shown_v1(*known, settings)
+                                : service_details(*known, says.is_v3()));
 }
 
 /// Plain names of one service group, a page of them. nacos/behaviour#services.
@@ -242,7 +265,7 @@ void service_api::selector_types(const exchange_ptr& call, const naming_paramete
 
 void add_naming_service_routes(router& routes, const view_ptr& view, const naming_services& naming,
                                const server_options& options) {
-  std::make_shared<service_api>(view, naming, options)->add_to(routes, view);
+  std::make_shared<service_api>(view, naming, options)->add_to(routes);
 }
 
 }  // namespace troupe::http

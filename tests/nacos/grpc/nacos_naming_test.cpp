@@ -281,6 +281,10 @@ TEST_CASE("persistent instances go through their group and outlive the connectio
   CHECK(list(watcher, "db")["hosts"].empty());
   rig.web.cluster->fail_with(error{error_code::no_leader, "", {}});
   CHECK(ask(watcher, "registerInstance")["errorCode"] == 500);
+  // The service may have been deleted since, so the client must try another node.
+  const json ephemeral{
+      {"serviceName", "db"}, {"type", "registerInstance"}, {"instance", instance(81)}};
+  CHECK(watcher.send("InstanceRequest", ephemeral.dump()).type == "ErrorResponse");
 }
 
 TEST_CASE("instances are validated by the same rules as over HTTP") {

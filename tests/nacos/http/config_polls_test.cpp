@@ -124,11 +124,11 @@ TEST_CASE("a node that lacks what was committed tells nobody that it is gone", "
   CHECK(polled.body == starting);
 
   s.cluster->reasons = {"kv: no leader"};
-  CHECK(c.get(get + "b").status == 404);
+  CHECK(c.get(get + "b&consistency=local").status == 404);
   CHECK(poll(c, line("a", ""), patient).body == "a%02g%01\n");
   // What it has once caught up with it does not lose when the leader goes.
   s.cluster->reasons = {"nacos_config: no leader"};
-  CHECK(c.get(get + "b").status == 404);
+  CHECK(c.get(get + "b&consistency=local").status == 404);
 }
 
 TEST_CASE("a client that hangs up is forgotten at once", "[config][polls]") {

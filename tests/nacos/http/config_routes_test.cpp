@@ -411,7 +411,8 @@ TEST_CASE("without a leader a configuration is read as it stands here, and the a
   CHECK(found.status == 200);
   CHECK(found.body == "1");
   CHECK(found.header("X-Troupe-Consistency") == "local");
-  CHECK(c.get(get + "b").status == 404);
+  CHECK(c.get(get + "b").status == 503);
+  CHECK(c.get(get + "b&consistency=local").status == 404);
   // Who insists is told that it cannot be.
   CHECK(c.get(get + "a&consistency=linearizable").status == 500);
 }

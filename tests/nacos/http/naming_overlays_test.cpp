@@ -234,21 +234,18 @@ TEST_CASE("a batch of more instances than one entry takes is written in several"
   CHECK(changed == many);
 }
 
-TEST_CASE("failed overlays are 500 with the name of their group") {
+TEST_CASE("without a leader overlays are 503 with the name of the group") {
   running_server s;
   naming_client c(s);
   c.enroll();
   s.cluster->fail_with(error{error_code::no_leader, "x", {}});
   const std::string sentence =
-      "The Raft Group [naming_instance_metadata] did not find the Leader node";
-  for (const auto* method : {"PUT", "PATCH"}) {
-    const auto r = c.call(method, kept + "&weight=2");
-    CHECK(r.status == 500);
-    CHECK(r.body == "caused: " + sentence + ";");
+      "The Raft Group [naming_persistent_service_v2] did not find the Leader node";
+  for (const auto& r : {c.call("PUT", kept + "&weight=2"), c.call("PATCH", kept + "&weight=2"),
+                        c.call_v2("PUT", batch + "&metadata=a=1")}) {
+    CHECK(r.status == 503);
+    CHECK(has(r.body, sentence));
   }
-  const auto r = c.call_v2("PUT", batch + "&metadata=a=1");
-  CHECK(r.status == 500);
-  CHECK(r.body == v2_refusal(30'000, "server error", sentence));
 }
 
 }  // namespace naming_overlays_test

@@ -1,5 +1,5 @@
 // Which reads share a check. The test runs the posted work and completes the checks.
-#include "nacos/config/read_barrier.hpp"
+#include "nacos/operations/read_barrier.hpp"
 
 #include <catch2/catch.hpp>
 #include <deque>

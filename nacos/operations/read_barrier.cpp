@@ -1,4 +1,4 @@
-#include "nacos/config/read_barrier.hpp"
+#include "nacos/operations/read_barrier.hpp"
 
 #include <algorithm>
 #include <iterator>
