@@ -47,7 +47,7 @@ struct request_reply {
   raft::log_index index;
   raft::term term;
   raft::bytes data;
-  error_reason reason = error_reason::unspecified;  ///< only for a receiver that knows level 5
+  error_reason reason = error_reason::unspecified;  ///< sent in place of `data`
   friend bool operator==(const request_reply&, const request_reply&) = default;
 };
 
