@@ -2,6 +2,7 @@
 import { parseExact } from "./exact_json.js";
 import { base64Of, byteStringOf } from "./key_text.js";
 import { t } from "./language.js";
+import { isFromNode } from "./node_response.js";
 import { pathOf } from "./root.js";
 
 /** @typedef {{namespace: string, group: string, name: string}} Service */
@@ -91,7 +92,13 @@ async function request(method, path, parameters, options) {
     signal: options.signal,
     headers: { ...(token ? { accessToken: token } : {}), ...options.headers },
     body: isForm ? form : options.body,
+    // A node redirects no change, and following a proxy's redirect could repeat it.
+    redirect: method === "GET" ? "follow" : "manual",
   });
+  if (!(await isFromNode(method, path, response))) {
+    const { status } = response;
+    throw new Error(method === "GET" ? t("error.status", { status }) : t("error.noAnswer"));
+  }
   if (response.ok) return response;
   const rejection = await rejectionOf(response);
   if (rejection.unknownUser && !options.once && (await signIn(method !== "GET"))) {

@@ -8,6 +8,7 @@
 #include "actors/tls/channel.hpp"
 #include "apps/ctl/access_files.hpp"
 #include "apps/ctl/endpoints.hpp"
+#include "apps/ctl/node_response.hpp"
 #include "codec/bounded_json.hpp"
 #include "http/wire/client_call.hpp"
 
@@ -28,6 +29,27 @@ constexpr std::uint64_t body_bytes_max = 64U << 20U;
 
 bool is_write(const http_request& request) {
   return request.method != "GET";
+}
+
+bool may_change_data(const http_request& request) {
+  return is_write(request) && !request.is_sign_in;
+}
+
+/// A proxy returns these while its nodes are down.
+bool is_gateway_error(const http_answer& answer) {
+  return answer.status >= 502 && answer.status <= 504;
+}
+
+/// A proxy may have forwarded the request before it made its page, whatever the status says.
+failure not_from_node(const std::string& endpoint, const http_request& request,
+                      const http_answer& answer) {
+  const auto message = endpoint + ": the response with status " + std::to_string(answer.status) +
+                       " is not from a Troupe node";
+  if (may_change_data(request)) {
+    return {exit_outcome_unknown, message + ", so the write may or may not have been applied"};
+  }
+  return {exit_unreachable, message + "; check --endpoints and any proxy",
+          is_gateway_error(answer)};
 }
 
 std::string unquoted(const std::string& text) {
@@ -66,6 +88,9 @@ raft::expected<http_answer, failure> attempt(const std::string& endpoint,
   }
   http_answer answer{came.status, std::move(came.body), {}, std::move(came.headers)};
   answer.etag = unquoted(header_of(answer, "ETag"));
+  if (may_change_data(request) && !is_from_node(request, answer)) {
+    return raft::unexpected(not_from_node(endpoint, request, answer));
+  }
   return answer;
 }
 
@@ -149,9 +174,8 @@ std::string header_of(const http_answer& answer, std::string_view name) {
 
 failure failure_of(const http_request& request, const http_answer& answer) {
   const auto error = read_json<nlohmann::json>(answer.body).value;
-  // A proxy returns 502 or 504 while its nodes are down.
-  const bool is_gateway_error = answer.status == 502 || answer.status == 504;
-  const bool by_default = is_retriable_text(answer) || (is_gateway_error && !is_write(request));
+  const bool by_default =
+      is_retriable_text(answer) || (is_gateway_error(answer) && !is_write(request));
   const bool retriable = error.is_object() ? error.value("retriable", by_default) : by_default;
   const auto message = message_of(answer, error);
   const auto code = error.is_object() ? text_in(error, "code") : std::string();
@@ -208,6 +232,9 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
     const auto limit = std::clamp(left, milliseconds{1}, patience(request));
     auto answer = attempt(endpoints_[current_], current_tls(),
                           with_patience(with_token(request), limit), limit);
+    if (answer && !is_from_node(request, *answer)) {
+      answer = raft::unexpected(not_from_node(endpoints_[current_], request, *answer));
+    }
     if (answer && succeeded(*answer)) return answer;
     auto failed = answer ? failure_of(request, *answer) : std::move(answer).error();
     if (failed.exit_code != exit_unreachable) return raft::unexpected<failure>(failed);

@@ -36,6 +36,7 @@ struct http_request {
   /// The server takes `timeout_ms`, and is told to give up before we do: it knows whether a write
   /// that waited for a leader took place.
   bool tells_patience = false;
+  bool is_sign_in = false;  ///< it changes nothing, so it may be repeated after a proxy's page
 };
 
 struct http_answer {
@@ -67,7 +68,8 @@ class cluster_client {
   /// An answer with status 2xx. Endpoints that cannot be reached or answer with a retriable error
   /// are passed over; after a retriable error all are asked again, until the time is up.
   raft::expected<http_answer, failure> send(const http_request& request);
-  /// The answer of this endpoint, whatever its status.
+  /// The answer of this endpoint, whatever its status. A write fails unless a node made the
+  /// response. A read does not, because it may go to a Nacos server.
   raft::expected<http_answer, failure> ask(const std::string& endpoint,
                                            const http_request& request) const;
   /// The same for an answer that takes longer than others.

@@ -37,6 +37,12 @@ http_request form(std::string method, std::string path, const parameters& all) {
           {{"Content-Type", "application/x-www-form-urlencoded"}}};
 }
 
+http_request sign_in_form(std::string path, const std::string& user, const std::string& password) {
+  auto request = form("POST", std::move(path), {{"username", user}, {"password", password}});
+  request.is_sign_in = true;
+  return request;
+}
+
 raft::expected<json, failure> send_to_nacos(session& s, const http_request& request) {
   const auto answer = s.client.send(request);
   if (!answer) return raft::unexpected<failure>(answer.error());

@@ -18,6 +18,7 @@ using parameters = std::vector<std::pair<std::string, std::string>>;
 std::string query_of(const parameters& all);
 /// Sends the parameters as a form body, which can be larger than a query string.
 http_request form(std::string method, std::string path, const parameters& all);
+http_request sign_in_form(std::string path, const std::string& user, const std::string& password);
 
 /// Whether the body of a 200 response reports success: code 0 in a Result, 200 in a RestResult.
 bool reports_success(const nlohmann::json& body);

@@ -46,6 +46,9 @@ class FakeNode:
 
             do_GET = do_PUT = do_POST = do_DELETE = answer
 
+            def version_string(self):
+                return "troupe"
+
             def log_message(self, *_):
                 pass
 

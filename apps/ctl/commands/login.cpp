@@ -27,8 +27,7 @@ raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string&
                                                   const std::string& password) {
   s.client.use_token({});
   const auto send = [&](const std::string& text) {
-    return send_for_json(
-        s, form("POST", "/nacos/v1/auth/login", {{"username", user}, {"password", text}}));
+    return send_for_json(s, sign_in_form("/nacos/v1/auth/login", user, text));
   };
   auto answer = send(password);
   // Earlier releases stored the variable with its line ending or byte order mark.

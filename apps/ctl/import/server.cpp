@@ -78,13 +78,12 @@ void server::refuse(const http_request& request, const http_answer& answer) cons
 }
 
 void server::sign_in(const std::string& user, const std::string& password) {
-  const parameters credentials{{"username", user}, {"password", password}};
   auto path = root_ + "/v1/auth/login";
-  auto answer = exchange(form("POST", path, credentials));
+  auto answer = exchange(sign_in_form(path, user, password));
   if (answer.status != 200 && !denies(answer)) {
     // Nacos 3 may have disabled or removed that route.
     const auto newer_path = root_ + "/v3/auth/user/login";
-    auto newer = exchange(form("POST", newer_path, credentials));
+    auto newer = exchange(sign_in_form(newer_path, user, password));
     if (newer.status == 200 || denies(newer)) {
       path = newer_path;
       answer = std::move(newer);
