@@ -117,3 +117,12 @@ def test_a_worker_and_a_client_sign_in_over_tls(tmp_path):
             add(tls_authority=authority, token="wrong")
         with pytest.raises(troupe.Error, match="certificate"):
             add(timeout=timedelta(seconds=1))
+
+
+def test_a_node_behind_a_script_can_be_killed_and_stopped(tmp_path):
+    script = tmp_path / "wrapper"
+    script.write_text(f'#!/bin/sh\n"{os.environ["TROUPED"]}" "$@"\nexit\n')
+    script.chmod(0o755)
+    with Cluster(1, trouped=script) as cluster:
+        cluster.nodes[0].restart()
+        assert cluster.nodes[0].stop() == 0

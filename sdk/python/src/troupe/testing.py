@@ -33,6 +33,7 @@ from ._simulation.programs import find_server
 from ._simulation.simulation import Simulation
 from ._simulation.workers import SimulatedWorker
 from ._values import seconds
+from ._wrappers import signal_wrapped_server
 
 __all__ = ["CallResult", "Cluster", "Failure", "Process", "SimulatedWorker", "Simulation",
            "StuckRun", "Trial", "check_runs", "explore", "wait_until"]
@@ -78,25 +79,32 @@ class Process:
 
     def kill(self) -> None:
         """Ends it with SIGKILL."""
+        self._signal(signal.SIGKILL)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self._process.wait(5)  # A script ends after its server.
         self._process.kill()
         self._process.wait()
 
     def stop(self) -> int:
         """Ends it with SIGTERM, and returns its exit code."""
-        self._process.terminate()
+        self._signal(signal.SIGTERM)
         return self._process.wait(_TIMEOUT.total_seconds())
 
     def pause(self) -> None:
-        self._process.send_signal(signal.SIGSTOP)
+        self._signal(signal.SIGSTOP)
 
     def resume(self) -> None:
-        self._process.send_signal(signal.SIGCONT)
+        self._signal(signal.SIGCONT)
 
     def restart(self) -> None:
         """Kills it if it runs, starts it again, and waits until it is ready."""
         self.kill()
         self._start()
         self._wait_ready()
+
+    def _signal(self, number: int) -> None:
+        if self._process.poll() is None and not signal_wrapped_server(self.pid, number):
+            self._process.send_signal(number)
 
     def _start(self) -> None:
         with self._log.open("ab") as log:

@@ -2,11 +2,25 @@
 
 import { spawn, type ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { wrappedServers } from "./wrappers.js";
 
 const OUTPUT_CHARACTERS_MAX = 1_000_000;
 
 const children = new Set<ChildProcess>();
-process.on("exit", () => children.forEach((child) => child.kill("SIGKILL")));
+process.on("exit", () => children.forEach((child) => signal(child, "SIGKILL")));
+
+function signal(child: ChildProcess | undefined, name: NodeJS.Signals): void {
+  if (!child?.pid || child.exitCode !== null || child.signalCode !== null) return;
+  const chain = [child.pid, ...wrappedServers(child.pid)];
+  // A script must outlive a graceful stop, in order to pass on the server's exit code.
+  for (const pid of name === "SIGTERM" ? chain.slice(-1) : chain) {
+    try {
+      process.kill(pid, name);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    }
+  }
+}
 
 /** @internal */
 export interface Launch {
@@ -41,24 +55,24 @@ export class TestProcess {
 
   /** Ends it at once, with SIGKILL. */
   async kill(): Promise<void> {
-    this.#child?.kill("SIGKILL");
+    signal(this.#child, "SIGKILL");
     await this.#exit;
   }
 
   /** Asks it to stop, with SIGTERM, and returns its exit code. */
   stop(): Promise<number | null> {
-    this.#child?.kill("SIGTERM");
+    signal(this.#child, "SIGTERM");
     this.resume();
     return this.#exit;
   }
 
   /** Freezes it, like a machine that has stopped responding. */
   pause(): void {
-    this.#child?.kill("SIGSTOP");
+    signal(this.#child, "SIGSTOP");
   }
 
   resume(): void {
-    this.#child?.kill("SIGCONT");
+    signal(this.#child, "SIGCONT");
   }
 
   /** Kills it if it runs, starts it, and waits until it is ready. A node keeps its data. */
