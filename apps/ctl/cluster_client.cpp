@@ -4,6 +4,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core/string.hpp>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "actors/tls/channel.hpp"
 #include "apps/ctl/access_files.hpp"
@@ -224,10 +225,35 @@ http_request cluster_client::with_token(http_request request) const {
   return request;
 }
 
+void cluster_client::choose_endpoint_for_write(clock::time_point deadline) {
+  const auto count = endpoints_.size();
+  if (count == 1 || clock::now() < written_at_ + readiness_timeout) return;
+  // At least half of the time remains for the write.
+  const auto left = std::chrono::duration_cast<milliseconds>(deadline - clock::now());
+  const auto limit =
+      std::clamp(left / static_cast<int>(2 * count), milliseconds{1}, readiness_timeout);
+  std::optional<std::size_t> best;
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto at = (current_ + i) % count;
+    const auto state =
+        attempt(endpoints_[at], current_tls(), {"GET", "/health/ready", {}, {}}, limit);
+    // A proxy may reject this route, which says nothing against its nodes.
+    const bool is_ready = state && state->status < 500;
+    if (is_ready || (state && !best)) best = at;
+    if (is_ready) break;
+  }
+  current_ = best.value_or(current_);
+}
+
 raft::expected<http_answer, failure> cluster_client::try_each(const http_request& request,
                                                               clock::time_point deadline) {
   failure last;
   for (std::size_t tried = 0; tried < endpoints_.size(); ++tried) {
+    if (is_write(request)) {
+      // A write that is sent too late for a response would have an unknown outcome.
+      if (last.may_pass && clock::now() + on_the_way >= deadline) break;
+      choose_endpoint_for_write(deadline);
+    }
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - clock::now());
     const auto limit = std::clamp(left, milliseconds{1}, patience(request));
     auto answer = attempt(endpoints_[current_], current_tls(),
@@ -235,7 +261,11 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
     if (answer && !is_from_node(request, *answer)) {
       answer = raft::unexpected(not_from_node(endpoints_[current_], request, *answer));
     }
-    if (answer && succeeded(*answer)) return answer;
+    if (answer && succeeded(*answer)) {
+      if (is_write(request)) written_at_ = clock::now();
+      return answer;
+    }
+    written_at_ = {};
     auto failed = answer ? failure_of(request, *answer) : std::move(answer).error();
     if (failed.exit_code != exit_unreachable) return raft::unexpected<failure>(failed);
     // What a node says tells more than that another is silent.

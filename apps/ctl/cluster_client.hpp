@@ -80,7 +80,8 @@ class cluster_client {
   [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
   /// Each endpoint's share of the timeout, since a read moves on when one does not respond.
   [[nodiscard]] std::chrono::milliseconds read_timeout() const;
-  /// At least as many as before. The additional ones do not shorten read_timeout().
+  /// Not empty, and at least as many as before once requests were sent. Additional ones do not
+  /// shorten read_timeout().
   void use_endpoints(std::vector<std::string> all) { endpoints_ = std::move(all); }
   [[nodiscard]] bool has_token() const { return !token_.empty(); }
   void use_token(std::string token) {
@@ -98,6 +99,9 @@ class cluster_client {
  private:
   raft::expected<http_answer, failure> try_each(const http_request& request,
                                                 clock::time_point deadline);
+  /// A write cannot move on once it is sent, and a paused node still accepts connections. So this
+  /// makes the next ready endpoint the current one, or else the next one that responds.
+  void choose_endpoint_for_write(clock::time_point deadline);
   [[nodiscard]] std::chrono::milliseconds patience(const http_request& request) const;
   [[nodiscard]] const actors::tls_ptr& current_tls() const;
   [[nodiscard]] http_request with_token(http_request request) const;
@@ -112,7 +116,8 @@ class cluster_client {
   actors::tls_ptr tls_;
   std::shared_ptr<access_files> files_;
   bool follows_token_file_ = false;
-  std::size_t current_ = 0;  ///< the endpoint that answered last: asked first
+  std::size_t current_ = 0;       ///< the endpoint that answered last: asked first
+  clock::time_point written_at_;  ///< when that endpoint last accepted a write
 };
 
 /// What an answer that is not 2xx says, and the exit code it leads to. Also for the answers of

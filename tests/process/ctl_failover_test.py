@@ -3,13 +3,25 @@
 import socket
 import unittest
 
+import fake_node
 from ctl import ctl
-from fake_node import FakeNode
 
 VERSION = (200, b'{"version":17}')
 NO_LEADER = (503, b'{"code":"no_leader","message":"kv has none","retriable":true}')
 UNKNOWN = (504, b'{"code":"outcome_unknown","message":"timed out","retriable":false}')
 MISMATCH = (412, b'{"code":"version_mismatch","message":"it is 18","retriable":false}')
+
+
+class FakeNode(fake_node.FakeNode):
+    """Responds to readiness checks outside its script, and does not record them."""
+
+    readiness = (200, b'{"status":"ready"}')
+
+    def next_answer(self):
+        if self.requests[-1][1] != "/health/ready":
+            return super().next_answer()
+        self.requests.pop()
+        return self.readiness
 
 
 def dead_endpoint():
@@ -28,6 +40,19 @@ class Failover(unittest.TestCase):
         with FakeNode([VERSION]) as node:
             done = put(f"{dead_endpoint()},{node.address}")
         self.assertEqual((done.returncode, done.stdout), (0, b"version 17\n"))
+
+    def test_a_write_avoids_a_paused_node(self):
+        for status in (200, 503):
+            with socket.create_server(("127.0.0.1", 0)) as paused, FakeNode([VERSION]) as node:
+                node.readiness = (status, b"{}")
+                done = put(f"127.0.0.1:{paused.getsockname()[1]},{node.address}")
+            self.assertEqual(done.returncode, 0)
+
+    def test_a_write_prefers_a_ready_node(self):
+        with FakeNode([UNKNOWN]) as first, FakeNode([VERSION]) as second:
+            first.readiness = (503, b"{}")
+            done = put(f"{first.address},{second.address}")
+        self.assertEqual((done.returncode, first.requests), (0, []))
 
     def test_a_retriable_refusal_is_asked_elsewhere(self):
         with FakeNode([NO_LEADER]) as first, FakeNode([VERSION]) as second:
@@ -54,7 +79,8 @@ class Failover(unittest.TestCase):
 
     def test_without_a_leader_the_answer_is_that(self):
         ready = b'{"status":"not_ready","reasons":["kv: no leader"]}'
-        with FakeNode([None, (503, ready)]) as node:
+        with FakeNode([None]) as node:
+            node.readiness = (503, ready)
             done = ctl(f"{node.address},{dead_endpoint()}", "kv", "get", "k")
         self.assertEqual(done.returncode, 3)
         self.assertIn(b"no leader for kv, reported by ", done.stderr)
