@@ -25,7 +25,9 @@ let turn = 0;
 const fetchFromNode = window.fetch;
 window.fetch = async (target, ...more) => {
   if (!/admin.v1.activity$/.test(target)) return fetchFromNode(target, ...more);
-  if (window.isOlderRelease) return new Response("", { status: 404, headers: { Server: "troupe" } });
+  if (window.isOlderRelease) {
+    return new Response("", { status: 404, headers: { Server: "troupe" } });
+  }
   ++turn;
   return Response.json({ time_ms: 180_000, bounds_ms: [10, 20], missing: [3], nodes: [
     node(1, 2000 * turn, totals([100 * turn, 100 * turn, 0], 6 * turn, 5)),

@@ -1,5 +1,6 @@
 """The console behind a proxy: only a node's own response says whether a change was applied."""
 
+from browser import Browser
 from console_case import ConsoleCase, label
 from ctl_proxy_test import PAGES, Proxy
 
@@ -12,6 +13,8 @@ CHANGES = """return import("./api.js").then(api => Promise.all([
 
 
 class ConsoleProxyTest(ConsoleCase):
+    browser: Browser
+
     def test_after_a_page_a_change_has_an_unknown_outcome_and_is_not_repeated(self) -> None:
         proxy = self.enterContext(Proxy(self.node.http_address))
         self.addCleanup(proxy.shutdown)

@@ -1,4 +1,4 @@
-// A server may be started by a script that does not `exec` it, as pnpm's do. A signal to that script
+// A server may be started by a script that does not `exec` it, as pnpm's do. A signal to it
 // misses the server. A process group would reach it, but Ctrl-C would then leave the nodes running.
 
 import { readdirSync, readFileSync } from "node:fs";
