@@ -6,7 +6,8 @@ list(REMOVE_DUPLICATES troupectl_sources)
 troupe_app_part(troupectl_commands
   SOURCES ${troupectl_sources}
   DEPENDS trouped_options troupe_typed_text troupe::codec CLI11::CLI11 nlohmann_json::nlohmann_json
-          Boost::headers Threads::Threads troupe_sockets troupe_http_client troupe_health_rules)
+          Boost::headers Threads::Threads troupe_sockets troupe_http_client troupe_health_rules
+          troupe_link_relay)
 
 if(TROUPE_NACOS)
   target_link_libraries(troupectl_commands PUBLIC troupe_nacos_settings)

@@ -41,18 +41,7 @@ prepare_shop() {
   build release shop
 }
 
-says_leader() { grep -q '"role":"leader"'; }
-
-# The node that says of itself that it leads the group; empty when there is none.
-leader() {
-  local id
-  for id in $NODES; do
-    is_running "$id" || continue
-    get "$(url "$id")/admin/v1/groups/$DEMO_GROUP" | says_leader && echo "$id" && return
-  done
-}
-
-find_leader() { LEADER=$(leader) && [ -n "$LEADER" ]; }
+disturb() { "$TROUPECTL" --timeout "$DEMO_WAIT_SECONDS" local "$@" --data-dir "$NODE_DIR"; }
 
 start_customers() {
   : >"$NODE_DIR/ledger"
@@ -72,7 +61,7 @@ stop_customers() {
 order_count() { grep -cv ' delivered$' "$NODE_DIR/ledger"; }
 
 has_orders() {
-  ! pid_gone "$CUSTOMERS_PID" || die "the customers failed"
+  kill -0 "$CUSTOMERS_PID" 2>/dev/null || die "the customers failed"
   [ "$(order_count)" -ge "$1" ]
 }
 
@@ -81,54 +70,39 @@ wait_for_orders() {
     die "fewer than $DEMO_ORDERS_PER_STEP orders completed within $DEMO_WAIT_SECONDS s"
 }
 
-# Adds nothing, so it is safe to repeat.
-accepts_command() {
-  get -o /dev/null -d '{"count":0}' "$(url "$1")/actors/v1/shop/stock/nut/restock"
-}
-
+# Sets KILLED to the node's id.
 kill_leader() {
-  local old=$1 begin gap
-  begin=$(now_ms)
-  kill -9 "${NODE_PID[$old]}"
-  wait "${NODE_PID[$old]}" 2>/dev/null
-  unset "NODE_PID[$old]"
-  # The node holds the write until there is a leader, so no polling interval adds to the gap.
-  wait_until "$DEMO_WAIT_SECONDS" accepts_command $((old % 3 + 1)) ||
-    die "no write succeeded within $DEMO_WAIT_SECONDS s"
-  gap=$(($(now_ms) - begin))
-  wait_until "$DEMO_WAIT_SECONDS" find_leader || die "no new leader within $DEMO_WAIT_SECONDS s"
-  say "node $LEADER is the new leader; a write succeeded $gap ms after the kill"
+  local report
+  local pattern='^killed node ([0-9]+)[^;]*: (node [0-9]+ is the new leader)[^0-9]*([0-9]+) ms'
+  report=$(disturb kill "leader:$DEMO_GROUP") || die "$report"
+  [[ $report =~ $pattern ]] || die "$report"
+  KILLED=${BASH_REMATCH[1]}
+  step "kill -9 node $KILLED, the leader of $DEMO_GROUP"
+  say "${BASH_REMATCH[2]}; a write succeeded ${BASH_REMATCH[3]} ms after the kill"
 }
 
 demo() {
   prepare_shop
   TROUPED=$SHOP
-  READY_SECONDS=$DEMO_WAIT_SECONDS
   choose_place
   trap 'leave_place' EXIT
   trap 'exit 130' INT TERM HUP
   step "the shop (examples/shop) on three nodes: $(endpoints)"
   start_nodes
-  wait_all_ready
   demo_walk
   step "done: no write was lost"
 }
 
 demo_walk() {
-  local old
   start_customers
   wait_for_orders
   say "customers are placing and paying orders: $(order_count) so far"
 
   for _ in $(seq "$DEMO_KILLS"); do
-    wait_until "$DEMO_WAIT_SECONDS" find_leader || die "no leader within $DEMO_WAIT_SECONDS s"
-    old=$LEADER
-    step "kill -9 node $old, the leader of $DEMO_GROUP"
-    kill_leader "$old"
+    kill_leader
     wait_for_orders
-    start_node "$old"
-    wait_all_ready
-    say "node $old has restarted and caught up; $(order_count) orders so far"
+    disturb restart "$KILLED" >/dev/null || exit 1
+    say "node $KILLED has restarted and caught up; $(order_count) orders so far"
   done
   stop_customers
 

@@ -68,7 +68,8 @@ std::string manual_page(const described_command& program, const std::string& ver
   append_options(page, program.options);
   page += ".SH COMMANDS\n";
   for (const auto* which : all_of(program)) {
-    if (which->path.empty() || !which->commands.empty()) continue;
+    const bool is_only_a_family = !which->commands.empty() && which->options.empty();
+    if (which->path.empty() || is_only_a_family) continue;
     page += ".SS " + roff(usage_of(*which)) + "\n" + roff(which->help) + "\n";
     append_options(page, which->arguments);
     append_options(page, which->options);

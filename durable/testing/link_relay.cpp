@@ -54,18 +54,31 @@ void disable_nagle(const loopback_socket& s) {
 
 }  // namespace
 
-link_relay::link_relay(std::vector<std::uint16_t> ports) : ports_(std::move(ports)) {
-  while (listeners_.size() < ports_.size()) {
-    if (listen(listeners_.emplace_back(loopback_socket::reserve()).descriptor(), SOMAXCONN) != 0) {
-      throw std::system_error(errno, std::generic_category(), "cannot listen on a loopback port");
-    }
-  }
+link_relay::link_relay(const std::vector<std::uint16_t>& ports) {
+  for (int node = 0; const auto port : ports) open(++node, 0, port);
   thread_ = std::thread([this] { run(); });
 }
 
 link_relay::~link_relay() {
   is_stopping_ = true;
   thread_.join();
+}
+
+void link_relay::open(int node, std::uint16_t port, std::uint16_t node_port) {
+  auto listener = loopback_socket::reserve(port);
+  if (listen(listener.descriptor(), SOMAXCONN) != 0) {
+    throw std::system_error(errno, std::generic_category(), "cannot listen on a loopback port");
+  }
+  const std::lock_guard lock(mutex_);
+  routes_[node] = {std::move(listener), node_port};
+}
+
+void link_relay::close(int node) {
+  const std::lock_guard lock(mutex_);
+  auto& listener = routes_[node].listener;
+  // A socket that the relay's thread is polling would keep its port after a mere close.
+  shutdown(listener.descriptor(), SHUT_RDWR);
+  listener = {};
 }
 
 void link_relay::set_link(int node, int peer, bool is_cut) {
@@ -84,22 +97,22 @@ bool link_relay::is_cut(const connection& c) const {
 void link_relay::run() {
   while (!is_stopping_) {
     wait_for_input();
-    accept_all();
     const std::lock_guard lock(mutex_);
+    accept_all();
     connections_.remove_if([&](connection& c) { return !is_cut(c) && !forward(c); });
   }
 }
 
 void link_relay::wait_for_input() {
   std::vector<pollfd> watched;
-  watched.reserve(listeners_.size() + 2 * connections_.size());
-  for (const auto& listener : listeners_) watched.push_back({listener.descriptor(), POLLIN, 0});
   const auto watch = [&](const connection_end& end, bool reads, bool writes) {
     const auto events = static_cast<short>((reads ? POLLIN : 0) | (writes ? POLLOUT : 0));
     if (end.socket && events != 0) watched.push_back({end.socket.descriptor(), events, 0});
   };
   {
     const std::lock_guard lock(mutex_);
+    watched.reserve(routes_.size() + (2 * connections_.size()));
+    for (const auto& [node, to] : routes_) watched.push_back({to.listener.descriptor(), POLLIN, 0});
     for (const auto& c : connections_) {
       if (is_cut(c)) continue;
       watch(c.dialer, c.from < 0 || c.dialer.unsent.empty(), !c.node.unsent.empty());
@@ -110,11 +123,11 @@ void link_relay::wait_for_input() {
 }
 
 void link_relay::accept_all() {
-  for (std::size_t i = 0; i < listeners_.size(); ++i) {
-    while (loopback_socket dialer{
-        accept4(listeners_[i].descriptor(), nullptr, nullptr, SOCK_CLOEXEC)}) {
+  for (const auto& [node, to] : routes_) {
+    while (
+        loopback_socket dialer{accept4(to.listener.descriptor(), nullptr, nullptr, SOCK_CLOEXEC)}) {
       disable_nagle(dialer);
-      connections_.push_back({.to = static_cast<int>(i) + 1, .dialer = {std::move(dialer)}});
+      connections_.push_back({.to = node, .dialer = {std::move(dialer)}});
     }
   }
 }
@@ -126,7 +139,7 @@ bool link_relay::forward(connection& c) {
     if (c.from < 0) return true;
     // Held connections would pile up, as the node dials again and again.
     if (is_cut(c)) return false;
-    c.node.socket = loopback_socket::connect(ports_[c.to - 1]);
+    c.node.socket = loopback_socket::connect(routes_.at(c.to).node_port);
     if (!c.node.socket) return false;
     disable_nagle(c.node.socket);
   }

@@ -45,10 +45,10 @@ loopback_socket::~loopback_socket() {
   if (descriptor_ >= 0) close(descriptor_);
 }
 
-loopback_socket loopback_socket::reserve() {
+loopback_socket loopback_socket::reserve(std::uint16_t port) {
   loopback_socket bound(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const int on = 1;
-  const auto address = loopback_address(0);
+  const auto address = loopback_address(port);
   if (!bound || setsockopt(bound.descriptor_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
       bind(bound.descriptor_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     throw std::system_error(errno, std::generic_category(), "cannot reserve a loopback port");

@@ -23,7 +23,8 @@ class loopback_socket {
 
   /// Bound to a free port, but not listening. Linux lets a server with SO_REUSEADDR listen on that
   /// port, and assigns it to no other socket while the server is down. Throws std::system_error.
-  static loopback_socket reserve();
+  /// With `port`, it is bound to that one.
+  static loopback_socket reserve(std::uint16_t port = 0);
   /// Has no descriptor if the connection fails. Connecting, sending and receiving time out in 2 s.
   static loopback_socket connect(std::uint16_t port);
 

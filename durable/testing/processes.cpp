@@ -94,7 +94,7 @@ processes::processes(const std::string& program, std::string group,
     const auto path = parts_->directory.path() + "/node-" + std::to_string(id);
     ports.push_back(parts_->nodes.emplace_back(program, path).peer_port.port());
   }
-  const auto& relay = parts_->relay.emplace(std::move(ports));
+  const auto& relay = parts_->relay.emplace(ports);
 
   client_options connecting;
   std::string members;

@@ -7,11 +7,12 @@ import signal
 import socket
 import subprocess
 import tempfile
+import typing
 import unittest
 import urllib.request
 
 from cluster import GRPC_OFFSET, LOOPBACK, free_port, is_free
-from ctl import ctl
+from ctl import ctl, start_ctl
 from programs import program
 from waiting import PATIENCE_S, wait_until
 
@@ -56,8 +57,8 @@ class LocalTest(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
-    def start(self, *wrapper: str) -> subprocess.Popen[str]:
-        process = self.launch(*wrapper)
+    def start(self, *wrapper: str, **variables: str) -> subprocess.Popen[str]:
+        process = self.launch(*wrapper, **variables)
         assert process.stdout and process.stderr
         line = process.stdout.readline()
         if not line:
@@ -71,10 +72,13 @@ class LocalTest(unittest.TestCase):
         self.assertEqual(process.wait(PATIENCE_S), 0)
         self.assertFalse(any(map(is_running, self.pids)))
 
-    def command(self, *arguments: str) -> str:
+    def command(self, *arguments: str, code: int = 0) -> str:
         done = ctl(",".join(f"{LOOPBACK}:{self.http + n}" for n in range(3)), *arguments)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout.decode().strip()
+
+    def disturb(self, *arguments: str) -> typing.Any:
+        return json.loads(self.command("--output", "json", "local", *arguments))
 
     def assert_fails(self, process: subprocess.Popen[str], *causes: str) -> None:
         output, errors = process.communicate(timeout=PATIENCE_S)
@@ -106,6 +110,75 @@ class LocalTest(unittest.TestCase):
         for pid in self.pids[1:]:
             os.kill(pid, signal.SIGKILL)
         self.assert_fails(process, "all nodes have exited")
+
+    def test_each_fault_moves_the_leader_of_a_server_behind_a_script(self) -> None:
+        script = self.directory / "wrapper"
+        script.write_text(f'#!/bin/sh\n"{program("trouped")}" "$@"\nexit\n')
+        script.chmod(0o755)
+        process = self.start(TROUPED=str(script))
+        self.addCleanup(process.wait)
+        self.addCleanup(process.terminate)
+        for fault, remedy in (("kill", "restart {}"), ("pause", "resume {}"), ("isolate", "heal")):
+            seen = self.disturb(fault, "leader:kv")
+            self.assertIn(seen["groups"]["kv"]["leader"], {1, 2, 3} - {seen["node"]})
+            from_victim = ",".join(f"{LOOPBACK}:{self.http + (seen['node'] - 1 + n) % 3}"
+                                   for n in range(3))
+            self.command("--endpoints", from_victim, "kv", "put", "fault", fault)
+            advice = ctl(from_victim, "doctor", timeout="6").stdout.decode()
+            remedy = f"local {remedy.format(seen['node'])} --http-port {self.http}"
+            self.assertIn(remedy, advice)
+            self.assertNotIn("systemctl", advice)
+            self.command(*remedy.split())
+            self.assertEqual(self.command("--endpoints", from_victim, "kv", "get", "fault"), fault)
+        self.disturb("pause", "1")
+        self.stop(process)
+        socket.create_server((LOOPBACK, self.http)).close()
+
+    def test_heal_brings_back_a_cluster_whose_nodes_were_all_killed(self) -> None:
+        self.start()
+        self.command("kv", "put", "hello", "world")
+        self.disturb("kill", "1")
+        socket.create_server((LOOPBACK, self.peer)).close()
+        self.assertFalse(self.disturb("kill", "2")["groups"]["kv"]["quorum"])
+        self.disturb("kill", "3")
+        self.command("local", "pause", "3", code=1)
+        healed = self.disturb("heal", "--data-dir", str(self.directory / "troupe-data"))
+        self.assertIn(healed["groups"]["kv"]["leader"], (1, 2, 3))
+        self.assertEqual(self.command("kv", "get", "hello"), "world")
+
+    def test_a_command_for_another_node_or_cluster_changes_nothing(self) -> None:
+        self.start()
+        for arguments, code in (("0", 1), ("4", 1), ("leader:none", 1), ("leader:", 2), ("1x", 2),
+                                (f"1 --data-dir {self.directory}", 3)):
+            self.command("local", "kill", *arguments.split(), code=code)
+        self.assertTrue(all(map(is_running, self.pids)))
+
+    def test_chaos_follows_its_seed_and_heals_the_cluster_when_interrupted(self) -> None:
+        self.start()
+        chaos = self.enterContext(start_ctl(f"{LOOPBACK}:{self.http}", "--output", "json", "local",
+                                            "chaos", "--seconds", "600", "--seed", "3"))
+        self.addCleanup(chaos.kill)
+        _, fault = (json.loads(chaos.stdout.readline()) for _ in range(2))
+        self.assertEqual((fault["action"], fault["node"]), ("isolate", 3))
+        chaos.terminate()
+        result = json.loads(chaos.stdout.readlines()[-1])
+        self.assertEqual((chaos.wait(), result["problems"]), (0, []))
+        self.assertGreater(result["equal_groups"], 0)
+
+    def test_chaos_fails_if_a_node_exits_by_itself(self) -> None:
+        self.start()
+        chaos = self.enterContext(start_ctl(f"{LOOPBACK}:{self.http}", "local", "chaos",
+                                            "--seconds", "5", "--seed", "3"))
+        chaos.stdout.readline()
+        os.kill(self.pids[0], signal.SIGKILL)
+        self.assertIn(b"node 1 exited by itself", chaos.stdout.read())
+        self.assertEqual(chaos.wait(), 1)
+
+    def test_chaos_fails_if_replicas_differ(self) -> None:
+        self.start(TROUPED=program("faulty_server"))
+        self.command("group", "call", "faulty", "clock")
+        printed = self.command("local", "chaos", "--seconds", "0", code=1)
+        self.assertIn("have different data", printed)
 
     def test_a_worker_may_change_its_schema(self) -> None:
         self.start()

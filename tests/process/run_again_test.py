@@ -17,9 +17,9 @@ JOINS = 4
 RUN = """
 set -u
 cd "$1"; . scripts/say.sh; . scripts/cluster.sh
-NODE_DIR=$2; use_ports "$3" "$4"; find_nodes
+NODE_DIR=$2; use_ports "$3" "$4"
 trap stop_nodes EXIT
-start_nodes; wait_all_ready
+start_nodes
 echo "ready: $NODES"
 read -r _
 """
@@ -55,7 +55,7 @@ class RunAgainTest(unittest.TestCase):
             ["bash", "-c", RUN, "run", str(ROOT), str(self.directory), str(self.peers),
              str(self.http)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-            env=dict(os.environ, TROUPED=program("trouped")))
+            env=dict(os.environ, TROUPED=program("trouped"), TROUPECTL=program("troupectl")))
         self.addCleanup(self.stop, script)
         return script, script.stdout.readline().strip()
 

@@ -4,6 +4,7 @@
 #include "actors/links/name_lookup.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/doctor/verdicts.hpp"
+#include "apps/ctl/local/advice.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "codec/address.hpp"
@@ -26,16 +27,32 @@ json unresolved_names(const json& nodes) {
   return http::describe_verdict<json>(health::diagnose(seen)).at("findings");
 }
 
+/// Empty unless the endpoints are those of a local cluster.
+local::cluster_status launched_nodes(const session& s) {
+  const auto launcher = local::find_launcher(s.client.endpoints());
+  if (!launcher) return {};
+  const auto nodes = local::send_command(*launcher, "status");
+  return nodes ? *nodes : local::cluster_status();
+}
+
 outcome run_doctor(session& s) {
   auto verdict = health_verdict(s);
-  if (!verdict) return raft::unexpected(verdict.error());
+  const auto launched = launched_nodes(s);
+  if (!verdict) {
+    auto failed = verdict.error();
+    if (std::ranges::any_of(launched, &local::node_status::is_disturbed)) {
+      failed.message += "; to bring the nodes back: " + local::command_line(launched, "heal");
+    }
+    return raft::unexpected(std::move(failed));
+  }
   const auto& nodes = verdict->at("nodes");
   auto& all = verdict->at("findings");
   for (const auto& found : unresolved_names(nodes)) all.push_back(found);
   auto faults = json::array();
   auto notices = json::array();
   std::string text;
-  for (const auto& found : all) {
+  for (auto& found : all) {
+    if (!launched.empty()) local::adapt_remedy(found, launched);
     const bool is_notice = found.at("notice") == true;
     (is_notice ? notices : faults).emplace_back(found)["fault"] = found.at("evidence");
     const auto topic = printable(cell(found.at("topic")));
