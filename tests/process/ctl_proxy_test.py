@@ -76,8 +76,8 @@ class ProxyTest(unittest.TestCase):
 
     def test_after_a_page_a_read_uses_the_next_endpoint(self) -> None:
         proxy = self.start()
-        for family, value in {"kv": ["-"], "config": []}.items():
-            ctl(proxy.node, family, "put", "a", *value, stdin=b"value")
+        for family, put in (("kv", "put a -"), ("config", "put a")):
+            ctl(proxy.node, family, *put.split(), stdin=b"value")
             for page in PAGES:
                 with self.subTest(family=family, page=page):
                     proxy.page = page
