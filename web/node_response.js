@@ -11,6 +11,7 @@ const UNAVAILABLE_REASONS = [
   "now, please try again later!",
   "too many passwords are waiting",
   "this node cannot",
+  "this node may be behind",
   "did not find the Leader node",
 ];
 const NACOS_TEXT = "text/plain;charset=UTF-8";

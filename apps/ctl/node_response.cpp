@@ -19,7 +19,7 @@ constexpr std::array result_members{
 /// for its own. So it also needs one of a node's reasons.
 constexpr std::array unavailable_reasons{"now, please try again later!",
                                          "too many passwords are waiting", "this node cannot",
-                                         "did not find the Leader node"};
+                                         "this node may be behind", "did not find the Leader node"};
 
 bool has_members(const nlohmann::json& body, std::initializer_list<const char*> names) {
   return std::ranges::all_of(names, [&](const char* name) { return body.contains(name); });

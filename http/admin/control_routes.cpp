@@ -9,6 +9,7 @@
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "node/level_raising.hpp"
+#include "node/replica_comparison.hpp"
 
 namespace troupe::http {
 namespace {
@@ -104,12 +105,26 @@ void raise_level(const exchange_ptr& call, node& running) {
   });
 }
 
+void compare_group(const exchange_ptr& call, node& running, const std::string& group) {
+  groups::compare_replicas(running, group, [call](const auto& found) {
+    if (!found) return call->respond(answer_of(found.error()));
+    auto differing = nlohmann::ordered_json::array();
+    for (const auto id : found->differing) differing.push_back(id.value());
+    call->respond(json_answer(
+        {{"index", found->index.value()}, {"equal", found->are_equal}, {"differing", differing}}));
+  });
+}
+
 }  // namespace
 
 void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
   routes.add("POST", "/admin/v1/level", [running](const exchange_ptr& call, const std::string&) {
     raise_level(call, *running);
   });
+  routes.add("POST", "/admin/v1/groups/{group}/compare",
+             [running](const exchange_ptr& call, const std::string& group) {
+               compare_group(call, *running, group);
+             });
   for (const auto& route : control_route_table) {
     routes.add("POST", route.path,
                [running, &route](const exchange_ptr& call, const std::string& group) {

@@ -3,7 +3,6 @@
 
 #include "apps/ctl/local/advice.hpp"
 #include "apps/ctl/local/failover_watch.hpp"
-#include "apps/ctl/local/replica_check.hpp"
 
 namespace local_test {
 
@@ -40,18 +39,6 @@ TEST_CASE("losing a follower pauses writes only if the quorum goes with it") {
   watch.observe(kv(1, 1, 5, 5), without({2, 3}), milliseconds(20));
   CHECK_FALSE(watch.affected().at("kv").has_quorum);
   CHECK(watch.pending().empty());
-}
-
-TEST_CASE("replicas are equal only once equal hashes at equal indexes connect them all") {
-  replica_hashes hashes;
-  hashes.add(1, 5, "a");
-  hashes.add(2, 5, "a");
-  hashes.add(3, 6, "b");
-  CHECK_FALSE(hashes.are_equal({1, 2, 3}));
-  const std::string hash = GENERATE("b", "other");
-  hashes.add(2, 6, hash);
-  CHECK(hashes.are_equal({1, 2, 3}) == (hash == "b"));
-  CHECK(hashes.difference().empty() == (hash == "b"));
 }
 
 TEST_CASE("a remedy restarts a local node with troupectl") {

@@ -1,79 +1,53 @@
 #include "apps/ctl/local/replica_check.hpp"
 
-#include <algorithm>
-#include <future>
+#include <map>
 #include <thread>
 
-#include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/local/faults.hpp"
+#include "codec/bounded_json.hpp"
 
 namespace troupe::apps::local {
 namespace {
 
 /// Empty if the replicas are equal.
-std::string compare_group(const session& s, const cluster_status& nodes, const std::string& group,
-                          const std::set<int>& holders) {
-  replica_hashes hashes;
-  std::string obstacle = "they were never at the same index";
+std::string compare_group(const session& s, const node_status& holder, const std::string& group) {
+  constexpr std::chrono::hours reading_time_max{1};
+  const http_request request{"POST", "/admin/v1/groups/" + group + "/compare", {}, {}};
+  std::string obstacle;
   for (const auto deadline = recovery_deadline(s); cluster_client::clock::now() < deadline;) {
-    // Concurrent requests are the most likely to find the same index.
-    std::map<int, std::future<raft::expected<nlohmann::json, failure>>> reads;
-    for (const int id : holders) {
-      reads[id] = std::async(std::launch::async, [&, id] {
-        return content_at(s, find_node(nodes, id)->endpoint, group, 0);
-      });
-    }
-    for (auto& [id, read] : reads) {
-      if (const auto content = read.get()) {
-        hashes.add(id, content->at("index"), content->at("hash"));
-      } else {
-        obstacle = content.error().message;
+    const auto answer = s.client.ask(holder.endpoint, request, reading_time_max);
+    if (answer && answer->status == 200) {
+      const auto found = read_json<nlohmann::json>(answer->body).value;
+      if (found.at("equal") == true) return {};
+      if (!found.at("differing").empty()) {
+        return group + ": " + holder.name() + " and node " + found.at("differing").at(0).dump() +
+               " have different data at entry " + found.at("index").dump();
       }
+      obstacle = "one of them is behind or out of service";
+    } else {
+      obstacle = (answer ? failure_of(request, *answer) : answer.error()).message;
     }
-    if (!hashes.difference().empty()) return group + ": " + hashes.difference();
-    if (hashes.are_equal(holders)) return {};
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
-  return group + ": the replicas were not compared: " + obstacle +
-         "; stop the load, and run troupectl local chaos --seconds 0";
+  return group + ": the replicas were not compared: " + obstacle;
 }
 
 }  // namespace
 
-void replica_hashes::add(int node, std::uint64_t index, const std::string& hash) {
-  const int own = class_of_.try_emplace(node, node).first->second;
-  const auto& [other, wanted] = first_at_.try_emplace(index, node, hash).first->second;
-  if (hash != wanted) {
-    difference_ = "nodes " + std::to_string(other) + " and " + std::to_string(node) +
-                  " have different data at entry " + std::to_string(index);
-    return;
-  }
-  const int merged = class_of_.at(other);
-  for (auto& [id, each] : class_of_) {
-    if (each == own) each = merged;
-  }
-}
-
-bool replica_hashes::are_equal(const std::set<int>& nodes) const {
-  return difference_.empty() && std::ranges::all_of(nodes, [&](int id) {
-           return class_of_.contains(id) && class_of_.at(id) == class_of_.at(*nodes.begin());
-         });
-}
-
 replica_check check_replicas(const session& s, const cluster_status& nodes) {
   replica_check check;
-  std::map<std::string, std::set<int>> holders;
+  std::map<std::string, const node_status*> holders;
   for (const auto& node : nodes) {
     const auto listed = ask_for_json(s, node.endpoint, "/admin/v1/groups");
     if (!listed.contains("groups")) return {0, {node.name() + " does not list its replicas"}};
     for (const auto& group : listed.at("groups")) {
       for (const auto& member : group.at("members")) {
-        if (member.at("id") == node.id) holders[group.at("name")].insert(node.id);
+        if (member.at("id") == node.id) holders[group.at("name")] = &node;
       }
     }
   }
-  for (const auto& [group, ids] : holders) {
-    if (auto problem = compare_group(s, nodes, group, ids); problem.empty()) {
+  for (const auto& [group, holder] : holders) {
+    if (auto problem = compare_group(s, *holder, group); problem.empty()) {
       ++check.equal_groups;
     } else {
       check.problems.push_back(std::move(problem));
