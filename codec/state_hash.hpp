@@ -20,7 +20,7 @@ struct hash_request {
 
 /// Values are on the wire: never renumber.
 enum class hash_progress : std::uint8_t {
-  unavailable = 0,  ///< there is no such replica, or it does not apply entries
+  unavailable = 0,  ///< it does not apply entries, or is being compared at a later one
   needs_data = 1,   ///< it waits for a snapshot
   behind = 2,       ///< it may yet begin to read its state at the index
   passed = 3,       ///< it has applied later entries, and has no hash at the index

@@ -44,7 +44,10 @@ codec::hash_reply compared_replica::respond(raft::log_index index, raft::log_ind
     if (pinned && pinned->state.point.index == index) begin_reading(*std::move(pinned), false, now);
   }
   if (round_ && round_->own && round_->own->point.index == index) return {hash_progress::reading};
-  if (!applies) return {};
+  // The requester will reach this round's entry. Another one would restart everyone's reading.
+  const bool is_compared_later =
+      round_ && round_->own && round_->own->is_at_compare_entry && round_->own->point.index > index;
+  if (!applies || is_compared_later) return {};
   return {applied > index ? hash_progress::passed : hash_progress::behind};
 }
 

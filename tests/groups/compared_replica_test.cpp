@@ -211,4 +211,17 @@ TEST_CASE("a comparison offers the state to a member that waits for one") {
   CHECK(t.members[0].entry->take_to_heal() == t.members[2].id);
 }
 
+TEST_CASE("a member that lags does not restart the others' comparison") {
+  trio t;
+  t.is_busy = true;
+  t.fill(8);
+  t.members[2].lag = 20;
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.run(2s);
+  t.check(0, 3 * trio::tick);
+  t.check(2, 5s);
+  CHECK(std::ranges::count(t.log, true) == 1);
+  CHECK(t.members[2].is_wrong());
+}
+
 }  // namespace compared_replica_test
