@@ -19,6 +19,8 @@ std::string_view public_summary(problem_kind kind) {
       return "stopped: the replicas differ and no majority agrees";
     case problem_kind::replies_differ:
       return "the replicas return different responses";
+    case problem_kind::data_differs:
+      return "the replicas hold different data";
     case problem_kind::suspended:
       return "suspended: applying an entry crashed the process";
     case problem_kind::stuck:

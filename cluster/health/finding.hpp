@@ -66,6 +66,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"unsupported_version", "unsupported_version", severity::critical},
     {"unregistered", "unregistered"},
     {"faulty_query", "faulty_query"},
+    {"data_differs", "data_differs", severity::critical},
     {"replica_fault", "replica fault", severity::critical},
 
     {"app_stopped", "app"},

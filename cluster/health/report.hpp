@@ -31,7 +31,7 @@ struct replica_problem {
 
   /// See troupe::impairs_replica().
   [[nodiscard]] bool impairs_replica() const {
-    return kind != "replies_differ" && kind != "faulty_query";
+    return kind != "replies_differ" && kind != "faulty_query" && kind != "data_differs";
   }
 };
 

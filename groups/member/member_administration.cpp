@@ -344,7 +344,7 @@ group_status member::status(clock::time_point now) {
   s.pending_proposals_max = node_.facts->requests_max;
   if (const auto entry = node_.groups->find(spec_.id)) {
     s.pending_proposals = entry->waiting();
-    s.replicas_differ = s.replicas_differ || entry->differs().has_value();
+    describe_difference(*entry, s);
     s.queues = queues_of(s.core, *entry, node_);
   }
   return s;

@@ -31,7 +31,7 @@ void record_difference(group_entry& entry, const collected_hashes& found, raft::
   const bool has_no_majority =
       has_level_2 && agreeing(own, others) + nodes.size() == members &&
       weigh(own, others, members, raft::log_index::max()) == verdict_on_data::open;
-  const difference now{own.content.index, is_ours, has_no_majority};
+  const difference now{own.content.index, is_ours, has_no_majority, all == verdict_on_data::open};
   if (known == now) return;
   entry.set_differs(now);
   for (const auto node : nodes) {

@@ -11,11 +11,15 @@
 
 namespace troupe::groups {
 
+class group_entry;
+
 /// The fault that keeps the replica from working; none if it has none.
 std::optional<group_problem> fault_of(const std::string& group, const actors::replica_facts& facts);
 
 /// Adds the problems, the versions and the count of exceptions.
 void describe_processor(const actors::apply_monitor& monitor, group_status& status);
+/// Adds what the comparison of whole states has found. Call it after describe_processor().
+void describe_difference(const group_entry& entry, group_status& status);
 
 /// True in the states in which the replica serves no query, and accepts no proposal as a leader.
 constexpr bool is_out_of_service(codec::replica_state state) {

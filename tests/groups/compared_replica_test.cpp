@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <deque>
 
+#include "groups/replicas/problems.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace compared_replica_test {
@@ -222,6 +223,19 @@ TEST_CASE("a member that lags does not restart the others' comparison") {
   t.check(2, 5s);
   CHECK(std::ranges::count(t.log, true) == 1);
   CHECK(t.members[2].is_wrong());
+}
+
+TEST_CASE("a difference that nothing repairs is reported as a problem") {
+  trio t;
+  const bool is_copy = GENERATE(false, true);
+  if (is_copy) t.members[1].entry->copied(log_index{1});
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.check(0);
+  CHECK(t.members[2].is_wrong() == !is_copy);
+  group_status status;
+  groups::describe_difference(*t.members[0].entry, status);
+  CHECK(status.replicas_differ);
+  CHECK(std::ranges::count(status.problems, problem_kind::data_differs, &group_problem::kind) == (is_copy ? 1 : 0));
 }
 
 }  // namespace compared_replica_test

@@ -282,6 +282,7 @@ TEST_CASE("each kind of problem is reported once per group, with its remedy") {
       {"replies_differ", "deterministic"},
       {"suspended", "troupectl group skip c --index 7 --term 2"},
       {"faulty_query", "with a fixed program"},
+      {"data_differs", "replace the node"},
       {"stuck", "restart nodes 1, 2"},
       {"unsupported_version", "active version on nodes 1, 2"},
       {"unregistered", "troupectl group remove c"}};
