@@ -6,6 +6,7 @@
 #include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
+#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -13,6 +14,11 @@ namespace {
 
 error no_such_app(const std::string& name) {
   return {error_code::unknown_group, "there is no app '" + name + "'; see troupectl app list", {}};
+}
+
+bool may_have_app(node& on, const std::string& name) {
+  return on.inside().cluster && codec::is_valid_group_name(name) &&
+         below_level_2(*on.inside().facts, "an app").code != error_code::refused;
 }
 
 /// An app that other nodes declare is about to be created.
@@ -36,10 +42,7 @@ error missing_app_in(const cluster_directory& cluster, raft::node_id self,
 void explain_missing_app(node& on, const std::string& name, std::function<void(error)> done) {
   const auto cluster = on.inside().cluster;
   const auto& facts = *on.inside().facts;
-  if (!cluster || !codec::is_valid_group_name(name) ||
-      below_level_2(facts, "an app").code == error_code::refused) {
-    return done(no_such_app(name));
-  }
+  if (!may_have_app(on, name)) return done(no_such_app(name));
   auto known = missing_app_in(*cluster, facts.self, name);
   if (known.code != error_code::unknown_group) return done(std::move(known));
   // The node may be joining, or its replica of the directory behind.
@@ -49,6 +52,17 @@ void explain_missing_app(node& on, const std::string& name, std::function<void(e
           "this node knows no app '" + name + "', and cannot read the directory: " + why.message,
           {}});
   });
+}
+
+error explain_missing_app_locally(node& on, const std::string& name) {
+  const auto& inside = on.inside();
+  if (!may_have_app(on, name)) return no_such_app(name);
+  bool has_directory = false;
+  inside.cluster->read([&](const placement::directory& state) { has_directory = !state.nodes.empty(); });
+  if (inside.apps->is_adding() || !has_directory) {
+    return {error_code::no_leader, "this node is starting, and has no app '" + name + "' yet", {}};
+  }
+  return missing_app_in(*inside.cluster, inside.facts->self, name);
 }
 
 }  // namespace troupe::groups

@@ -18,4 +18,8 @@ namespace troupe::groups {
 /// any thread.
 void explain_missing_app(node& on, const std::string& name, std::function<void(error)> done);
 
+/// For a caller that cannot wait. It trusts this node's replica of the directory, once the node has
+/// started.
+error explain_missing_app_locally(node& on, const std::string& name);
+
 }  // namespace troupe::groups

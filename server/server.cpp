@@ -17,6 +17,7 @@
 #include "codec/address.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/level_check.hpp"
+#include "groups/requests/shard_names.hpp"
 #include "http/access/client_check.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/cluster/member_reports.hpp"
@@ -333,7 +334,9 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
             const auto app = durable::find_app(on, name);
             return app ? app->active_schema(0) : nullptr;
           };
-          return http::check_client_request(who->accounts(), user, request, schema_of);
+          auto why = http::check_client_request(who->accounts(), user, request, schema_of);
+if (why.code != error_code::unknown_group) return why;
+return groups::explain_missing_app_locally(on, std::string(groups::app_named_by(request.group)));
         });
   }
   apps::server_assembly server{options, running, http_options_from(options),

@@ -2,6 +2,7 @@
 #include "cluster_fixture.hpp"
 #include "groups/client.hpp"
 #include "groups/directory/cluster_directory.hpp"
+#include "node/missing_app.hpp"
 
 namespace finish_requests_test {
 
@@ -79,6 +80,14 @@ TEST_CASE("a starting node does not deny a group that its program has yet to add
   c.at(1).finish_adding();
   CHECK(ask("counter", patience) == error_code::ok);
   CHECK(ask("other", patience) == error_code::unknown_group);
+}
+
+TEST_CASE("only a node that has started denies an app without reading the directory") {
+  cluster c(1, {"counter"});
+  const auto code = [&] { return groups::explain_missing_app_locally(c.at(1), "shop").code; };
+  CHECK(code() == error_code::no_leader);
+  c.at(1).finish_adding();
+  CHECK(eventually([&] { return code() == error_code::unknown_group; }));
 }
 
 }  // namespace finish_requests_test
