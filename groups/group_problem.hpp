@@ -22,13 +22,13 @@ enum class problem_kind : std::uint8_t {
   unsupported_version,  ///< the processor does not support the group's active version
   unregistered,         ///< the node stores the group, but the program has no processor for it
   faulty_query,         ///< an actor's query crashed or hung, so the node rejects its queries
-  data_differs,  ///< replicas differ, and it is unknown which is wrong; all keep serving
+  data_differs,         ///< replicas differ, and it is unknown which is wrong; all keep serving
 };
 
 /// In the order of problem_kind. They appear in JSON and as metric labels: never rename.
 inline constexpr std::array<std::string_view, 11> problem_names{
-    "not_founded",    "conflict",    "diverged", "no_majority",
-    "replies_differ", "suspended",   "stuck",    "unsupported_version",
+    "not_founded",    "conflict",     "diverged",    "no_majority",
+    "replies_differ", "suspended",    "stuck",       "unsupported_version",
     "unregistered",   "faulty_query", "data_differs"};
 
 constexpr std::string_view name_of(problem_kind kind) {
@@ -37,7 +37,8 @@ constexpr std::string_view name_of(problem_kind kind) {
 
 /// False if the replica serves as usual.
 constexpr bool impairs_replica(problem_kind kind) {
-  return kind != problem_kind::replies_differ && kind != problem_kind::faulty_query && kind != problem_kind::data_differs;
+  return kind != problem_kind::replies_differ && kind != problem_kind::faulty_query &&
+         kind != problem_kind::data_differs;
 }
 
 /// The first sentence of a problem's message has this if the cause is a handler of an actor.

@@ -58,7 +58,8 @@ error explain_missing_app_locally(node& on, const std::string& name) {
   const auto& inside = on.inside();
   if (!may_have_app(on, name)) return no_such_app(name);
   bool has_directory = false;
-  inside.cluster->read([&](const placement::directory& state) { has_directory = !state.nodes.empty(); });
+  inside.cluster->read(
+      [&](const placement::directory& state) { has_directory = !state.nodes.empty(); });
   if (inside.apps->is_adding() || !has_directory) {
     return {error_code::no_leader, "this node is starting, and has no app '" + name + "' yet", {}};
   }

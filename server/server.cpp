@@ -335,8 +335,9 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
             return app ? app->active_schema(0) : nullptr;
           };
           auto why = http::check_client_request(who->accounts(), user, request, schema_of);
-if (why.code != error_code::unknown_group) return why;
-return groups::explain_missing_app_locally(on, std::string(groups::app_named_by(request.group)));
+          if (why.code != error_code::unknown_group) return why;
+          return groups::explain_missing_app_locally(
+              on, std::string(groups::app_named_by(request.group)));
         });
   }
   apps::server_assembly server{options, running, http_options_from(options),

@@ -169,8 +169,9 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
   }
   if (p.kind == "no_majority") return remedy_for_no_majority(p, cluster);
   if (p.kind == "data_differs") {
-    return remedy("start the nodes that are down. If this lasts, each node's log names those that "
-                  "differ from it; replace the node whose data is wrong");
+    return remedy(
+        "start the nodes that are down. If this lasts, each node's log names those that "
+        "differ from it; replace the node whose data is wrong");
   }
   if (p.kind == "replies_differ") return remedy("make the processor's responses deterministic");
   if (p.kind == "suspended") return remedy_for_suspended(p, cluster);

@@ -1,6 +1,7 @@
 #include "groups/replicas/problems.hpp"
 
 #include <string_view>
+
 #include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
@@ -174,9 +175,11 @@ void describe_difference(const group_entry& entry, group_status& status) {
   status.replicas_differ = true;
   // An older node would take a replica with this problem to be out of service.
   if (!found->is_undecided || entry.level() < codec::group_level::level_5) return;
-  status.problems.push_back({problem_kind::data_differs,
-      "the replicas hold different data at entry " + to_string(found->at) +
-      ", and too few independent ones agree to repair it. See troupectl doctor", found->at});
+  status.problems.push_back(
+      {problem_kind::data_differs,
+       "the replicas hold different data at entry " + to_string(found->at) +
+           ", and too few independent ones agree to repair it. See troupectl doctor",
+       found->at});
 }
 
 error out_of_service(const std::string& group, replica_state state) {

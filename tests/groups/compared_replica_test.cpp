@@ -235,7 +235,8 @@ TEST_CASE("a difference that nothing repairs is reported as a problem") {
   group_status status;
   groups::describe_difference(*t.members[0].entry, status);
   CHECK(status.replicas_differ);
-  CHECK(std::ranges::count(status.problems, problem_kind::data_differs, &group_problem::kind) == (is_copy ? 1 : 0));
+  CHECK(std::ranges::count(status.problems, problem_kind::data_differs, &group_problem::kind) ==
+        (is_copy ? 1 : 0));
 }
 
 }  // namespace compared_replica_test

@@ -122,7 +122,8 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
 bool is_impaired(const json& replica) {
   const auto problems = problems_in(replica);
   return std::any_of(problems.begin(), problems.end(), [](const auto& problem) {
-    return problem.kind != "replies_differ" && problem.kind != "faulty_query" && problem.kind != "data_differs";
+    return problem.kind != "replies_differ" && problem.kind != "faulty_query" &&
+           problem.kind != "data_differs";
   });
 }
 

@@ -16,7 +16,7 @@ TEST_CASE("a healthy cluster has no finding, even if an older node omits its mac
 }
 
 TEST_CASE("a finding names the node whose machine is out of bounds") {
-  const auto with = [](std::uint64_t machine_report::* field, std::uint64_t value) {
+  const auto with = [](std::uint64_t machine_report::*field, std::uint64_t value) {
     auto seen = healthy();
     seen.nodes[1].machine.*field = value;
     return only_finding(seen);
@@ -292,7 +292,8 @@ TEST_CASE("each kind of problem is reported once per group, with its remedy") {
     for (auto& node : seen.nodes) {
       (kind == "unregistered" ? node.unregistered : node.replicas)["c"].problems = {
           {kind, "why", raft::log_index{7}, raft::term{2}}};
-      if (find_kind(kind)->level == severity::critical) node.not_ready = {"c: why"};
+      const bool is_critical = find_kind(kind)->level == severity::critical;
+      if (is_critical && kind != "data_differs") node.not_ready = {"c: why"};
     }
     CHECK_THAT(only_finding(seen),
                Contains(kind + ": group c on nodes 1, 2") && Contains(remedies.at(name)));
@@ -328,7 +329,7 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
     }
     return seen;
   };
-  const auto with_value = [&with](std::uint64_t shard_report::* field, std::uint64_t value) {
+  const auto with_value = [&with](std::uint64_t shard_report::*field, std::uint64_t value) {
     return only_finding(with([&](auto&, auto& shard) { shard.*field = value; }));
   };
   const auto with_pause = [&with](const char* reason, const pause_report& pause) {
@@ -372,11 +373,15 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
              Contains("troupectl app start shop"));
   CHECK_THAT(only_finding(with([](auto&, s& x) { x.is_stopped = x.is_restore_unfinished = true; })),
              Contains("with --replace") && !Contains("app start"));
-  CHECK_THAT(only_finding(with([](app_report& app, auto&) { app = {"x differs", true}; })),
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) {
+               app = {"x differs", true};
+             })),
              Contains("schema_conflict: app shop on nodes 1, 2, 3: x"));
   CHECK_THAT(only_finding(with([](app_report& app, auto&) { app.do_clocks_disagree = true; })),
              Contains("set-ntp"));
-  CHECK_THAT(only_finding(with([](app_report& app, auto&) { app.overdue = {{"pay", two, 1, 9}}; })),
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) {
+               app.overdue = {{"pay", two, 1, 9}};
+             })),
              Contains("attempts of pay are overdue on node 2"));
 }
 
