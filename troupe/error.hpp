@@ -5,6 +5,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
 
 namespace troupe {
 
@@ -75,6 +78,20 @@ struct error {
   std::string message;  ///< for people; programs should test `code` and `reason`
   std::string leader;   ///< the leader's peer address as host:port, if known
   error_reason reason = error_reason::unspecified;
+
+  /// For `auto [code, message, leader] = failure;`, as are the specializations below.
+  template <std::size_t Index, class Error>
+    requires std::is_same_v<std::remove_cvref_t<Error>, error>
+  friend constexpr auto&& get(Error&& from) {
+    constexpr std::tuple members{&error::code, &error::message, &error::leader};
+    return std::forward<Error>(from).*std::get<Index>(members);
+  }
 };
 
 }  // namespace troupe
+
+template <>
+struct std::tuple_size<troupe::error> : std::integral_constant<std::size_t, 3> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, troupe::error>
+    : std::conditional<Index == 0, troupe::error_code, std::string> {};

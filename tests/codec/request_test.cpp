@@ -33,6 +33,12 @@ TEST_CASE("requests survive their encoding, any number in a body") {
   CHECK(codec::decode_requests(raft::bytes())->empty());
 }
 
+TEST_CASE("a structured binding of an error has three names") {
+  error failure{error_code::not_leader, "why", "a:1"};
+  auto& [code, message, leader] = failure;
+  CHECK((&code == &failure.code && &message == &failure.message && &leader == &failure.leader));
+}
+
 TEST_CASE("replies survive their encoding, any number in a body") {
   std::vector<codec::request_reply> replies(2, samples::sample_reply());
   replies[1] = {};
