@@ -37,7 +37,10 @@ struct rig {
 
   rig() {
     http::add_console_routes(routes, accounts, "/");
-    http::add_service_console_routes(routes, services, accounts);
+    http::nacos_parts parts;
+    parts.naming.catalogue = services;
+    parts.access.accounts = accounts;
+    http::add_service_console_routes(routes, std::make_shared<test::fake_cluster>(), parts);
   }
 
   http::response get(std::string_view path, std::string_view query = {},
@@ -162,7 +165,11 @@ TEST_CASE("a service shows its instances as they are, whatever protection would 
   REQUIRE(s["hosts"].size() == 2);
   CHECK(s["hosts"][0]["healthy"] == true);
   CHECK(s["hosts"][1]["healthy"] == false);
-  CHECK(r.get("/admin/v1/naming/service", "name=none").status == 404);
+}
+
+TEST_CASE("the console gets 404 for an unknown service") {
+  const test::running_server s;
+  CHECK(s.get("/admin/v1/naming/service?name=none").status == 404);
 }
 
 TEST_CASE("who may see some services is told and counted no others") {

@@ -48,11 +48,13 @@ struct rig {
     const http::server_options options;
     http::add_naming_instance_routes(routes, cluster, naming, cluster->accounts, options);
     http::add_naming_service_routes(routes, cluster, naming, options);
-    http::add_naming_catalog_routes(routes, naming);
+    http::add_naming_catalog_routes(routes, cluster, naming);
     http::add_naming_client_routes(routes, naming, {}, options);
     http::add_naming_operator_routes(routes, cluster, naming, options);
-    http::add_service_console_routes(routes, naming.catalogue,
-                                     std::make_shared<http::account_table>());
+    http::nacos_parts parts;
+    parts.naming = naming;
+    parts.access.accounts = std::make_shared<http::account_table>();
+    http::add_service_console_routes(routes, cluster, parts);
   }
 
   void enroll(const std::string& name, std::size_t count) const {
