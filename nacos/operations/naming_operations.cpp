@@ -95,27 +95,46 @@ void naming_operations::publish(const caller& by, const std::string& connection,
                                 const naming::service_key& service,
                                 std::vector<registration> instances,
                                 const std::function<void()>& then) {
+  const publication id{connection, service, ++publications_};
   if (instances.empty() || is_ephemeral(service)) {
-    return publish_now(by, connection, service, std::move(instances), then);
+    return publish_now(by, id, false, std::move(instances), then);
   }
+  {
+    const std::lock_guard lock(publish_mutex_);
+    waiting_.insert(id);
+  }
+  // Also runs if the catch-up rejects the request.
+  const std::shared_ptr<void> cleanup(nullptr, [self = shared_from_this(), id](void*) {
+    const std::lock_guard lock(self->publish_mutex_);
+    self->waiting_.erase(id);
+  });
   catch_up_->before_first_ephemeral(
       by, service,
-      [self = shared_from_this(), connection, service, instances = std::move(instances),
-       then](const caller& to) { self->publish_now(to, connection, service, instances, then); });
+      [self = shared_from_this(), id, cleanup, instances = std::move(instances),
+       then](const caller& to) { self->publish_now(to, id, true, instances, then); });
 }
 
-void naming_operations::publish_now(const caller& by, const std::string& connection,
-                                    const naming::service_key& service,
+void naming_operations::publish_now(const caller& by, const publication& id, bool has_waited,
                                     std::vector<registration> instances,
                                     const std::function<void()>& then) {
+  const auto& [connection, service, number] = id;
   std::vector<naming::host> hosts;
   hosts.reserve(instances.size());
   for (auto& r : instances) {
     r.instance.generated_id = generated_id(r, *services_.catalogue, writes_.stamp());
     hosts.push_back(std::move(r.instance));
   }
+  std::unique_lock lock(publish_mutex_);
+  if (has_waited && !waiting_.contains(id)) {
+    lock.unlock();
+    return then();
+  }
   const auto failed =
       refusal_of(services_.ephemeral->publish(connection, service, std::move(hosts)), service);
+  if (!failed && !waiting_.empty()) {
+    waiting_.erase(waiting_.lower_bound({connection, service, 0}), waiting_.lower_bound(id));
+  }
+  lock.unlock();
   failed ? by.refuse(*failed) : then();
 }
 

@@ -3,13 +3,17 @@
 // nacos/behaviour#registration, #kinds. Independent of transports.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -30,7 +34,8 @@ class naming_operations : public std::enable_shared_from_this<naming_operations>
   void register_instance(const caller& by, registration r, const std::function<void()>& then);
   /// Registers an ephemeral instance that heartbeats keep alive. Does not catch up.
   std::optional<refusal> register_ephemeral(registration r);
-  /// Replaces the ephemeral instances that a connection has in one service.
+  /// Replaces the ephemeral instances that a connection has in one service. A call that waits to
+  /// catch up never undoes a later one.
   void publish(const caller& by, const std::string& connection, const naming::service_key& service,
                std::vector<registration> instances, const std::function<void()>& then);
   /// If `r` specifies no kind, removes the ephemeral instance, or else the persistent one.
@@ -40,14 +45,16 @@ class naming_operations : public std::enable_shared_from_this<naming_operations>
   [[nodiscard]] const naming_catch_up_ptr& catching_up() const { return catch_up_; }
 
  private:
+  /// A call of publish(): its connection, its service and its number in order of arrival.
+  using publication = std::tuple<std::string, naming::service_key, std::uint64_t>;
+
   [[nodiscard]] bool is_ephemeral(const naming::service_key& service) const;
   [[nodiscard]] bool is_ephemeral(const registration& r) const;
   void register_persistent(const caller& by, registration r, const std::function<void()>& then);
   void register_now(const caller& by, registration r, const std::function<void()>& then,
                     std::chrono::milliseconds timeout);
-  void publish_now(const caller& by, const std::string& connection,
-                   const naming::service_key& service, std::vector<registration> instances,
-                   const std::function<void()>& then);
+  void publish_now(const caller& by, const publication& id, bool has_waited,
+                   std::vector<registration> instances, const std::function<void()>& then);
   void propose(const caller& by, std::string_view verb, const registration& r,
                const processors::naming::stamp& stamp, const std::function<void()>& then,
                std::chrono::milliseconds timeout) const;
@@ -56,6 +63,10 @@ class naming_operations : public std::enable_shared_from_this<naming_operations>
   naming_writes writes_;
   std::chrono::milliseconds write_timeout_;
   naming_catch_up_ptr catch_up_;
+  std::atomic<std::uint64_t> publications_{0};
+  std::mutex publish_mutex_;
+  /// Those that are catching up, which limits them, unless a later one has replaced them.
+  std::set<publication> waiting_;
 };
 
 /// Nacos's exact text for an instance of the wrong kind. `is_persistent` is the service's kind.

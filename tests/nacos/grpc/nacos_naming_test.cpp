@@ -287,6 +287,25 @@ TEST_CASE("persistent instances go through their group and outlive the connectio
   CHECK(watcher.send("InstanceRequest", ephemeral.dump()).type == "ErrorResponse");
 }
 
+TEST_CASE("a registration that waits to catch up does not undo a later deregistration") {
+  std::promise<grpc::message> response;
+  auto registered = response.get_future();
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  nacos_client other(rig, "other");
+  rig.web.cluster->hold(std::string(http::instances_group));
+  const json request{
+      {"serviceName", "orders"}, {"type", "registerInstance"}, {"instance", instance(80)}};
+  rig.clients->requested(c.link, {"InstanceRequest", request.dump(), {}, {}},
+                         [&response](grpc::message m) { response.set_value(std::move(m)); });
+  const bool is_same_connection = GENERATE(true, false);
+  CHECK(withdraw(is_same_connection ? c : other, instance(80))["success"] == true);
+  rig.web.cluster->release();
+  REQUIRE(registered.wait_for(test::patience) == std::future_status::ready);
+  CHECK(json::parse(registered.get().body)["success"] == true);
+  CHECK(ports(list(c)) == (is_same_connection ? numbers{} : numbers{80}));
+}
+
 TEST_CASE("instances are validated by the same rules as over HTTP") {
   nacos_rig rig;
   nacos_client c(rig, "one");
