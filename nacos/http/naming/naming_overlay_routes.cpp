@@ -85,15 +85,16 @@ void overlay_api::put(const exchange_ptr& call, const naming_parameters& p,
   const auto r = read_registration(p, says);
   if (!r) return call->respond(r.error());
   const auto& h = r->instance;
-  // A registration decides by itself whether it needs a leader.
+  const auto then = [self = shared_from_this(), p, says](const caller& to) {
+    self->update(to.call, p, says);
+  };
+  const auto& with = operations_->catching_up();
+  // Either this node is behind, or it is a registration, which may need no leader.
   if (registers_by_put(call->request()) &&
       !services_.catalogue->find_host(r->service, h.ip, h.port, h.cluster)) {
-    return update(call, p, says);
+    return with->before_first_ephemeral(says.caller_of(call), r->service, then);
   }
-  operations_->catching_up()->require(
-      says.caller_of(call),
-      [self = shared_from_this(), p, says](const caller& to) { self->update(to.call, p, says); },
-      r->service);
+  with->require(says.caller_of(call), then, r->service);
 }
 
 /// All of the overlay: what is not said has its default. Also before a persistent instance is known

@@ -38,6 +38,10 @@ TEST_CASE("reentrant locks and renewal need feature level 2") {
   CHECK(operate(c, "ACQUIRE", reentrant("a"))["errorCode"] == 400);
   CHECK(operate(c, "ACQUIRE", {{"key", "l"}})["result"] == true);
   CHECK(operate(c, "RENEW", {{"key", "l"}})["errorCode"] == 400);
+  rig.web.cluster->lose_leaders(true);
+  const json unconfirmed{{"lockOperationEnum", "ACQUIRE"}, {"lockInstance", reentrant("a")}};
+  CHECK(c.send("LockOperationRequest", unconfirmed.dump()).type == "ErrorResponse");
+  rig.web.cluster->lose_leaders(false);
   raise_level(rig);
   CHECK(operate(c, "RENEW", {{"key", "l"}})["result"] == true);
   CHECK(operate(c, "ACQUIRE", reentrant("a"))["lockResult"] ==

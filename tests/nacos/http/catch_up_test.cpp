@@ -1,4 +1,5 @@
 // Requests to a node that is behind. nacos/behaviour#order-of-requests.
+#include <atomic>
 #include <string>
 
 #include "nacos/state/naming/naming_service_messages.hpp"
@@ -20,12 +21,13 @@ const state::stamp stamp{1, 1, raft::node_id{1}};
 
 struct lagging_node {
   /// Sends a request while `command` is committed, but not yet applied on this node.
-  http_reply behind(std::string_view group, const std::string& command,
-                    const std::string& request) {
+  http_reply behind(std::string_view group, const std::string& command, const std::string& request,
+                    const std::string& headers = {}) {
     server.cluster->hold(std::string(group));
     server.cluster->group(std::string(group)).propose(raft::bytes(command), {}, [](const result&) {
     });
-    client.http().write(request + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n");
+    client.http().write(request + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n" + headers +
+                        "\r\n");
     CHECK(eventually([&] { return server.cluster->last_asked().query; }));
     server.cluster->release();
     return client.http().read_reply();
@@ -114,6 +116,57 @@ TEST_CASE_METHOD(lagging_node, "a client that registers with PUT needs no leader
   server.cluster->lose_leaders(true);
   CHECK(server.send("PUT", client.v1 + instance, {}, {{"User-Agent", "Nacos-Java-Client"}}).body ==
         "ok");
+}
+
+TEST_CASE_METHOD(lagging_node, "a client that registers with PUT updates a new instance") {
+  state::command add;
+  add.verb = state::verb_add;
+  add.service = orders;
+  add.stamp = stamp;
+  add.instance.ip = "127.0.0.1";
+  add.instance.port = 8080;
+  add.instance.cluster = "DEFAULT";
+  CHECK(behind(http::instances_group, state::encode(add),
+               "PUT " + client.v1 + instance + "&weight=2", "User-Agent: Nacos-Java-Client\r\n")
+            .body == "ok");
+  CHECK(has(client.list(), R"("weight":2)"));
+}
+
+TEST_CASE_METHOD(lagging_node, "a gray release is rejected only for a confirmed feature level") {
+  server.cluster->shown.groups.front().level = codec::group_level::first;
+  const std::string target = "/nacos/v1/cs/configs?dataId=a&group=g&content=1&tag=blue";
+  CHECK(server.send("POST", target).status == 400);
+  server.cluster->lose_leaders(true);
+  CHECK(server.send("POST", target).status == 503);
+  CHECK(server.send("DELETE", target).status == 503);
+}
+
+TEST_CASE("from level 5 a slow peer turns a 4xx into 503, but stops no write") {
+  const bool has_level_5 = GENERATE(false, true);
+  std::atomic<std::uint64_t> now_ms{1'000'000};
+  naming::shared_instances_options o;
+  o.copies.self = {raft::node_id{7}, 1};
+  o.wall_ms = [&now_ms] { return now_ms.load(); };
+  o.steady_us = [&now_ms] { return now_ms * 1'000; };
+  o.others = [] { return std::vector{raft::node_id{2}}; };
+  o.ask = [](const auto&...) {};  // the peer never responds
+  o.after = [](std::uint64_t, const std::function<void()>& work) { work(); };
+  o.has_level_5 = [has_level_5] { return has_level_5; };
+  http::naming_services services;
+  services.shared =
+      std::make_shared<naming::shared_instances>(std::make_shared<naming::catalogue>(), o);
+  services.shared->tick();
+  services.shared->catch_up([](bool) {});
+  for (std::uint64_t ms = 0; ms <= naming::sync_rounds::timeout_ms; ms += 50) {
+    now_ms += 50;
+    services.shared->tick();
+  }
+  running_server server({}, services);
+  naming_client client(server);
+  CHECK(client.call("GET", instance).status == (has_level_5 ? 503 : 404));
+  CHECK(client.call("PUT", instance).status == (has_level_5 ? 503 : 400));
+  CHECK(client.call("POST", instance).status == 200);
+  CHECK(client.call("PUT", instance + "&weight=2").status == 200);
 }
 
 TEST_CASE_METHOD(lagging_node, "heartbeats, reads and further ephemeral instances query no group") {
