@@ -92,7 +92,7 @@ class UpgradeTest(unittest.TestCase):
     def finish(self, run):
         """Odd runs fail, and are undone."""
         self.call(f"trip/{run}/go", ok=run % 2 == 0)
-        wait_until(lambda: self.call(f"trip/{run}/status")["phase"] != "running", f"the end of {run}")
+        wait_until(lambda: self.call(f"trip/{run}/status")["phase"] != "running", f"run {run} ends")
 
     def start_runs(self, is_over):
         """Every third run stays unfinished until the end of the test."""
