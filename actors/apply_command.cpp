@@ -82,16 +82,18 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   const auto sent = codec::decode_session(c.data);
   if (!sent) return reply::refused(sent.error().what);
   // The rule counts from the entry on that brought the level: replicas change to it together.
-  const bool is_measured =
-      persistence::agreement_of(write.own()).level >= codec::group_level::second;
+  const auto level = persistence::agreement_of(write.own()).level;
+  const bool is_measured = level >= codec::group_level::second;
   persistence::sessions known(
       write.own(), {},
       is_measured ? persistence::time_rule::measured : persistence::time_rule::greatest_stamp);
   if (sent->header.client == 0) return to_reply(known.open(sent->header, c.index, c.term));
-  const auto decided = known.begin(sent->header, c.term);
+  auto header = sent->header;
+  if (level < codec::group_level::level_5) header.ttl_ms = 0;  // see codec::session_in_order
+  const auto decided = known.begin(header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
   auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level}, write, apply);
-  known.remember(sent->header, to_answer(c, r));
+  known.remember(header, to_answer(c, r));
   return r;
 }
 

@@ -17,9 +17,16 @@ struct session_header {
   std::uint64_t sequence = 0;  ///< from 1; each command of the session has its own
   std::uint64_t acked = 0;     ///< the client has the answers of all sequences below this one
   std::uint64_t stamp_ms = 0;  ///< since 1970, by the leader that proposed the entry
-  std::uint64_t ttl_ms = 0;    ///< of the session; when registering
+  std::uint64_t ttl_ms = 0;    ///< when registering; in a command, 0 or session_in_order
   friend bool operator==(const session_header&, const session_header&) = default;
 };
+
+/// In a command's `ttl_ms`: apply it only after its predecessor. Groups below level 5 ignore that
+/// field in a command, so a client need not know the level.
+inline constexpr std::uint64_t session_in_order = 1;
+/// The message of the `overloaded` error for such a command that arrives too early. Clients compare
+/// it: do not change. It has no code of its own, because an older node may forward the response.
+inline constexpr std::string_view session_out_of_order = "session: out of order";
 
 struct session_command {
   session_header header;

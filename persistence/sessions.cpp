@@ -244,6 +244,13 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
   }
   const bool is_stored =
       std::find(r->sequences.begin(), r->sequences.end(), h.sequence) != r->sequences.end();
+  // An acknowledged predecessor was applied or never will be, so it cannot follow this command.
+  if (h.ttl_ms == codec::session_in_order && !is_stored && h.sequence > r->acked &&
+      std::find(r->sequences.rbegin(), r->sequences.rend(), h.sequence - 1) ==
+          r->sequences.rend()) {
+    put(h.client, *r);
+    return session_answer{outcome::limited, std::string(codec::session_out_of_order), {}, {}};
+  }
   if (!is_stored && h.sequence >= r->acked && r->sequences.size() < limits_.unacknowledged_max) {
     applying_ = std::pair(h.client, *std::move(r));
     return apply_command{};

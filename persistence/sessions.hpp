@@ -3,7 +3,8 @@
 // is that of the log (log_time.hpp). Knows nothing of how commands are applied.
 //
 // Rules, in this order: an unknown session is refused; a sequence with a stored answer gets that
-// answer again; one below `acked`, or below what was acknowledged before, is refused; everything
+// answer again; one below `acked`, or below what was acknowledged before, is refused; one that asks
+// for order is rejected for now if its predecessor is neither stored nor acknowledged; everything
 // else is applied, once, and its answer stored until the client acknowledges it.
 #pragma once
 

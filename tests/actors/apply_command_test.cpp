@@ -1,5 +1,5 @@
 // A command that throws is rejected if it would throw on every node, and left unapplied if only
-// this node is out of a resource.
+// this node is out of a resource. A session's commands keep their order from feature level 5.
 #include "actors/apply_command.hpp"
 
 #include <catch2/catch.hpp>
@@ -10,6 +10,8 @@
 #include <system_error>
 
 #include "actors/apply_hold.hpp"
+#include "codec/session_codec.hpp"
+#include "persistence/group_agreement.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace apply_command_test {
@@ -34,6 +36,14 @@ struct replica {
           then();
           return reply::ok();
         });
+  }
+  /// Returns the error message, or "applied".
+  std::string apply_in_session(const codec::session_header& header) {
+    const raft::bytes data(codec::encode_session(header, ""));
+    const auto r = actors::apply_command(
+        {raft::log_index{++last}, raft::term{1}, data, true}, *write,
+        [](const command&, persistence::state_batch&) { return reply::ok(); });
+    return r.success ? "applied" : std::string(name_of(r.code)) + ": " + r.error;
   }
   status_code commit() {
     return write->commit({raft::log_index{last}, raft::term{1}, std::nullopt}).code();
@@ -88,6 +98,20 @@ TEST_CASE("an exception that every node would throw rejects the command") {
   CHECK(r.commit() == status_code::ok);
   CHECK(r.data.keys() == persistence::memory_keys{{"key 2", "there"}});
   CHECK(r.data.applied() == raft::log_index{2});
+}
+
+TEST_CASE("a session command needs its predecessor only from level 5, and only if it asks to") {
+  const auto level = GENERATE(codec::group_level::level_4, codec::group_level::level_5);
+  const auto ttl = GENERATE(0U, 1U);
+  replica r;
+  persistence::agree(r.write->own(), {level, 1});
+  REQUIRE(r.apply_in_session({}) == "applied");
+  const bool is_ordered = level == codec::group_level::level_5 && ttl == 1;
+  CHECK(r.apply_in_session({.client = 1, .sequence = 2, .acked = 1, .ttl_ms = ttl}) ==
+        (is_ordered ? "overloaded: session: out of order" : "applied"));
+  // The client gives up on the first command, which then arrives after all.
+  CHECK(r.apply_in_session({.client = 1, .sequence = 2, .acked = 2, .ttl_ms = ttl}) == "applied");
+  CHECK(r.apply_in_session({.client = 1, .sequence = 1, .acked = 1, .ttl_ms = ttl}) != "applied");
 }
 
 }  // namespace apply_command_test
