@@ -330,7 +330,7 @@ file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
 # Compiled again, so that the simulation needs no actors.
 set(simulated_rules cluster/founding/founder.cpp groups/peers/handshake.cpp
                     groups/peers/process_choice.cpp placement/replica_rule.cpp
-                    placement/directory/records.cpp)
+                    placement/directory/records.cpp groups/requests/session_window.cpp)
 list(TRANSFORM simulated_rules PREPEND "${PROJECT_SOURCE_DIR}/" OUTPUT_VARIABLE rule_sources)
 list(APPEND simulation_sources ${rule_sources})
 add_executable(troupe_simulate ${simulation_sources})

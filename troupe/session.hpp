@@ -32,7 +32,11 @@ class session {
   [[nodiscard]] static std::future<opened> open(group where, const session_options& options = {});
 
   /// Like group::propose(), but retries until the command has a result, the timeout passes, or the
-  /// node or client stops. The command is applied at most once. Errors:
+  /// node or client stops. The command is applied at most once.
+  ///
+  /// From feature level 5, commands are applied in the order of the propose() calls, even if many
+  /// are in flight during a failover. A command that fails does not stop later ones, and is never
+  /// applied after one of them. Completions may run in any order. Errors:
   ///   overloaded        64 commands of this session are already in flight
   ///   session_expired   the command was not applied; open a new session
   ///   outcome_unknown   an attempt was lost, and no later attempt could find out its result
@@ -40,6 +44,8 @@ class session {
   [[nodiscard]] std::future<result> propose(std::string command,
                                             const propose_options& options = {}) const;
 
+  /// The group that the session was opened with.
+  [[nodiscard]] const group& target() const;
   /// The session's ID, which is unique within its group.
   [[nodiscard]] std::uint64_t id() const;
 

@@ -150,6 +150,9 @@ DEFECTS = [
     Defect("acknowledged_applied_again", "a late command below what was acknowledged is applied", [
         ("persistence/sessions.cpp", "!is_stored && h.sequence >= r->acked &&",
          "!is_stored && (PLANTED || h.sequence >= r->acked) &&")]),
+    Defect("session_out_of_order", "a command is applied before its predecessor", [
+        ("persistence/sessions.cpp", "h.ttl_ms == codec::session_in_order &&",
+         "!PLANTED && h.ttl_ms == codec::session_in_order &&")]),
     Defect("sessions_end_by_one_clock", "a leader whose clock is ahead ends the sessions", [
         ("persistence/sessions.cpp",
          "  auto t = before;\n  t.clock = advanced(t.clock, rule_, term, h.stamp_ms);\n",

@@ -12,6 +12,7 @@
 #include <stdexcept>
 
 #include "tests/simulation/operations/world.hpp"
+#include "tests/simulation/session_order.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace troupe::simulation {
@@ -78,6 +79,13 @@ outcome simulate(std::uint64_t seed, const plan_changes& changes, std::FILE* out
     if (changes.runs_protocol && o.what.empty()) {
       world w(each, kept, out);
       run_world(w, o, out, newest_to);
+    }
+  }
+  if (changes.runs_protocol && o.what.empty()) {
+    try {
+      check_session_order(seed, out);
+    } catch (const violation& v) {
+      o.what = v.what;
     }
   }
   if (changes.runs_operations && o.what.empty()) {

@@ -1,0 +1,92 @@
+// session_window: a session's pending commands, and when to send, resend or fail each of them.
+// Independent of clocks, threads and transport, so that a simulation can run it.
+//
+// The group enforces the order (persistence/sessions.hpp): it rejects a command whose predecessor
+// is neither applied nor acknowledged. This class provides progress. After a failed attempt it
+// resends in sequence and holds new commands back, like go-back-N. Each attempt acknowledges all
+// sequences below the oldest pending one, which lets the group skip a command that finally failed.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string_view>
+#include <variant>
+
+#include "actors/links/backoff.hpp"
+#include "codec/session_codec.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe::groups {
+
+class session_window {
+ public:
+  using time_point = std::chrono::steady_clock::time_point;
+  /// Counted from the oldest pending command, because the group stores every reply after it.
+  static constexpr std::size_t commands_max = 64;
+
+  /// Propose `entry`, and pass its result to on_result().
+  struct attempt {
+    std::uint64_t sequence = 0;
+    raft::bytes entry;
+    std::chrono::milliseconds timeout{};
+  };
+  /// Pass it to on_timer() after `delay`. It may fire early, as when the node or client stops.
+  struct timer {
+    std::uint64_t sequence = 0;
+    std::chrono::milliseconds delay{};
+    bool is_deadline = false;  ///< otherwise it ends the pause before a retry
+  };
+  using action = std::variant<attempt, timer>;
+  /// A command's final result, to be passed to `done`.
+  struct completed {
+    completion done;
+    result outcome;
+  };
+
+  /// Every entry gets `header`, with `sequence` and `acked` filled in unless it is a registration.
+  explicit session_window(const codec::session_header& header) : header_(header) {}
+
+  [[nodiscard]] bool is_full() const { return commands_.size() >= commands_max; }
+  /// The window must not be full.
+  void add(std::string_view command, time_point deadline, completion done);
+  [[nodiscard]] std::optional<completed> on_result(std::uint64_t sequence, result r,
+                                                   time_point now);
+  [[nodiscard]] std::optional<completed> on_timer(const timer& fired);
+  /// Call it after each input until it returns nothing, and perform the actions in that order.
+  [[nodiscard]] std::optional<action> next_action(time_point now);
+
+ private:
+  enum class phase : std::uint8_t {
+    ready,     ///< to be sent as soon as all earlier commands are sent or finished
+    sent,      ///< in flight
+    stranded,  ///< in flight behind an attempt that failed, so it will probably fail too
+    paused,    ///< waits for its retry timer
+    blocked,   ///< arrived out of order; waits until earlier commands finish or are resent
+    finished,
+  };
+  struct pending {
+    raft::bytes entry;
+    std::uint64_t acked = 0;  ///< as encoded in `entry`
+    time_point deadline;
+    completion done;
+    actors::backoff pauses;
+    phase state = phase::ready;
+    bool has_deadline_timer = false;
+    bool may_be_applied = false;  ///< the outcome of an attempt is unknown
+  };
+
+  [[nodiscard]] raft::bytes encode(std::uint64_t sequence, std::string_view command) const;
+  attempt start_attempt(std::uint64_t sequence, time_point now);
+  void rewind_after(std::uint64_t sequence);
+  completed finish(pending& command, result r);
+
+  codec::session_header header_;
+  std::deque<pending> commands_;  ///< consecutive sequences; the first is never finished
+  std::uint64_t oldest_ = 1;      ///< the sequence of the first
+  std::uint64_t unsent_ = 1;      ///< all below are sent or finished, and need no action
+  std::deque<timer> retry_timers_;
+};
+
+}  // namespace troupe::groups
