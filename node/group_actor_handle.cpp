@@ -18,10 +18,13 @@ completion answer_to(group_actor_handle::pointer self) {
   };
 }
 
-group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, group to) {
+/// `Proposer` is the group itself or a session with it.
+template <class Proposer>
+group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, group to,
+                                              Proposer proposer) {
   return {
       [=](const group_command& c) -> caf::result<response> {
-        to.propose(c.data, c.options, answer_to(self));
+        proposer.propose(c.data, c.options, answer_to(self));
         return caf::delegated<response>{};
       },
       [=](const group_query& q) -> caf::result<response> {
@@ -41,7 +44,11 @@ group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, 
 }  // namespace
 
 group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to) {
-  return system.spawn(make_handle, std::move(to));
+  return system.spawn(make_handle<group>, to, to);
+}
+
+group_actor_handle spawn_ordered_group_handle(caf::actor_system& system, const session& through) {
+  return system.spawn(make_handle<session>, through.target(), through);
 }
 
 caf::error to_caf_error(error e) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,6 +19,7 @@
 #include "groups/processing/actor_replica.hpp"
 #include "troupe/group.hpp"
 #include "troupe/node.hpp"
+#include "troupe/session.hpp"
 
 namespace troupe {
 
@@ -128,7 +130,12 @@ using group_actor_handle =
 /// Spawns the handle in `system`, which may be the program's own. It runs until its last reference
 /// is dropped or it receives an exit message; in a node's system, it delays node::stop() until
 /// then. Give CAF's request() a longer timeout than the options, so the group's result comes first.
+/// Commands that are in flight together may be applied in any order.
 group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to);
+
+/// The same, but each command becomes a session::propose(), with its order, limit and errors. One
+/// sender's commands are therefore applied in the order sent. Queries do not wait for commands.
+group_actor_handle spawn_ordered_group_handle(caf::actor_system& system, const session& through);
 
 /// Converts the handle's caf::error. Any other error, such as a CAF timeout, is outcome_unknown.
 error failure_of(const caf::error& e);
@@ -157,12 +164,16 @@ struct caf_handle_of<Actor, list<Messages...>> {
       caf::typed_actor<typename caf::replies_to<Messages>::template with<result_of<Messages>>...,
                        caf::reacts_to<call_finished>>;
 
+  /// The promise belongs to the actor's thread, and the result arrives on any other.
+  static std::shared_ptr<caf::response_promise> promise_of(typename type::pointer self) {
+    return std::make_shared<caf::response_promise>(
+        self->template make_response_promise<caf::response_promise>());
+  }
+
   template <class Message>
   static void call(typename type::pointer self, const ref<Actor>& to, const Message& message,
-                   std::chrono::milliseconds timeout) {
-    // The promise belongs to the actor's thread, and the result arrives on any other.
-    auto promise = std::make_shared<caf::response_promise>(
-        self->template make_response_promise<caf::response_promise>());
+                   std::chrono::milliseconds timeout,
+                   const std::shared_ptr<caf::response_promise>& promise) {
     to.call(message, {.timeout = timeout}, [me = type(self), promise](auto r) {
       caf::anon_send(me, call_finished{[promise, r = std::move(r)]() mutable {
                        if (!r) {
@@ -180,10 +191,42 @@ struct caf_handle_of<Actor, list<Messages...>> {
                                            std::chrono::milliseconds timeout) {
     return {
         [self, to, timeout](const Messages& message) {
-          call(self, to, message, timeout);
+          call(self, to, message, timeout, promise_of(self));
           return caf::delegated<result_of<Messages>>{};
         }...,
         [](const call_finished& finished) { finished.respond(); },
+    };
+  }
+
+  static typename type::behavior_type make_ordered(typename type::pointer self,
+                                                   const ref<Actor>& to,
+                                                   std::chrono::milliseconds timeout) {
+    // The first call is in flight.
+    const auto calls = std::make_shared<std::deque<std::function<void()>>>();
+    const auto enqueue = [self, to, timeout, calls](const auto& message) {
+      constexpr std::size_t calls_max = 1024;
+      const auto promise = promise_of(self);
+      if (calls->size() == calls_max) {
+        promise->deliver(to_caf_error(
+            {error_code::overloaded,
+             "an ordered handle has at most " + std::to_string(calls_max) + " pending calls",
+             {}}));
+        return;
+      }
+      calls->emplace_back(
+          [self, to, message, timeout, promise] { call(self, to, message, timeout, promise); });
+      if (calls->size() == 1) calls->front()();
+    };
+    return {
+        [enqueue](const Messages& message) {
+          enqueue(message);
+          return caf::delegated<result_of<Messages>>{};
+        }...,
+        [calls](const call_finished& finished) {
+          finished.respond();
+          calls->pop_front();
+          if (!calls->empty()) calls->front()();
+        },
     };
   }
 };
@@ -203,6 +246,18 @@ caf_handle_type<Actor> caf_handle(caf::actor_system& system, const ref<Actor>& t
                                   std::chrono::milliseconds timeout = std::chrono::seconds{10}) {
   return system.spawn([to, timeout](typename caf_handle_type<Actor>::pointer self) {
     return caf_handle_of<Actor>::make(self, to, timeout);
+  });
+}
+
+/// Like caf_handle(), but makes one call at a time, so one sender's messages take effect in the
+/// order sent. Only a call that failed with outcome_unknown may take effect after later ones.
+/// `timeout` starts when a call's turn comes. Beyond 1,024 pending calls, the error is overloaded.
+template <class Actor>
+caf_handle_type<Actor> ordered_caf_handle(caf::actor_system& system, const ref<Actor>& to,
+                                          std::chrono::milliseconds timeout = std::chrono::seconds{
+                                              10}) {
+  return system.spawn([to, timeout](typename caf_handle_type<Actor>::pointer self) {
+    return caf_handle_of<Actor>::make_ordered(self, to, timeout);
   });
 }
 

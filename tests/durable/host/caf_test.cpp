@@ -1,6 +1,7 @@
 // What troupe/caf.hpp adds for durable actors and processors, on real nodes in one process.
 #include "troupe/caf.hpp"
 
+#include <atomic>
 #include <mutex>
 
 #include "tests/groups/cluster_fixture.hpp"
@@ -53,6 +54,27 @@ TEST_CASE("a durable actor's CAF handle replies with results and rejections") {
           },
           failed);
   CHECK(seen == std::vector<std::string>{"appended", "refused: empty line", "first"});
+}
+
+TEST_CASE("a durable actor's ordered CAF handle keeps the order, and continues after a rejection") {
+  testing::cluster nodes(1, {});
+  REQUIRE(nodes.at(1).add(app("notes").actors<notebook>()).code == error_code::ok);
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  const caf::scoped_actor self{system};
+  const auto handle =
+      ordered_caf_handle(system, ref<notebook>(nodes.at(1), "notes", "n-1"), patience);
+
+  for (const auto* line : {"a", "", "b", "c"}) caf::anon_send(handle, append{line});
+  // Through an unordered handle, this query would overtake the commands.
+  std::string seen;
+  self->request(handle, caf::infinite, lines{})
+      .receive(
+          [&](const std::vector<append>& all) {
+            for (const auto& one : all) seen += one.line;
+          },
+          [&](const caf::error& e) { seen = failure_of(e).message; });
+  CHECK(seen == "abc");
 }
 
 /// Appends each command to one key, and keeps a log of its hooks.
@@ -128,6 +150,58 @@ TEST_CASE(
   CHECK(testing::eventually(leads));
   CHECK(text() == "ab");
   stop();
+}
+
+/// Drops the first attempt of the command "a", and reports that once "c" has overtaken it.
+class dropping_backend : public group_backend {
+ public:
+  dropping_backend(group real, error_code code) : real_(std::move(real)), code_(code) {}
+
+  void propose(const std::string&, shared_bytes data, const propose_options& options,
+               completion done) override {
+    if (data.view().ends_with('a') && !has_dropped_.exchange(true)) {
+      dropped_ = std::move(done);
+      return;
+    }
+    real_.propose(data, options, std::move(done));
+    if (data.view().ends_with('c') && dropped_) {
+      std::exchange(dropped_, nullptr)(raft::unexpected(error{code_, "dropped", {}}));
+    }
+  }
+  void query(const std::string&, shared_bytes, const query_options&, completion) override {}
+
+ private:
+  group real_;
+  error_code code_;
+  std::atomic<bool> has_dropped_{false};
+  completion dropped_;
+};
+
+TEST_CASE("an ordered group handle keeps the order when a command is lost or finally fails") {
+  const auto code = GENERATE(error_code::outcome_unknown, error_code::overloaded);
+  testing::cluster nodes(1, {});
+  REQUIRE(nodes.at(1).add(std::make_shared<journal>()).code == error_code::ok);
+  REQUIRE(testing::eventually([&] {
+    return testing::cluster::group_of(nodes.at(1), "journal").level == codec::newest_group_level;
+  }));
+  const auto log = nodes.at(1).group("journal");
+  const group lossy("journal", std::make_shared<dropping_backend>(log, code));
+  const auto opened = session::open(lossy, {.timeout = patience}).get();
+  REQUIRE(opened);
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  const auto handle = spawn_ordered_group_handle(system, *opened);
+
+  const auto command_of = [](std::string text) {
+    return group_command{shared_bytes(std::move(text)), {.timeout = patience, .expected_term = {}}};
+  };
+  for (const auto* text : {"a", "!", "b"}) caf::anon_send(handle, command_of(text));
+  const caf::scoped_actor self{system};
+  self->request(handle, caf::infinite, command_of("c"))
+      .receive([](const response&) {}, [](const caf::error& e) { FAIL(failure_of(e).message); });
+  const auto applied = log.query("", {.timeout = patience}).get();
+  REQUIRE(applied);
+  CHECK(std::string(applied->data.view()) == (code == error_code::overloaded ? "bc" : "abc"));
 }
 
 }  // namespace caf_test
