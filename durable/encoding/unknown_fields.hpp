@@ -24,10 +24,4 @@ known_part known_part_of(const schema& earlier, const schema_type& type, std::st
 std::string without_partial_structs(const schema& active, const schema_type& type,
                                     std::string_view bytes);
 
-/// `changed` is what a handler has made of the known part of `stored`. Returns it with the unknown
-/// fields of `stored`. Those in a map stay with their key, and those in a list with their element.
-/// Throws like known_part_of().
-std::string keep_unknown_fields(const schema& earlier, const schema_type& type,
-                                std::string_view stored, std::string_view changed);
-
 }  // namespace troupe::durable

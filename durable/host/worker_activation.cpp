@@ -6,6 +6,8 @@
 #include "actors/logging.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/shard/types/worker_versions.hpp"
+#include "durable/workers/version_changes.hpp"
 
 namespace troupe::durable {
 
@@ -29,7 +31,8 @@ void worker_host::versions(std::function<void(raft::expected<versions_reply, err
               });
 }
 
-/// Finds the version's schema, stores it in shard 0 and then in the others, and moves the pin.
+/// Finds the version's schema, stores it in shard 0 and then in the others, and moves the pin. A
+/// preview reads the shards instead.
 class worker_host::pending_activation : public std::enable_shared_from_this<pending_activation> {
  public:
   pending_activation(std::shared_ptr<worker_host> host, std::uint32_t version, std::string account,
@@ -38,6 +41,11 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
         version_(version),
         by_{std::move(account), {}, true},
         done_(std::move(done)) {}
+
+  void start_preview() {
+    is_preview_ = true;
+    start();
+  }
 
   void start() {
     if (!host_->has_level_4()) {
@@ -90,7 +98,56 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
     });
   }
 
+  /// `current` has the lifetimes that apply now.
+  void describe(const schema& current, const schema& wanted) {
+    const auto newest = decode_schema(stored_.schemas.rbegin()->second).value();
+    const bool goes_back = version_ < newest.version;
+    auto why = goes_back ? check_going_back(newest, wanted) : check_compatible(newest, wanted);
+    if (why.code != error_code::ok) return fail(std::move(why));
+    outcome_.may_lose_data =
+        goes_back && host_->node_.facts->nodes->agreed() < codec::group_level::level_5;
+    outcome_.lacked = lacked_parts(wanted, newest);
+    if (!goes_back || outcome_.may_lose_data) {
+      outcome_.shortened = shortened_lifetimes(current, wanted);
+    }
+    count_later_runs();
+  }
+
+  void count_later_runs() {
+    const auto self = shared_from_this();
+    const actors::gather<error> all([self](const error& why) {
+      why.code == error_code::ok ? self->done_(self->outcome_) : self->fail(why);
+    });
+    const auto add = [self](error& failure, const result& r) {
+      const auto status = decode_reply<shard_status>(r ? r->data.view() : std::string_view());
+      if (!status) {
+        failure = r ? status.error() : r.error();
+        return;
+      }
+      for (const auto& runs : status->runs) {
+        if (runs.version > self->version_) self->outcome_.later_runs += runs.running + runs.stuck;
+      }
+    };
+    for (std::uint32_t shard = 0; shard < host_->shard_count_; ++shard) {
+      read(shard, status_query{}, all.callback(add));
+    }
+  }
+
+  void read(std::uint32_t shard, const shard_query& query, completion done) const {
+    host_->node_.query(host_->group_of(shard), raft::bytes(encode(query)), {}, std::move(done));
+  }
+
+  void preview(const std::string& wanted) {
+    read(0, schema_query{}, [self = shared_from_this(), wanted](const result& r) {
+      if (!r) return self->fail(r.error());
+      const auto current = decode_schema(r->data.view());
+      if (!current) return self->fail(current.error());
+      self->describe(*current, decode_schema(wanted).value());
+    });
+  }
+
   void declare(const std::string& schema) {
+    if (is_preview_) return preview(schema);
     const auto& [newest, newest_schema] = *stored_.schemas.rbegin();
     schema_ = version_ < newest ? newest_schema : schema;
     if (version_ < newest) by_.earlier_schema = schema;
@@ -134,12 +191,18 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
   versions_reply stored_;
   std::string schema_;  ///< the newest
   activation_outcome outcome_;
+  bool is_preview_ = false;
 };
 
 void worker_host::activate(std::uint32_t version, std::string account, activation_callback done) {
   std::make_shared<pending_activation>(shared_from_this(), version, std::move(account),
                                        std::move(done))
       ->start();
+}
+
+void worker_host::preview_activation(std::uint32_t version, activation_callback done) {
+  std::make_shared<pending_activation>(shared_from_this(), version, "", std::move(done))
+      ->start_preview();
 }
 
 }  // namespace troupe::durable

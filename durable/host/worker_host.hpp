@@ -45,6 +45,11 @@ struct activation_outcome {
   std::uint32_t previous = 0;  ///< the version that was active
   std::uint64_t workers = 0;   ///< of the version, that are connected
   bool is_pinned = false;      ///< now to this version
+  // Only in a preview; see version_changes.hpp.
+  std::vector<std::string> lacked{};
+  std::vector<std::string> shortened{};
+  std::uint64_t later_runs = 0;  ///< unfinished, and of a later version
+  bool may_lose_data = false;    ///< it goes back below level 5
 };
 
 class worker_host;
@@ -112,6 +117,8 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   /// Makes a version active that is stored, or that a connected worker has. Errors: refused;
   /// invalid_argument if it conflicts with the stored schema; outcome_unknown, to be repeated.
   void activate(std::uint32_t version, std::string account, activation_callback done);
+  /// Changes nothing. Has the errors that activate() would have.
+  void preview_activation(std::uint32_t version, activation_callback done);
 
   // For this node's replicas; see dispatcher.
 

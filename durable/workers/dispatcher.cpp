@@ -62,11 +62,12 @@ void dispatcher::change_version(std::uint32_t index, led_shard& shard, const ser
   shard.version = next;
   shard.pinned = pin_of(index);
   shard.served_ms = now_ms;
-  // The shard ignores the results of a version from which it has gone back.
+  // The shard ignores the results of a version from which it has gone back. The owner of a run
+  // keeps its turn, because it may have attempts to report.
   for (auto at = leased_.begin(); at != leased_.end();) {
     const auto& held = at->second;
     const bool is_void = !held.query && held.shard == index && held.basis.version > next.active &&
-                         !(held.basis.is_of_run() && held.worker->keeps_runs);
+                         !held.basis.is_of_run();
     if (is_void) cancel(at->first, now_ms);
     at = is_void ? take_back(at, now_ms) : std::next(at);
   }
@@ -557,6 +558,10 @@ turns_report dispatcher::report(std::uint64_t now_ms) const {
   for (const auto& [index, shard] : shards_) {
     auto& one = out.shards.emplace_back(shard.schedule.report(now_ms));
     shard.runs.add_to(one, now_ms);
+    if (shard.version.active == shard.version.newest) {  // held runs only wait for a free worker
+      one.waiting_actors += std::exchange(one.held_actors, 0);
+      one.held = {};
+    }
     one.shard = index;
     one.workers = by_schema[shard.version.schema_hash];
     one.version = shard.version.active;

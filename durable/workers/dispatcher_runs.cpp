@@ -4,6 +4,7 @@
 
 #include "durable/encoding/value_reader.hpp"
 #include "durable/workers/dispatcher.hpp"
+#include "durable/workflow/held_runs.hpp"
 
 namespace troupe::durable {
 
@@ -26,9 +27,8 @@ bool dispatcher::is_present(const led_shard& shard, const std::string& worker, b
   const auto* const known = workers_.find(worker);
   // A node that has just started has not heard from all workers.
   if (known == nullptr) return has_attempts && now_ms < shard.led_ms + unlisted_ms;
-  if (known->version > shard.version.active && !known->keeps_runs) return false;
-  if (!has_attempts) return known->gets_turns();
-  return !known->is_gone || now_ms < known->seen_ms + gone_ms;
+  if (has_attempts) return !known->is_gone || now_ms < known->seen_ms + gone_ms;
+  return known->gets_turns() && (known->version <= shard.version.active || known->keeps_runs);
 }
 
 run_schedule::presence dispatcher::presence_in(const led_shard& shard, std::uint64_t now_ms) const {
@@ -41,7 +41,7 @@ bool dispatcher::serves(const waiting_take& take, const led_shard& shard, run_qu
   const auto& request = take.request;
   const bool is_active = request.schema_hash == shard.version.schema_hash;
   const auto version = version_of_queue(queue);
-  if (!request.has_live_runs) return false;
+  if (!request.has_live_runs || (is_held_queue(queue) && request.version < version)) return false;
   if (version == request.version) return is_active || request.keeps_runs;
   const auto keeps_them = [version](const auto& one) {
     return one.second.version == version && one.second.keeps_runs && one.second.is_serving();

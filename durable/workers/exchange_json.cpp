@@ -17,6 +17,7 @@
 #include "durable/turn_fields.hpp"
 #include "durable/workers/json_object.hpp"
 #include "durable/workers/member_writer.hpp"
+#include "durable/workers/older_workers.hpp"
 #include "durable/workers/run_json.hpp"
 #include "durable/workers/table_json.hpp"
 
@@ -446,9 +447,14 @@ written_exchange write_exchange(const registration& app, const exchange_reply& r
   for (const auto& read : reply.turns) {
     const auto before = json.size();
     std::vector<item_result> results;
+    const bool is_checked = may_be_too_new(app.schema, read);
+    const auto allowed = is_checked ? turn_for_older_worker(app.schema, read) : std::nullopt;
     try {
-      if (before < json_output_bytes_max) {
-        append_turn(json.append(json.back() == '[' ? "" : ","), app, read, detail);
+      if (is_checked && !allowed) {
+        results.push_back({.how = result_kind::retry});
+      } else if (before < json_output_bytes_max) {
+        append_turn(json.append(json.back() == '[' ? "" : ","), app, allowed ? *allowed : read,
+                    detail);
         continue;
       }
     } catch (const bad_member& bad) {

@@ -321,9 +321,9 @@ void relay::serve(session& own, std::uint64_t now_ms) {
   }
   wake_at(own.gone_ms);
   std::erase_if(own.spare, [&](const spare_turn& one) {
-    const auto& basis = one.read.basis;
+    // A worker that keeps its runs goes on asking, and gets all turns again after going back.
     const bool is_wanted =
-        own.superseded_by == 0 || basis.is_for_owner() || (own.keeps_runs && basis.is_of_run());
+        own.superseded_by == 0 || own.keeps_runs || one.read.basis.is_for_owner();
     if (one.until_ms > now_ms && is_wanted) return false;
     news_for(own, one.read.node).returned.push_back(one.read.lease);
     return true;

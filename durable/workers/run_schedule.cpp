@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "durable/workflow/held_runs.hpp"
+
 namespace troupe::durable {
 namespace {
 
@@ -353,6 +355,11 @@ bool run_schedule::is_isolated(const actor_address& run) const {
 void run_schedule::add_to(shard_turns& report, std::uint64_t now_ms) const {
   for (const auto& [run, work] : runs_) {
     if (work.now == phase::leased || is_exclusive_queue(work.queue)) continue;
+    if (is_held_queue(work.queue) && work.owner.empty()) {
+      if (report.held_actors++ == 0)
+        report.held = {run, code_of_version(version_of_queue(work.queue))};
+      continue;
+    }
     ++report.waiting_actors;
     report.waiting_ms = std::max(report.waiting_ms, now_ms - std::min(now_ms, work.since_ms));
   }

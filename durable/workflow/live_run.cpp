@@ -2,11 +2,13 @@
 // its worker.
 #include "durable/workflow/live_run.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "durable/api/define_actor.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/inspection.hpp"
 #include "troupe/outcome.hpp"
 
@@ -38,6 +40,9 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("running", m.running);
   f("undelivered", m.undelivered);
   f("unanswered", m.unanswered);
+  if (!final_part(f, m.oldest_reader != 0 || m.is_held)) return;
+  f("oldest reader", m.oldest_reader);
+  f("is held", m.is_held);
 }
 
 namespace {
@@ -72,8 +77,13 @@ run_queue live_run::queue() const {
   if (state_.phase == run_phase::stuck) {
     return live_.needs_own_version ? queue_of_version(state_.version, true) : no_queue;
   }
+  if (live_.is_held) return queue_of_version(needed_version(), false) | held_queue_bit;
   const bool has_work = live_.ready > 0 || (live_.has_news && state_.phase == run_phase::running);
-  return has_work ? queue_of_version(state_.version, false) : no_queue;
+  return has_work ? queue_of_version(needed_version(), false) : no_queue;
+}
+
+std::uint32_t live_run::needed_version() const {
+  return std::max(state_.version, live_.oldest_reader);
 }
 
 bool live_run::is_owned() const {
@@ -325,7 +335,7 @@ void live_run::make_ready(step_number number) {
 void live_run::arm(step_number number) {
   auto& step = journal_.change_step(number);
   if (step.limit == 0) return make_ready(number);
-  if (state_.phase == run_phase::stuck) return;
+  if (state_.phase == run_phase::stuck || live_.is_held) return;
   step.stage = effect_stage::waiting;
   ++step.permit_requests;
   ask_for_permit(number);
@@ -374,7 +384,7 @@ void live_run::review_step(step_number number) {
   if (step.request.kind != step_kind::effect) return;
   if (stage == effect_stage::pausing) return set_step_timer(number);
   if (step.limit == 0 || live_.running.contains(number)) return;
-  if (state_.phase == run_phase::stuck) {
+  if (state_.phase == run_phase::stuck || live_.is_held) {
     stop_step(number);
     if (stage == effect_stage::ready) tell({.kind = record_kind::wait, .step = number});
   } else if (stage == effect_stage::parked) {

@@ -65,6 +65,10 @@ struct live_header {
   // The steps that have failed or are uncertain.
   step_set undelivered{};
   step_set unanswered{};  ///< delivered, and no step has started since
+
+  // From level 5; see held_runs.hpp.
+  std::uint32_t oldest_reader = 0;  ///< older versions lack a field that the journal has
+  bool is_held = false;
 };
 
 /// Appends a record to run_page::records. In live_turns.cpp.
@@ -106,6 +110,8 @@ class live_run final : public run_engine {
   void before_destroying() override;
 
   [[nodiscard]] run_queue queue() const;
+  /// The oldest version whose workers may take the run.
+  [[nodiscard]] std::uint32_t needed_version() const;
   [[nodiscard]] bool is_owned() const;
   void remove_owner();
   /// Appends a record of the engine.
@@ -130,6 +136,8 @@ class live_run final : public run_engine {
   // In live_turns.cpp.
   [[nodiscard]] std::uint64_t check_of(const journal_position& position);
   [[nodiscard]] bool is_in_journal(const journal_position& position);
+  /// The run has reached a worker that is too old for it.
+  void hold(std::uint32_t worker_version);
   void append(const run_append& sent, std::uint32_t worker_version);
   void append_record(run_record record, std::uint32_t worker_version);
   void start_step(run_record record);

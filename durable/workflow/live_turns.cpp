@@ -112,7 +112,7 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
                             .revision = is_for_owner ? live_.appends : 0,
                             .digest = live_.head},
                   .now_ms = now_ms},
-                 {queue_of_version(state_.version, is_exclusive_queue(queue())),
+                 {queue() == attempts_queue ? queue_of_version(needed_version(), false) : queue(),
                   is_for_owner ? live_.worker : "", count > 0,
                   is_for_owner && !live_.running.empty(), page.timeout_ms}};
   next.read.items.push_back(
@@ -135,6 +135,13 @@ encoded_outcome live_run::finish_turn(const finished_turn& done) {
     return unchanged();
   }
   const auto& result = done.results.front();
+  const bool is_too_old =
+      result.how == result_kind::retry || (basis.revision == 0 && basis.version < needed_version());
+  if (is_too_old && backend_.has_level_5()) {
+    hold(basis.version);
+    return save();
+  }
+  if (std::exchange(live_.is_held, false)) review_steps();
   const auto sent = decode_turns<run_append>(result.value);
   if (result.how != result_kind::returned || !sent) {
     give_up(result.how != result_kind::returned ? result.failure.message : sent.error().message,
@@ -169,6 +176,20 @@ encoded_outcome live_run::finish_turn(const finished_turn& done) {
   }
   if (basis.revision == 0 && had_attempts && state_.phase == run_phase::stuck) review_steps();
   return save();
+}
+
+void live_run::hold(std::uint32_t worker_version) {
+  if (worker_version >= needed_version()) {
+    live_.oldest_reader = worker_version + 1;
+    if (std::exchange(live_.needs_own_version, false)) {
+      become_stuck("only a fix and resume can help, because version " +
+                   std::to_string(worker_version) +
+                   " lacks a field that the run has received. Until then, " + state_.error);
+    }
+  }
+  remove_owner();
+  live_.is_held = state_.phase != run_phase::stuck;
+  review_steps();  // other runs need its permits
 }
 
 void live_run::append(const run_append& sent, std::uint32_t worker_version) {
@@ -435,7 +456,7 @@ void live_run::give_up(std::string why, std::uint32_t worker_version) {
     backend_.add_dead_letter("run", "the steps that the workflow has left cannot run: " + why);
     return terminate_steps();
   }
-  live_.needs_own_version = worker_version != state_.version;
+  live_.needs_own_version = worker_version != state_.version && needed_version() == state_.version;
   if (live_.needs_own_version) {
     why.insert(0, "it needs a worker of version " + std::to_string(state_.version) +
                       ", or a fix and resume; under version " + std::to_string(worker_version) +

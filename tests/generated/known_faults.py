@@ -4,7 +4,7 @@ An entry has a name, the violation, and the circumstances in which the fault exp
 """
 
 from history import History
-from rules import LATENCY_MS, Violation
+from rules import Violation
 
 FAULTS = [
     ("repairs repeat handled steps", "a step with at_most_once begins again",
@@ -40,22 +40,6 @@ FAULTS = [
     ("a paused run blocks a limit", "a step waits although the service is idle",
      lambda h, v: any(h.statements[note.step].get("limited") and h.sent("pause", run=note.run)
                       for note in h.noted("started"))),
-    ("keep_runs drops new fields of signals", "an input or signal loses a field",
-     lambda h, v: h.program.get("keep_runs") and not h.sent("go back")),
-    ("going back cuts steps", "a step is given up early",
-     lambda h, v: goes_back_during(h, v.key, v.part)),
-    ("going back frees permits", "a limit is exceeded",
-     lambda h, v: any(goes_back_during(h, *each) for each in holders(v))),
-    ("going back lets old code write a journal", "no command repairs a stuck run",
-     lambda h, v: h.sent("go back") and "differs from the journal" in v.detail),
-    ("going back with keep_runs makes a node spin", "the trial does not finish",
-     lambda h, v: h.sent("go back") and h.program["keep_runs"] and "never rest" in v.detail),
-    ("going back shortens lifetimes", "a stored value disappears",
-     lambda h, v: h.sent("go back") and len(set(h.program["lifetimes_ms"])) == 2),
-    ("going back drops the fields of runs", "an input or signal loses a field",
-     lambda h, v: h.sent("go back")),
-    ("going back moves fields between items", "a stored field changes",
-     lambda h, v: h.sent("go back") and h.actors[v.key]["removed"]),
 ]
 
 
@@ -69,13 +53,6 @@ def is_overtaken(h: History, v: Violation) -> bool:
 def holders(v: Violation) -> list[list[str]]:
     """The run and step of each attempt that was running when a limit was exceeded."""
     return [each.split() for each in v.detail.split(", ")]
-
-
-def goes_back_during(h: History, run: str, step: str) -> bool:
-    began = min((note.time for note in h.noted("started", run) if note.step == step), default=0)
-    ended = max((each.ended for each in h.attempts_of(run, step)), default=h.now)
-    return any(began <= each.replied and each.sent <= ended + LATENCY_MS
-               for each in h.sent("go back"))
 
 
 def known_fault(h: History, v: Violation) -> str | None:

@@ -10,6 +10,8 @@
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/work_run.hpp"
 #include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/types/held_items.hpp"
+#include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/live_run.hpp"
 #include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_handlers.hpp"
@@ -114,6 +116,8 @@ run_result handler_run::run_engine(const Command& command) {
   try {
     if (actor_.type == limit_type) return {.response = command(nullptr).value()};
     loaded_run run(actor_, record_.state, *this);
+    // After going back, neither a resume nor a restart moves a run to an older version.
+    if (has_level_5()) version_ = std::max(version_, run.state.version);
     auto response = command(&run);
     if (!response) return {handler_report::result::rejected, as_final(std::move(response).error())};
     if (!run.is_foreign()) state_ = encode_value(run.state);
@@ -127,6 +131,12 @@ run_result handler_run::run_engine(const Command& command) {
 run_result handler_run::invoke_engine(const work_item& item) {
   return run_engine([&](loaded_run* run) -> encoded_outcome {
     if (run != nullptr && run->is_foreign()) return handle_foreign(item);
+    // A start that a later version has sent begins a run of the newest, unless the active one fits.
+    if (run != nullptr && run->state.phase.empty() && has_level_5() && scope_.earlier != nullptr &&
+        (item.name == "start" || item.name == live_child_name) &&
+        !lacked_for_item(scope_.view, scope_.mode, *scope_.earlier, item).empty()) {
+      version_ = scope_.active.version;
+    }
     if (run != nullptr) return run->engine.handle(item, hash_of_input(scope_.active, item));
     state_ = handle_limit(item, record_.state, *this);
     return std::string(encoded_nothing);
@@ -216,6 +226,11 @@ found_turns read_run_turns(const run_scope& scope, const turn_search& search) {
     try {
       auto next = loaded_run(wanted.run, backend.state(), backend).engine.read_turn(wanted.absent);
       if (!next) continue;
+      if (scope.mode.has_level_5) {
+        next->read.state =
+            encode_fields(run_versions{version_of_queue(next->facts.queue), scope.running().version,
+                                       scope.active.version, next->facts.has_attempts});
+      }
       bytes += out.turns.emplace_back(std::move(next->read)).bytes();
       out.runs.push_back(std::move(next->facts));
     } catch (const handler_failure&) {

@@ -59,8 +59,9 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
       is_for_engine(scope, first_in_inbox(scope.view, *own))) {
     return std::nullopt;
   }
-  auto next = scope.earlier != nullptr ? find_next_item(scope.view, *scope.earlier, *own, out.state)
-                                       : next_item{};
+  auto next = scope.earlier != nullptr
+                  ? find_next_item(scope.view, scope.mode, *scope.earlier, *own, out.state)
+                  : next_item{};
   if (!next.held.empty()) held.push_back({wanted.actor, std::move(next.held)});
   if (!next.offset) return std::nullopt;
   const bool is_single = own->first < wanted.single_until || *next.offset > 0;
@@ -71,7 +72,8 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
     // The handler of an earlier item could make it obsolete, and it must then not run at all.
     if (!out.items.empty() && (may_become_obsolete(item) || is_for_engine(scope, item))) break;
     if (is_obsolete(scope.view, item)) return std::nullopt;
-    if (scope.earlier != nullptr && !lacked_for_item(scope.view, *scope.earlier, item).empty()) {
+    if (scope.earlier != nullptr &&
+        !lacked_for_item(scope.view, scope.mode, *scope.earlier, item).empty()) {
       break;
     }
     bytes += out.items.emplace_back(item_for_worker(scope.view, std::move(item))).payload.size();

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "durable/encoding/unknown_fields.hpp"
+#include "durable/encoding/level_4_merge.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
@@ -15,6 +15,7 @@
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/held_items.hpp"
 #include "durable/shard/types/result_check.hpp"
+#include "durable/shard/types/result_merge.hpp"
 #include "durable/shard/types/table_history.hpp"
 
 namespace troupe::durable {
@@ -31,9 +32,9 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   const bool keeps_state = given.state.empty() && record_.revision != 0;
   version_ = keeps_state ? record_.version : worker_version;
   auto state = keeps_state ? record_.state : given.state;
-  if (scope_.earlier != nullptr && !keeps_state && record_.revision != 0) {
+  if (scope_.earlier != nullptr && !has_level_5() && !keeps_state && record_.revision != 0) {
     const auto& type = scope_.earlier->actors.at(actor_.type).state;
-    state = keep_unknown_fields(*scope_.earlier, type, record_.state, state);
+    state = merge_at_level_4(*scope_.earlier, type, record_.state, state);
     const auto why =
         check_value_size("the state, with the fields of later versions,", state.size());
     if (why.code != error_code::ok) return {how::failed, as_final(why)};
@@ -99,10 +100,11 @@ void handler_run::perform(const worker_action& action) {
 
 void handler_run::put_worker_row(const worker_action& action) {
   const auto& key = action.to.key;
-  const auto stored = scope_.earlier != nullptr ? get_row(action.name, key) : std::nullopt;
+  const auto stored =
+      scope_.earlier != nullptr && !has_level_5() ? get_row(action.name, key) : std::nullopt;
   if (!stored) return put_row(action.name, key, action.payload);
   const auto& table = scope_.earlier->actors.at(actor_.type).tables.at(action.name);
-  auto row = keep_unknown_fields(*scope_.earlier, table.element.front(), *stored, action.payload);
+  auto row = merge_at_level_4(*scope_.earlier, table.element.front(), *stored, action.payload);
   const auto why = check_value_size("the row, with the fields of later versions,", row.size());
   if (why.code != error_code::ok) throw handler_failure(why.code, why.message);
   put_row(action.name, key, std::move(row));
@@ -163,8 +165,9 @@ std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
       std::min(record.version, running.version) > basis.version) {
     return std::nullopt;
   }
-  const auto offset =
-      scope_.earlier != nullptr ? find_next_item(w_.batch, running, own, record.state).offset : 0U;
+  const auto offset = scope_.earlier != nullptr
+                          ? find_next_item(w_.batch, w_.mode, running, own, record.state).offset
+                          : 0U;
   if (!offset || (*offset > 0 && basis.items > 1)) return std::nullopt;
   const auto last_key = item_in_inbox(w_.batch, own, *offset + basis.items - 1).effect_key;
   const auto stamp = tables_stamp_of(scope_, basis.actor.type, record);
@@ -216,7 +219,19 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
   const item_result failed{.how = result_kind::failed,
                            .failure = is_valid ? error{} : invalid_result(fault),
                            .span = given.span};
-  worker_ = {is_valid ? &given : &failed, basis.version, is_valid};
+  const auto* adopted = is_valid ? &given : &failed;
+  std::optional<item_result> merged;
+  if (w_.mode.has_level_5 && scope_.earlier != nullptr && adopted->how == result_kind::returned) {
+    merged = merge_result(w_.batch, *scope_.earlier, active_,
+                          load_actor(w_.batch, w_.record, basis.actor), first, given);
+    if (!merged) {
+      written_bytes_ += size_of(first);
+      hold_first_item(w_, first);
+      return false;
+    }
+    adopted = &*merged;
+  }
+  worker_ = {adopted, basis.version, is_valid};
   const auto reason = try_first_in_inbox(first);
   const bool is_in_step = std::exchange(worker_, {}).is_in_step;
   if (reason != pause_reason::none) {

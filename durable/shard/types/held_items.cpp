@@ -7,7 +7,9 @@
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/types/result_check.hpp"
+#include "durable/shard/types/stored_run.hpp"
 #include "durable/turns.hpp"
+#include "durable/workflow/held_runs.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -17,9 +19,17 @@ constexpr std::uint64_t overtaken_bytes_max = std::uint64_t{4} << 20U;
 
 }  // namespace
 
-std::string lacked_for_item(const state_view& view, const schema& earlier, const work_item& item) {
+std::string lacked_for_item(const state_view& view, shard_mode mode, const schema& earlier,
+                            const work_item& item) {
+  if (item.failed_ms >= earlier.version) {
+    const auto writer = item.kind == work_kind::response ? "the response to " + item.name
+                        : is_place_of_timer(item) ? "a timer"
+                                                  : "handler " + item.actor.type + '.' + item.name;
+    return "a field in a value that " + writer + " writes";
+  }
   if (is_place_of_timer(item)) {
-    return lacked_for_item(view, earlier, find_timer(view, item.actor, item.timer_name).value());
+    return lacked_for_item(view, mode, earlier,
+                           find_timer(view, item.actor, item.timer_name).value());
   }
   const bool is_response = item.kind == work_kind::response;
   const auto& type = is_response ? item.sender.type : item.actor.type;
@@ -30,7 +40,9 @@ std::string lacked_for_item(const state_view& view, const schema& earlier, const
   const auto found =
       known_part_of(earlier, is_response ? (*handler)->result : (*handler)->message, item.payload);
   if (found.has_unknown_name) return "an enum value for " + name;
-  return found.has_unknown_field && !is_response ? "a parameter of " + name : "";
+  if (!found.has_unknown_field) return {};
+  if (!is_response) return "a parameter of " + name;
+  return mode.has_level_5 ? "a field in the result of " + name : "";
 }
 
 std::string lacked_for_state(const schema& earlier, const std::string& type,
@@ -43,10 +55,14 @@ std::string lacked_for_state(const schema& earlier, const std::string& type,
   return "an enum value in the state of " + type;
 }
 
-next_item find_next_item(const state_view& view, const schema& earlier, const backlog& of,
-                         std::string_view state) {
+next_item find_next_item(const state_view& view, shard_mode mode, const schema& earlier,
+                         const backlog& of, std::string_view state) {
   next_item found{std::nullopt, lacked_for_state(earlier, of.actor.type, state)};
   if (!found.held.empty()) return found;
+  if (mode.has_level_5 && earlier.actors.at(of.actor.type).is_workflow) {
+    const auto version = read_stored_run(state).version;  // on its SDK's own engine
+    if (version > earlier.version) return {std::nullopt, code_of_version(version)};
+  }
   std::set<actor_address> held_senders;
   const auto count = std::min<std::uint64_t>(of.inbox.count, worker_items_max);
   std::uint64_t bytes = 0;
@@ -58,12 +74,17 @@ next_item find_next_item(const state_view& view, const schema& earlier, const ba
       continue;
     }
     if (held_senders.contains(item.sender)) continue;
-    auto lacked = lacked_for_item(view, earlier, item);
+    auto lacked = lacked_for_item(view, mode, earlier, item);
     if (lacked.empty()) return {offset, std::move(found.held)};
     if (found.held.empty()) found.held = std::move(lacked);
     if (!item.sender.type.empty()) held_senders.insert(item.sender);
   }
   return found;
+}
+
+void hold_first_item(shard_write& w, work_item first) {
+  first.failed_ms = w.earlier->version;
+  w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));
 }
 
 }  // namespace troupe::durable

@@ -1,5 +1,5 @@
 // held_items: after an app has gone back to an earlier version, finds the inbox items that this
-// version cannot run. They stay in the inbox, and later items overtake them. Writes nothing.
+// version cannot run. They stay in the inbox, and later items overtake them.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "durable/encoding/schema.hpp"
-#include "durable/shard/storage/rows.hpp"
+#include "durable/shard/storage/shard_write.hpp"
 
 namespace troupe::durable {
 
@@ -19,14 +19,21 @@ struct next_item {
 };
 
 /// An item is held if `earlier` lacks its handler, one of its parameters or a name of an enum in
-/// it or in the actor's state. So is each later item of the same sender, to keep their order.
-next_item find_next_item(const state_view& view, const schema& earlier, const backlog& of,
-                         std::string_view state);
+/// it or in the actor's state. So is each later item of the same sender, to keep their order. Level
+/// 5 adds responses with unknown fields, the items of a later version's run, and hold_first_item().
+next_item find_next_item(const state_view& view, shard_mode mode, const schema& earlier,
+                         const backlog& of, std::string_view state);
 
 /// What `earlier` lacks for this item; empty if nothing.
-std::string lacked_for_item(const state_view& view, const schema& earlier, const work_item& item);
+std::string lacked_for_item(const state_view& view, shard_mode mode, const schema& earlier,
+                            const work_item& item);
 /// Likewise for an actor's type and state. `state` is empty if the actor does not exist.
 std::string lacked_for_state(const schema& earlier, const std::string& type,
                              std::string_view state);
+
+/// Marks the first item of an inbox, whose result could not keep the fields of later versions. It
+/// is held until a later version is active. The mark is the active version in `failed_ms`, which
+/// otherwise only a dead letter has, and which does not count in an item's size.
+void hold_first_item(shard_write& w, work_item first);
 
 }  // namespace troupe::durable

@@ -33,6 +33,39 @@ void record_activation(shard_write& w, const declare_command& declare) {
   w.batch.put(row_key(row_kind::versions), encode_reply(all));
 }
 
+/// The schema row after going back, from level 5 on. `current` is the row that it replaces, which
+/// may have the lifetimes of a third version.
+schema with_lasting_options(const schema& newest, const schema& current, const schema& earlier) {
+  auto out = with_options_of(newest, earlier);
+  for (const auto* const other : {&newest, &current}) {
+    out.idempotency_key_ttl_ms =
+        std::max(out.idempotency_key_ttl_ms, other->idempotency_key_ttl_ms);
+    out.workflow_retention_ms = std::max(out.workflow_retention_ms, other->workflow_retention_ms);
+    for (const auto& [name, type] : other->actors) {
+      auto& expiry_ms = out.actors.at(name).expiry_ms;
+      const bool is_unlimited = expiry_ms == 0 || type.expiry_ms == 0;
+      expiry_ms = is_unlimited ? 0 : std::max(expiry_ms, type.expiry_ms);
+    }
+  }
+  // So that going forward need not fill them again.
+  for (auto& [name, type] : out.actors) {
+    for (const auto& field : newest.actors.at(name).indexes) {
+      if (type.indexes.size() < actor_indexes_max && std::ranges::count(type.indexes, field) == 0) {
+        type.indexes.push_back(field);
+      }
+    }
+  }
+  return out;
+}
+
+std::string row_after_going_back(const shard_write& w, const schema& newest,
+                                 std::string_view earlier) {
+  const auto running = decode_schema(earlier).value();
+  if (!w.mode.has_level_5) return encode_schema(with_options_of(newest, running));
+  const auto& current = w.record.schema_hash == 0 ? newest : *w.active;
+  return encode_schema(with_lasting_options(newest, current, running));
+}
+
 }  // namespace
 
 schema with_options_of(schema newest, const schema& earlier) {
@@ -75,21 +108,24 @@ error check_extension(const schema& stored, schema extended) {
 
 bool activate_version(shard_write& w, const declare_command& declare) {
   auto& status = w.record.status;
-  auto newest = decode_schema(declare.schema).value();
+  const auto newest = decode_schema(declare.schema).value();
   const auto earlier_key = row_key(row_kind::earlier_schema);
   const auto earlier = declare.by ? declare.by->earlier_schema : std::string();
   const auto stored_earlier = w.batch.get(earlier_key).value_or("");
+  const auto row = earlier.empty() ? declare.schema : row_after_going_back(w, newest, earlier);
+  // An app that has gone back at level 4 gets the longer lifetimes when the command is repeated.
+  const bool differs =
+      earlier != stored_earlier ||
+      (w.mode.has_level_5 && w.record.schema_hash != hash_of_schema(row + earlier));
   // So a worker of a version from which an operator has gone back does not activate it again.
-  const bool switches = declare.by && declare.by->is_by_operator && earlier != stored_earlier;
+  const bool switches = declare.by && declare.by->is_by_operator && differs;
   const bool extends = declare.by && declare.by->is_extension && stored_earlier.empty() &&
                        w.record.schema_hash != hash_of_schema(declare.schema);
   if (status.schema_version >= newest.version && !switches && !extends) return false;
 
   if (declare.by && status.place.index == 0) record_activation(w, declare);
   status.schema_version = newest.version;
-  auto row = declare.schema;
   if (!earlier.empty()) {
-    row = encode_schema(with_options_of(std::move(newest), decode_schema(earlier).value()));
     w.batch.put(earlier_key, earlier);
   } else if (!stored_earlier.empty()) {
     w.batch.erase(earlier_key);

@@ -2,7 +2,8 @@
 #include <catch2/catch.hpp>
 
 #include "durable/encoding/json.hpp"
-#include "durable/encoding/unknown_fields.hpp"
+#include "durable/encoding/level_4_merge.hpp"
+#include "durable/workers/version_changes.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
 
 namespace troupe::durable::worker_test {
@@ -22,8 +23,9 @@ json wider_app(std::uint32_t version) {
 }
 
 struct upgraded_shard : worker_shard {
-  explicit upgraded_shard(const json& newer = wider_app(2))
-      : worker_shard(registered(wider_app(1))), first(app), second(registered(newer)) {
+  explicit upgraded_shard(const json& newer = wider_app(2), const json& older = wider_app(1),
+                          codec::group_level first_level = codec::newest_group_level)
+      : worker_shard(registered(older), 0, {}, first_level), first(app), second(registered(newer)) {
     stamp.time_ms += 1'000;
     REQUIRE(apply(declare_command{second->encoded_schema, {}, {{"shop", "w2"}}}).success);
     app = second;
@@ -55,6 +57,17 @@ struct upgraded_shard : worker_shard {
   const registration_ptr second;
 };
 
+json app_with_lifetime(std::uint32_t version, std::uint64_t ms) {
+  auto described = wider_app(version);
+  described["actors"]["Log"]["expiry_ms"] = ms;
+  if (ms != 0) described["workflow_retention_ms"] = described["idempotency_key_ttl_ms"] = ms;
+  return described;
+}
+
+schema stored_schema_of(const worker_shard& s) {
+  return decode_schema(s.query(encode(schema_query{})).data).value();
+}
+
 json send_to(const char* key, const char* name, const json& params = json::object()) {
   return {{"do", "send"}, {"type", "Log"}, {"key", key}, {"name", name}, {"params", params}};
 }
@@ -70,9 +83,8 @@ json after_version_1(const char* stored, const char* changed) {
   described["structs"]["Item"]["tag"] = {{"type", "string"}};
   const auto newest = registered(described)->schema;
   const auto& type = earlier.actors.at("A").state;
-  const auto merged =
-      keep_unknown_fields(earlier, type, value_from_json(newest, type, stored).value(),
-                          value_from_json(earlier, type, changed).value());
+  const auto merged = merge_at_level_4(earlier, type, value_from_json(newest, type, stored).value(),
+                                       value_from_json(earlier, type, changed).value());
   const auto text = value_to_json(newest, type, merged).value();
   CHECK(value_from_json(newest, type, text).value() == merged);
   return json::parse(text);
@@ -116,7 +128,8 @@ TEST_CASE("a turn has the values of retired fields until its actor is migrated")
 }
 
 TEST_CASE("an earlier version keeps the fields and the version of an actor, and does not migrate") {
-  upgraded_shard s;
+  upgraded_shard s(wider_app(2), wider_app(1),
+                   GENERATE(codec::group_level::level_4, codec::group_level::level_5));
   s.handle("a", {{"state", {{"lines", {"new"}}, {"note", "kept"}}}});
   REQUIRE(s.activate(s.first).success);
   s.restart();
@@ -135,7 +148,7 @@ TEST_CASE("an earlier version keeps the fields and the version of an actor, and 
   CHECK(s.turn_of("a")["state_version"] == 2);
 }
 
-TEST_CASE("unknown fields stay in nested structs, and leave with what contains them") {
+TEST_CASE("at level 4, unknown fields stay in nested structs, and leave with what contains them") {
   const auto state = after_version_1(
       R"({"one":{"tag":"1"},"maybe":{"tag":"2"},"map":{"x":{"tag":"3"},"y":{"tag":"4"}}})",
       R"({"maybe":null,"map":{"x":{"n":5},"z":{}}})");
@@ -145,7 +158,7 @@ TEST_CASE("unknown fields stay in nested structs, and leave with what contains t
   CHECK((state["map"]["z"]["tag"] == "" && !state["map"].contains("y")));
 }
 
-TEST_CASE("unknown fields in a list follow their elements") {
+TEST_CASE("at level 4, unknown fields in a list follow their elements") {
   // A plus marks an item that the handler has changed.
   CHECK(tags_after("cab") == "CAB");
   CHECK(tags_after("bcd") == "BC-");
@@ -239,6 +252,55 @@ TEST_CASE("going back also ends the later version's expiry") {
   s.advance(0);
   s.advance(600'000);
   CHECK(s.lines("a").empty());
+}
+
+TEST_CASE("after going back, the longer lifetime of the two versions holds") {
+  const auto long_ms = GENERATE(std::uint64_t{0}, std::uint64_t{900'000});
+  const auto is_newer_longer = GENERATE(true, false);
+  upgraded_shard s(app_with_lifetime(2, is_newer_longer ? long_ms : 5'000),
+                   app_with_lifetime(1, is_newer_longer ? 5'000 : long_ms));
+  s.handle("a", {{"state", {{"lines", {"x"}}}}});
+  REQUIRE(s.activate(s.first).success);
+  const auto& longer = (is_newer_longer ? s.second : s.first)->schema;
+  CHECK(stored_schema_of(s).workflow_retention_ms == longer.workflow_retention_ms);
+  CHECK(stored_schema_of(s).idempotency_key_ttl_ms == longer.idempotency_key_ttl_ms);
+  s.advance(600'000);
+  CHECK(s.lines("a").size() == 1);
+  s.advance(600'000);
+  CHECK(s.lines("a").size() == (long_ms == 0 ? 1 : 0));
+}
+
+TEST_CASE("going further back keeps the lifetime of the version between, and the newest indexes") {
+  auto third = app_with_lifetime(3, 5'000);
+  third["actors"]["Log"]["indexes"] = {"note"};
+  upgraded_shard s(third, app_with_lifetime(1, 5'000));
+  REQUIRE(s.activate(registered(app_with_lifetime(2, 900'000))).success);
+  REQUIRE(s.activate(s.first).success);
+  CHECK(stored_schema_of(s).actors.at("Log").expiry_ms == 900'000);
+  CHECK(stored_schema_of(s).actors.at("Log").indexes == std::vector<std::string>{"note"});
+  REQUIRE(s.activate(s.second).success);
+  CHECK(encode_schema(stored_schema_of(s)) == s.second->encoded_schema);
+}
+
+TEST_CASE("level 4 takes the earlier lifetime, until the command is repeated at level 5") {
+  upgraded_shard s(app_with_lifetime(2, 900'000), app_with_lifetime(1, 5'000),
+                   codec::group_level::level_4);
+  REQUIRE(s.activate(s.first).success);
+  CHECK(stored_schema_of(s).actors.at("Log").expiry_ms == 5'000);
+  s.level = codec::group_level::level_5;
+  REQUIRE(s.activate(s.first).success);
+  CHECK(stored_schema_of(s).actors.at("Log").expiry_ms == 900'000);
+}
+
+TEST_CASE("a preview names what the earlier version lacks, and the lifetimes that get shorter") {
+  const auto first = registered(wider_app(1))->schema;
+  const auto second = registered(app_with_lifetime(2, 5'000))->schema;
+  CHECK(lacked_parts(first, second) ==
+        std::vector<std::string>{"actor type Extra", "handler Log.audit",
+                                 "value wild of field Log.mood", "field Log.copy.twice"});
+  CHECK(lacked_parts(second, first).empty());
+  CHECK(shortened_lifetimes(first, second).size() == 3);
+  CHECK(shortened_lifetimes(second, first).empty());
 }
 
 TEST_CASE("going back is refused if a field of the earlier version was retired") {

@@ -135,6 +135,36 @@ TEST_CASE("a run goes to the active version only if no worker keeps the runs of 
         (keeps_runs ? 1 : 0));
 }
 
+TEST_CASE(
+    "after going back, a running step finishes, and its run waits until its version returns") {
+  node_with_runs n;
+  const auto activate = [&n](const std::string& earlier) {
+    n.s.apply(declare_command{n.second->encoded_schema, {}, {{"ann", "", true, earlier}}});
+    n.commit();
+  };
+  activate("");
+  n.s.app = n.second;
+  n.append(n.take("w", {.version = 2}).at(0), R"({"kind":"restart","input":{}})");
+  n.begin_attempt(n.take("w", {.version = 2}).at(0));
+  const auto lease = n.take("w", {.version = 2}).at(0).lease;
+  activate(n.first->encoded_schema);
+  CHECK(n.send({.worker = "w", .version = 2, .running = {lease}}).cancelled.empty());
+  n.turns.lead(0, n.s.summary.version, n.now_ms);
+  CHECK(n.take("old").empty());
+  n.append(n.take("w", {.version = 2}).at(0), result_record(1) + ',' + step_record(2, "effect"));
+
+  const auto returned = write_exchange(*n.first, {n.take("old")}, {}).left_out;
+  n.s.apply(command_of({{returned.at(0).turn}}));
+  n.commit();
+  if (GENERATE(true, false)) n.turns.lead(0, n.s.summary.version, n.now_ms);
+  CHECK(n.take("old").empty());
+  CHECK(n.take("w", {.version = 2}).empty());
+  const auto report = n.turns.report(n.now_ms).shards.at(0);
+  CHECK((report.held_actors == 1 && report.waiting_actors == 0));
+  activate("");
+  CHECK(n.take("w", {.version = 2}).size() == 1);
+}
+
 TEST_CASE("a scan finds the runs that did not fit into their queue") {
   constexpr auto queue = queue_of_version(1, false);
   run_schedule runs;

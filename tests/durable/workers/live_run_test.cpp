@@ -407,8 +407,8 @@ TEST_CASE("after a resume, the earlier version is offered until a new owner has 
   CHECK(s.status_of("a")["version"] == 1);
 }
 
-TEST_CASE("after going back, a run that does not fit the earlier code waits for its own version") {
-  live_shard s;
+TEST_CASE("at level 4, a run that does not fit the earlier code waits for its own version") {
+  live_shard s(registered(live_app()), 0, {}, codec::group_level::level_4);
   const auto first = s.app;
   upgrade(s, live_app(2));
   const auto second = s.app;

@@ -21,8 +21,9 @@ std::size_t count_rows(const worker_shard& shard, row_kind kind);
 class live_shard : public worker_shard {
  public:
   explicit live_shard(registration_ptr first = registered(live_app()), std::uint32_t index = 0,
-                      shard_limits limits = {})
-      : worker_shard(std::move(first), index, limits) {}
+                      shard_limits limits = {},
+                      codec::group_level first_level = codec::newest_group_level)
+      : worker_shard(std::move(first), index, limits, first_level) {}
 
   call_reply send(const std::string& key, const std::string& name,
                   const json& params = json::object()) {

@@ -70,8 +70,9 @@ class simulated_runs : simulated_cluster {
     keys_.insert(key);
     std::erase_if(limited_, [&](const step_id& one) { return one.first == key; });
     if (change.queue != attempts_queue) return;
-    const auto turn = flow_turn(shard, key, change.owner);
-    if (turn.is_null()) return;
+    auto found = shard.search({.runs = {{change.run, change.owner}}}).turns;
+    if (found.empty()) return;
+    const auto turn = turns_as_json(*apps_[1], std::move(found)).at(0);
     std::set<int> has_limit;
     std::map<int, int> attempts;
     for (const auto& record : turn["run"]["records"]) {

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/level_4_merge.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/encoding/worker_json.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
@@ -92,12 +93,12 @@ TEST_CASE("a call is recognised after a new version has added a field to its mes
   CHECK(s.call(call).pending_key == first.pending_key);
 }
 
-TEST_CASE("an earlier version that changes a partial struct keeps it partial") {
+TEST_CASE("at level 4, an earlier version that changes a partial struct keeps it partial") {
   const auto earlier = app_with_patches();
   const auto newest = app_with_patches(2);
-  const auto merged = keep_unknown_fields(earlier->schema, edit_message(earlier),
-                                          stored_patches(newest, R"([{"name":"a","tag":"t"}])"),
-                                          stored_patches(earlier, R"([{"name":null}])"));
+  const auto merged = merge_at_level_4(earlier->schema, edit_message(earlier),
+                                       stored_patches(newest, R"([{"name":"a","tag":"t"}])"),
+                                       stored_patches(earlier, R"([{"name":null}])"));
   CHECK(shown_patches(newest, merged) == R"([{"name":null,"tag":"t"}])");
 }
 

@@ -53,6 +53,18 @@ TEST_CASE("a node that reaches only some leaders sends a worker on, and serves i
   CHECK(n.rejections(23, 1) == 2);
 }
 
+TEST_CASE("a superseded worker that keeps its runs gets actors' turns again after going back") {
+  relaying_node n;
+  const auto exchange = [&n](const take_reply& reply) {
+    n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .keeps_runs = true}, 0);
+    n.workers.taken(n.workers.take_output({1}, 0).takes.at(0).id, reply, 0);
+    return n.workers.take_output({1}, 0).replies.at(0).second.value();
+  };
+  CHECK(exchange({.newest_version = 2}).superseded_by == 2);
+  const turn read{.basis = {.version = 1}, .node = 1};
+  CHECK(exchange({.turns = {read}, .newest_version = 1}).turns.size() == 1);
+}
+
 TEST_CASE("an exchange ends when a take through another node replaces its own") {
   relaying_node n;
   n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .wait_ms = 5000}, 0);

@@ -33,8 +33,9 @@ json erase_of(const char* table, const json& key) {
 }
 
 struct table_shard : worker_shard {
-  explicit table_shard(shard_limits limits = {}, const json& described = app_with_tables())
-      : worker_shard(registered(described), 0, limits) {}
+  explicit table_shard(shard_limits limits = {}, const json& described = app_with_tables(),
+                       codec::group_level first_level = codec::newest_group_level)
+      : worker_shard(registered(described), 0, limits, first_level) {}
 
   json next_turn() {
     call(call_of("a", "x"));
@@ -228,7 +229,8 @@ TEST_CASE("a table's type follows the rules of fields, and needs level 4") {
 }
 
 TEST_CASE("an earlier version keeps a row's later fields, and cannot read a later enum value") {
-  table_shard s;
+  const auto level = GENERATE(codec::group_level::level_4, codec::group_level::level_5);
+  table_shard s({}, app_with_tables(), level);
   const auto first = s.app;
   const auto second = s.app = registered(app_with_tables(2));
   const auto activate = [&](const registration_ptr& wanted) {
@@ -242,8 +244,10 @@ TEST_CASE("an earlier version keeps a row's later fields, and cannot read a late
   CHECK(s.read_one(s.query_turn(), R"({"table":"entries"})").contains("error"));
   s.act(std::vector<json>(1, put_of("entries", 1, {{"text", "new"}})));
   activate(second);
-  CHECK(s.rows(R"({"table":"entries","limit":1})") ==
-        R"([[1,{"mood":"calm","tag":"kept","text":"new"}]])");
+  const bool waits = level == codec::group_level::level_5;
+  CHECK(json::parse(s.rows(R"({"table":"entries","limit":1})"))[0][1] ==
+        json{{"mood", "calm"}, {"tag", "kept"}, {"text", waits ? "" : "new"}});
+  CHECK(s.turn_of("a").is_null() == !waits);
 }
 
 TEST_CASE("rows and their stamp follow their actor into another shard count") {

@@ -1,0 +1,73 @@
+#include "durable/workers/older_workers.hpp"
+
+#include <stdexcept>
+
+#include "durable/encoding/unknown_fields.hpp"
+#include "durable/protocol_fields.hpp"
+#include "durable/workflow/held_runs.hpp"
+#include "durable/workflow/live_run.hpp"
+#include "durable/workflow/schema_lookup.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// The type of the record's value, if the worker must understand all of it; otherwise null.
+///
+/// A signal or handler that the worker lacks is one for which its code does not wait. Results count
+/// only after going back: otherwise the worker is an old caller of new handlers, like any client.
+const schema_type* type_to_understand(const schema& worker, std::string_view workflow,
+                                      const run_record& record, bool has_gone_back) {
+  if (record.kind == record_kind::start || record.kind == record_kind::signal) {
+    const auto* const handler =
+        handler_in(worker, workflow, record.kind == record_kind::start ? "start" : record.name);
+    return handler == nullptr ? nullptr : &handler->message;
+  }
+  if (!has_gone_back || record.kind != record_kind::result ||
+      record.how != as_how(step_state::completed)) {
+    return nullptr;
+  }
+  const auto* const handler = handler_in(worker, record.type, record.name);
+  return handler == nullptr ? nullptr : &handler->result;
+}
+
+bool is_too_new_for(const schema& worker, const schema_type& type, std::string_view value) {
+  try {
+    const auto found = known_part_of(worker, type, value);
+    return found.has_unknown_field || found.has_unknown_name;
+  } catch (const std::runtime_error&) {
+    return false;  // the worker gets a corrupt value as `unreadable`
+  }
+}
+
+}  // namespace
+
+bool may_be_too_new(const schema& worker, const turn& read) {
+  if (!read.basis.is_of_run() || read.state.empty()) return false;
+  const auto versions = decode_fields<run_versions>(read.state);
+  return versions && worker.version < versions->newest;
+}
+
+std::optional<turn> turn_for_older_worker(const schema& worker, turn read) {
+  const auto versions = decode_fields<run_versions>(read.state).value();
+  if (worker.version < versions.needed && !versions.has_attempts) return std::nullopt;
+  auto page = decode_turns<run_page>(read.items.front().payload);
+  if (!page) return read;  // writing it as JSON reports the error
+  std::string records;
+  for (codec::field_reader in(page->records); in.bytes_left() > 0;) {
+    const auto number = static_cast<std::uint32_t>(in.integer("number"));
+    auto record = read_record(in);
+    if (!in.ok()) return read;
+    const auto* const type = type_to_understand(worker, read.basis.actor.type, record,
+                                                versions.active < versions.newest);
+    if (type != nullptr && is_too_new_for(worker, *type, record.value)) {
+      if (!versions.has_attempts) return std::nullopt;
+      record = {.kind = record_kind::resume, .time_ms = record.time_ms};
+    }
+    add_to_page(records, number, record);
+  }
+  (*page).records = std::move(records);
+  read.items.front().payload = encode_turns(*page);
+  return read;
+}
+
+}  // namespace troupe::durable
