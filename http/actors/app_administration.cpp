@@ -285,7 +285,12 @@ void add_app_routes(router& routes, const app_source& apps) {
   add("GET", "paused", list_paused);
   add("GET", "versions", list_app_versions);
   add("GET", "journal", export_journal);
-  add("POST", "activate", activate_app_version);
+  for (const bool is_preview : {true, false}) {
+    add(is_preview ? "GET" : "POST", "activate",
+        [is_preview](const exchange_ptr& call, const app_ptr& app) {
+          activate_app_version(call, app, is_preview);
+        });
+  }
   add("POST", "resume", resume_app);
   add("POST", "cancel-effect", cancel_effect);
 

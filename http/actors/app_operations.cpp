@@ -200,7 +200,7 @@ void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool ret
                options_within(call, query->timeout), respond_with_status(call));
 }
 
-void activate_app_version(const exchange_ptr& call, const app_ptr& app) {
+void activate_app_version(const exchange_ptr& call, const app_ptr& app, bool is_preview) {
   const auto query = read_required(call->request(), {"version"});
   if (!query) return call->respond(query.error());
   const auto version =
@@ -208,14 +208,23 @@ void activate_app_version(const exchange_ptr& call, const app_ptr& app) {
   if (!version) return call->respond(version.error());
   const auto workers = app->workers();
   if (!workers) return call->respond(not_a_worker_app(*app));
-  workers->activate(static_cast<std::uint32_t>(*version), call->user(),
-                    [call, active = *version](const auto& done) {
-                      if (!done) return call->respond(answer_of(done.error()));
-                      call->respond(json_answer({{"version", active},
-                                                 {"previous", done->previous},
-                                                 {"workers", done->workers},
-                                                 {"pinned", done->is_pinned}}));
-                    });
+  const auto wanted = static_cast<std::uint32_t>(*version);
+  const auto respond = [call, wanted, is_preview](const auto& done) {
+    if (!done) return call->respond(answer_of(done.error()));
+    nlohmann::ordered_json body{{"version", wanted},
+                                {"previous", done->previous},
+                                {"workers", done->workers},
+                                {"pinned", done->is_pinned}};
+    if (is_preview) {
+      body["lacks"] = done->lacked;
+      body["later_runs"] = done->later_runs;
+      body["shortens"] = done->shortened;
+      body["may_lose_data"] = done->may_lose_data;
+    }
+    call->respond(json_answer(body));
+  };
+  is_preview ? workers->preview_activation(wanted, respond)
+             : workers->activate(wanted, call->user(), respond);
 }
 
 void command_all_shards(const exchange_ptr& call, const app_ptr& app,

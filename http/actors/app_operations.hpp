@@ -15,8 +15,8 @@ void resume_app(const exchange_ptr& call, const app_ptr& app);
 void cancel_effect(const exchange_ptr& call, const app_ptr& app);
 /// One by its ID, those that match a filter, or all.
 void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool retry);
-/// Only for a worker app.
-void activate_app_version(const exchange_ptr& call, const app_ptr& app);
+/// Only for a worker app. The preview is a GET, and changes nothing.
+void activate_app_version(const exchange_ptr& call, const app_ptr& app, bool is_preview);
 /// For a command without parameters, whose reply is a shard_status.
 void command_all_shards(const exchange_ptr& call, const app_ptr& app,
                         const durable::shard_command& command);

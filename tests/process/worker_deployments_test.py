@@ -88,7 +88,11 @@ class WorkerDeploymentsTest(unittest.TestCase):
         self.assertEqual(new.item("a")["name"], "audit")
         del new.turns["a"]
 
-        self.assertEqual(self.ctl("app", "activate", "shop", "1")["previous"], 2)
+        self.assertIn("handler Counter.audit",
+                      self.ctl("app", "activate", "shop", "1", "--dry-run")["lacks"])
+        done = ctl(self.cluster.endpoints(), "--output", "json", "app", "activate", "shop", "1")
+        self.assertIn(b"handler Counter.audit", done.stderr)
+        self.assertEqual(json.loads(done.stdout)["previous"], 2)
         self.assertEqual(self.send("shop", "a", "audit"), 400)
         self.send("shop", "a")
         self.assertEqual(old.item("a")["name"], "add")

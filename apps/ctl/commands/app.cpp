@@ -19,6 +19,7 @@ struct app_arguments {
   std::uint32_t limit = 100;
   std::uint32_t version = 0;
   bool is_all = false;
+  bool is_dry_run = false;
   std::map<std::string, std::string> filter;  ///< by parameter; empty values were not given
 
   [[nodiscard]] std::string target(const std::string& rest) const {
@@ -160,10 +161,43 @@ outcome list_versions(session& s, const app_arguments& given) {
   return {};
 }
 
+/// One line for each; empty if there are none.
+std::string consequences_of_activation(const json& preview) {
+  std::string text;
+  const auto add_list = [&](const char* member, const std::string& heading) {
+    if (!preview.at(member).empty()) text += heading + ":\n";
+    for (const auto& one : preview.at(member)) text += "  " + printable(cell(one)) + '\n';
+  };
+  const bool may_lose_data = preview.at("may_lose_data") == true;
+  if (preview.at("later_runs") != 0) {
+    text += std::string("Unfinished runs of later versions, which will ") +
+            (may_lose_data ? "run on older code: " : "wait: ") + cell(preview.at("later_runs")) +
+            '\n';
+  }
+  add_list("lacks",
+           "Work will wait if it needs what version " + cell(preview.at("version")) + " lacks");
+  add_list("shortens", "These lifetimes will be shorter, which may delete data");
+  if (may_lose_data) {
+    text +=
+        "Below feature level 5, going back can lose or misplace later fields. To prevent that, "
+        "first run: troupectl finish-upgrade\n";
+  }
+  return text;
+}
+
 outcome activate_version(session& s, const app_arguments& given) {
   const auto version = std::to_string(given.version);
-  const auto done =
-      send_for_json(s, {"POST", given.target("activate?version=" + version), {}, {}, true});
+  const auto target = given.target("activate?version=" + version);
+  const auto preview = send_for_json(s, {"GET", target, {}, {}, true});
+  if (given.is_dry_run) {
+    if (!preview) return raft::unexpected<failure>(preview.error());
+    return report(s, *preview,
+                  consequences_of_activation(*preview) + "version " + version + " of " + given.app +
+                      " can be activated; workers: " + cell(preview->at("workers")));
+  }
+  // A node of an earlier release has no preview, and the activation reports any other error.
+  if (preview) std::cerr << consequences_of_activation(*preview);
+  const auto done = send_for_json(s, {"POST", target, {}, {}, true});
   if (!done) return raft::unexpected<failure>(done.error());
   auto text = "version " + version + " of " + given.app + " is active" +
               (done->at("pinned") == true ? " and pinned" : "") +
@@ -327,6 +361,7 @@ void add_app_commands(CLI::App& app, command& selected) {
   activate->add_option("version", activated->version, "the version whose workers get the work")
       ->required()
       ->check(CLI::Range(1, INT32_MAX));
+  activate->add_flag("--dry-run", activated->is_dry_run, "only show what would wait or expire");
   add("openapi", "print an app's OpenAPI document", print_openapi);
   const auto [effects, pending] = add("effects", "list pending effects", list_effects);
   effects->add_option("--from", pending->id, "start at this ID");
