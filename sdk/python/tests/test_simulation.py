@@ -287,6 +287,42 @@ def test_a_run_stays_with_its_version_until_that_has_no_worker(troupe_simulation
         sim.start_worker(old)
 
 
+def test_after_going_back_a_running_step_finishes_and_no_other_begins(troupe_simulation):
+    ended = []
+
+    async def pay(name: str) -> None:
+        await asyncio.sleep(5)
+        ended.append(name)
+
+    def version(number):
+        made = troupe.App("own", version=number)
+
+        @made.workflow
+        async def flow(w: troupe.Workflow) -> None:
+            for name in "ab":
+                await w.run(name, pay, name, at_most_once=True)
+
+        return made, flow
+
+    def activate(number):
+        request = {"node": 1, "client": "operator", "method": "POST",
+                   "target": f"/admin/v1/apps/own/activate?version={number}"}
+        assert sim._world.block_on(sim._world.request(request, None))["status"] == 200
+
+    (old, flow), (new, _) = version(1), version(2)
+    sim = troupe_simulation(old, keep_runs=True)
+    sim.start_worker(new)
+    run = sim.client.workflow(flow, "k")
+    run.start()
+    sim.advance(SECOND, settle=False)
+    activate(1)
+    sim.advance(HOUR)
+    assert (ended, run.status().phase) == (["a"], "running")
+    activate(2)
+    run.result()
+    assert ended == ["a", "b"]
+
+
 def test_an_app_without_workflows_may_have_keep_runs(troupe_simulation):
     plain = troupe.App("own")
     plain.actor(Ticker)

@@ -342,6 +342,8 @@ class Worker:
                      self._app.name, active)
         if active or turns:
             self._active_version = active
+        if active and active < self._app.version and not self._keep_runs:
+            self._runs.leave_after_attempts()
         if "superseded_by" in response and not self._keep_runs:
             self._on_superseded(f"version {response['superseded_by']} is active")
 

@@ -530,6 +530,9 @@ export class Worker {
       this.#log.info(`troupe: standing by, because version ${active} is active`);
     }
     if (active !== undefined || turns.length > 0) this.#activeVersion = active;
+    if (active !== undefined && active < this.#program.version && !this.#keepsRuns) {
+      this.#runs.leaveAfterAttempts();
+    }
     for (const problem of problems ?? []) this.#log.error(`troupe: ${problem}`);
     for (const id of cancel ?? []) this.#cancel(id);
     if (newer !== undefined && !this.#keepsRuns) {

@@ -167,6 +167,29 @@ test("an old worker keeps its runs beside a new version, until it stops", async 
   assert.equal(await other.result(), 2);
 });
 
+test("after going back, a running step finishes and no other begins", async (t) => {
+  const ended: string[] = [];
+  const body: Body = async (w) => {
+    for (const name of "ab") await w.run(name, () => sim.sleep(5000).then(() => ended.push(name)));
+  };
+  const { sim, run } = await simulate(t, body);
+  const { world } = sim;
+  const activate = (version: number) => world.wait({}, () => new Promise((done) => {
+    const target = `/admin/v1/apps/flows/activate?version=${version}`;
+    world.request(world.test, { node: 1, method: "POST", target, headers: {} }, done);
+  }));
+  await sim.startWorker(undefined, { keepRuns: true });
+  await sim.startWorker(appOf(body, 2));
+  await run.start({});
+  await sim.advance(1000, { settle: false });
+  await activate(1);
+  await sim.advance(60_000);
+  assert.deepEqual(ended, ["a"]);
+  await activate(2);
+  await run.result();
+  assert.deepEqual(ended, ["a", "b"]);
+});
+
 test("simulations with one seed have one history, also side by side", async (t) => {
   const historyOf = async (seed: number) => {
     const history: unknown[] = [];

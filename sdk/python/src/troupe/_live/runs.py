@@ -152,6 +152,12 @@ class LiveRuns:
                     jobs.append(partial(self._drain, run))
         self._worker.submit(jobs + self._feed())
 
+    def leave_after_attempts(self) -> None:
+        """After an operator has gone back: the running attempts finish, and no others follow."""
+        for run in self._runs.values():
+            if run.executions:
+                run.is_leaving = True
+
     def interrupt_attempts(self) -> None:
         """After a pause that has outlasted the leases."""
         for execution in list(self.executions):

@@ -104,6 +104,11 @@ export class LiveRuns implements RunHost {
     this.#alone = this.#alone.filter(({ turn }) => turn.id !== id);
   }
 
+  /** After an operator has gone back: the running attempts finish, and no others follow. */
+  leaveAfterAttempts(): void {
+    for (const run of this.#busy) run.mustRelease ||= run.hasAttempts;
+  }
+
   /**
    * Finishes the turns that can be finished. `capacity` includes the attempts that it has. With
    * `releases`, runs start no further attempt, and are given up.
