@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/allowed_cores.hpp"
+#include "actors/applying/processor_children.hpp"
 #include "actors/applying/processor_threads.hpp"
 #include "actors/caf.hpp"
 #include "actors/contained.hpp"
@@ -30,19 +31,12 @@ constexpr std::size_t messages_at_once = 10;
 /// A woken processor waits this long for others, and then for the end of the current turn.
 constexpr std::chrono::microseconds hand_over_delay{200};
 
-/// A bit of an actor's flags that CAF 0.17 does not use.
+/// Bits of an actor's flags that CAF 0.17 does not use.
 constexpr int is_processor_flag = 0x40000000;
-thread_local bool is_spawning_processors = false;
-
-/// An actor is marked when it is first queued, which spawn() does on the caller's thread.
-bool is_processor(caf::resumable& job) {
-  if (job.subtype() != caf::resumable::scheduled_actor) return false;
-  auto& actor = static_cast<caf::scheduled_actor&>(job);
-  if (is_spawning_processors && !actor.getf(caf::abstract_actor::is_initialized_flag)) {
-    actor.setf(is_processor_flag);
-  }
-  return actor.getf(is_processor_flag);
-}
+constexpr int is_user_actor_flag = 0x20000000;
+thread_local std::optional<actor_kind> spawned_kind;
+/// The user's actor whose turn this thread is running.
+thread_local const caf::scheduled_actor* running_user_actor = nullptr;
 
 class io_scheduler final : public caf::scheduler::abstract_coordinator {
  public:
@@ -119,6 +113,33 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
   [[nodiscard]] bool is_serving() const { return serving_now == this; }
 
+  bool is_processor(caf::resumable& job) {
+    if (job.subtype() != caf::resumable::scheduled_actor) return false;
+    auto& actor = static_cast<caf::scheduled_actor&>(job);
+    if (!actor.getf(caf::abstract_actor::is_initialized_flag | is_processor_flag)) mark(actor);
+    return actor.getf(is_processor_flag);
+  }
+
+  /// An actor is marked when it is first queued, which spawn() does on the caller's thread.
+  void mark(caf::scheduled_actor& actor) {
+    if (spawned_kind == actor_kind::processor_host) {
+      actor.setf(is_processor_flag);
+    } else if (spawned_kind == actor_kind::user_processor) {
+      actor.setf(is_processor_flag | is_user_actor_flag);
+      children_.add_processor(actor);
+    } else if (!spawned_kind && is_child_of_running_actor(actor)) {
+      actor.setf(is_processor_flag | is_user_actor_flag);
+      children_.add_child(running_user_actor->id(), actor);
+    }
+  }
+
+  /// With lazy_init, an actor is first queued by a message, so it may be older than the sender.
+  static bool is_child_of_running_actor(const caf::scheduled_actor& actor) {
+    const auto* parent = running_user_actor;
+    return parent != nullptr && &parent->home_system() == &actor.home_system() &&
+           parent->id() < actor.id();
+  }
+
   void serve_later() {
     const auto handler = [this] { serve(); };
     // What is deferred others see only once this handler returns: while it goes on they are told.
@@ -183,7 +204,11 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   /// True: it has more messages.
   bool run_processor(caf::resumable& actor) {
     unit here(*this);
-    if (take_turn(actor, here) == caf::resumable::resume_later) return true;
+    const auto& running = static_cast<caf::scheduled_actor&>(actor);
+    if (running.getf(is_user_actor_flag)) running_user_actor = &running;
+    const auto then = take_turn(actor, here);
+    running_user_actor = nullptr;
+    if (then == caf::resumable::resume_later) return true;
     caf::intrusive_ptr_release(&actor);
     return false;
   }
@@ -211,6 +236,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
   boost::asio::io_context& io_;
   const std::size_t threads_;
+  processor_children children_;  ///< outlives the actors that the clock holds
   caf::detail::thread_safe_actor_clock clock_;
   std::thread timer_;
   processor_threads processors_;
@@ -228,11 +254,10 @@ thread_local io_scheduler* io_scheduler::woken_in_handler = nullptr;
 
 }  // namespace
 
-spawns_processors::spawns_processors(bool does)
-    : before_(std::exchange(is_spawning_processors, does)) {}
+spawns_as::spawns_as(actor_kind kind) : before_(std::exchange(spawned_kind, kind)) {}
 
-spawns_processors::~spawns_processors() {
-  is_spawning_processors = before_;
+spawns_as::~spawns_as() {
+  spawned_kind = before_;
 }
 
 serves_woken::serves_woken() {

@@ -10,6 +10,8 @@
 
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 
 namespace caf {
 class actor_system_config;
@@ -34,17 +36,22 @@ void run_handlers(boost::asio::io_context& io);
 /// until a posted handler closes it, so dropping these handlers would leak its socket.
 void finish_handlers(boost::asio::io_context& io);
 
-/// Actors that this thread spawns meanwhile run on the threads for processors
-/// (actors/applying/processor_threads.hpp) instead of those that serve sockets.
-class spawns_processors {
+enum class actor_kind : std::uint8_t {
+  internal,        ///< runs on the threads that serve sockets
+  processor_host,  ///< runs on the threads for processors (actors/applying/processor_threads.hpp)
+  user_processor,  ///< likewise, and so do the actors that it spawns, which end with it
+};
+
+/// Sets the kind of the actors that this thread spawns meanwhile.
+class spawns_as {
  public:
-  explicit spawns_processors(bool does = true);
-  spawns_processors(const spawns_processors&) = delete;
-  spawns_processors& operator=(const spawns_processors&) = delete;
-  ~spawns_processors();
+  explicit spawns_as(actor_kind kind);
+  spawns_as(const spawns_as&) = delete;
+  spawns_as& operator=(const spawns_as&) = delete;
+  ~spawns_as();
 
  private:
-  bool before_;
+  std::optional<actor_kind> before_;
 };
 
 /// Lives within a handler of an io_context. Actors that are woken meanwhile, and would have run

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "actors/contained.hpp"
+#include "actors/io_scheduler.hpp"
 #include "actors/messages.hpp"
 #include "persistence/thread_name.hpp"
 
@@ -104,6 +105,8 @@ void loop_actor::start(caf::actor_system& system, step work) {
   const std::lock_guard lock(shared_->guard);
   if (shared_->is_stopped || shared_->actor) return;
   shared_->work = std::move(work);
+  // A request from a user's actor may start a loop, which must not become that actor's child.
+  const spawns_as kind(actor_kind::internal);
   shared_->actor = shared_->where == runs::detached ? spawn_blocking(system, shared::make, shared_)
                                                     : system.spawn(shared::make, shared_);
   send(*shared_->actor, flush{});

@@ -41,6 +41,9 @@ namespace troupe {
 /// replying. Put any other failure into apply_done::status. It stops the node, except for `fenced`
 /// (a newer replica owns the data) and `lacking` (memory or file descriptors are short). Those two
 /// stop only this actor, and after `lacking` a new one is spawned.
+///
+/// The actors that it spawns, and theirs, run on the threads for processors and are killed when it
+/// exits. CAF does not report caf::detached actors, so link those, and what they spawn, yourself.
 using groups::processor_maker;
 
 /// Like node::add(), with the same errors, for a group whose processor is an actor.

@@ -120,7 +120,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
       entry_ ? entry_->monitor() : std::make_shared<actors::apply_monitor>(spec_.name, spec_.id);
   loaded.data = actors::monitored_state::open(std::move(loaded.data), monitor_, node_.monitors);
   {
-    const actors::spawns_processors apart;
+    const actors::spawns_as kind(actors::actor_kind::user_processor);
     processor_ = spec_.make_processor(system, loaded.data);
   }
   actors::fsm_caller_options caller{self, *processor_, node_.ticker, loaded.data, node_.fatal};

@@ -378,8 +378,9 @@ processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_p
                          const std::shared_ptr<persistence::group_state>& data) {
     replace_if_abandoned(*current, *data);
     const auto served = *current;
-    const actors::spawns_processors apart(dynamic_cast<const never_blocks*>(served->object.get()) ==
-                                          nullptr);
+    const bool is_quick = dynamic_cast<const never_blocks*>(served->object.get()) != nullptr;
+    const actors::spawns_as kind(is_quick ? actors::actor_kind::internal
+                                          : actors::actor_kind::processor_host);
     return served->object->may_block()
                ? actors::processor_actor(
                      actors::spawn_blocking(system, make_host, served, pool, data))

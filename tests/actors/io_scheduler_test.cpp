@@ -97,7 +97,7 @@ TEST_CASE("a processor that an actor wakes runs elsewhere, whether or not that a
   const auto has_run = ran.get_future().share();
   io_system s(1);
   const auto waker = s.system->spawn([&](counting_actor::pointer self) {
-    const spawns_processors apart;
+    const spawns_as kind(actor_kind::processor_host);
     s.system->spawn([&] { ran.set_value(std::this_thread::get_id()); });
     return counting_actor::behavior_type{[=](int) {
       const bool is_over = has_run.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
@@ -106,6 +106,43 @@ TEST_CASE("a processor that an actor wakes runs elsewhere, whether or not that a
   });
   send(waker, 0);
   CHECK(has_run.get() != s.threads.front().get_id());
+}
+
+TEST_CASE("a processor's descendants run off the I/O threads, and end only with the processor") {
+  const bool is_spawned_by_system = GENERATE(false, true);
+  io_system s(1);
+  std::promise<caf::actor> spawned;
+  std::thread::id ran_on;
+  const auto grandchild = [&](caf::event_based_actor* self) -> caf::behavior {
+    self->set_exit_handler([](caf::exit_msg&) {});
+    return {[&](int number) {
+      ran_on = std::this_thread::get_id();
+      return number;
+    }};
+  };
+  const auto failing_child = [&](caf::event_based_actor* self) {
+    const auto made =
+        is_spawned_by_system ? self->system().spawn(grandchild) : self->spawn(grandchild);
+    self->attach_functor([&spawned, made] { spawned.set_value(made); });
+    self->quit(caf::exit_reason::unknown);
+  };
+  const auto parent = [&] {
+    const spawns_as kind(actor_kind::user_processor);
+    return s.system->spawn([&](caf::event_based_actor* self) -> caf::behavior {
+      self->spawn(failing_child);
+      return {[self](int) { self->quit(); }};
+    });
+  }();
+  const auto descendant = spawned.get_future().get();
+
+  const caf::scoped_actor test(*s.system);
+  test->request(descendant, caf::infinite, 7)
+      .receive([&](int) { CHECK(ran_on != s.threads.front().get_id()); },
+               [](const caf::error&) { FAIL_CHECK("it ended before the processor"); });
+  test->monitor(descendant);
+  caf::anon_send(parent, 0);
+  test->receive([](const caf::down_msg&) {}, caf::after(std::chrono::minutes(1)) >>
+                                                 [] { FAIL_CHECK("it outlived the processor"); });
 }
 
 TEST_CASE("an actor that is slow leaves messages for its next turn, so that others have theirs") {
