@@ -184,7 +184,9 @@ class processor {
   virtual void committed() {}
   /// This node became the leader and has applied every acknowledged command.
   virtual void leader_started(raft::term term) { static_cast<void>(term); }
-  /// This node is no longer the leader.
+  /// Follows each leader_started() once: when that term's leadership ends, the replica exits or the
+  /// node stops. Another node may lead before this call, so set propose_options::expected_term in
+  /// the commands of a leader's own work.
   virtual void leader_stopped() {}
   /// The role, the leader or the term changed. Called before leader_started() and leader_stopped().
   virtual void member_changed(const member_state& state) { static_cast<void>(state); }

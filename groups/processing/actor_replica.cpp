@@ -15,6 +15,10 @@ actor_replica::actor_replica(std::shared_ptr<processor> served,
   actors::call_back([&] { served_->loaded(*data.view()); });
 }
 
+actor_replica::~actor_replica() {
+  stop_leading();
+}
+
 void actor_replica::apply(const actors::apply_batch& batch,
                           caf::typed_response_promise<actors::apply_done> promise) {
   // The actor shares its thread. The commands that do not fit into a turn are sent again.
@@ -53,9 +57,16 @@ void actor_replica::query(actors::query_job& job) const {
 
 void actor_replica::role_changed(const member_state& now) {
   actors::call_back([&] { served_->member_changed(now); });
-  if (std::exchange(is_leader_, now.is_leader) == now.is_leader) return;
-  actors::call_back(
-      [&] { now.is_leader ? served_->leader_started(now.term) : served_->leader_stopped(); });
+  if (now.is_leader && now.term == leading_term_) return;
+  stop_leading();
+  if (!now.is_leader) return;
+  leading_term_ = now.term;
+  actors::call_back([&] { served_->leader_started(now.term); });
+}
+
+void actor_replica::stop_leading() {
+  if (std::exchange(leading_term_, {}).is_none()) return;
+  actors::call_back([&] { served_->leader_stopped(); });
 }
 
 }  // namespace troupe::groups

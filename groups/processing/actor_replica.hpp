@@ -20,6 +20,10 @@ class actor_replica {
   /// Calls processor::loaded(). `commit_later` must call commit() after the pause.
   actor_replica(std::shared_ptr<processor> served, const persistence::group_state& data,
                 std::function<void(std::chrono::milliseconds pause)> commit_later);
+  /// Calls processor::leader_stopped() if the replica leads.
+  ~actor_replica();
+  actor_replica(const actor_replica&) = delete;
+  actor_replica& operator=(const actor_replica&) = delete;
 
   /// Only one batch is in flight at a time.
   void apply(const actors::apply_batch& batch,
@@ -29,9 +33,11 @@ class actor_replica {
   void role_changed(const member_state& now);
 
  private:
+  void stop_leading();
+
   std::shared_ptr<processor> served_;
   std::function<void(std::chrono::milliseconds)> commit_later_;
-  bool is_leader_ = false;
+  raft::term leading_term_;  ///< none unless leader_stopped() is due
 
   // The batch in flight, if `write_` is set.
   std::unique_ptr<persistence::state_write> write_;

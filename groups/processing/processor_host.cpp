@@ -41,7 +41,7 @@ struct served_processor {
   const bool loads_aside;
   std::timed_mutex busy;
   std::atomic<std::uint64_t> newest_host{0};  ///< the only one that still has something to say
-  bool was_leader = false;
+  std::atomic<raft::term> leading_term{};     ///< none unless leader_stopped() is due
   std::uint32_t abandoned_calls = 0;  ///< the monitor's count when this was made
 };
 
@@ -53,7 +53,7 @@ void replace_if_abandoned(std::shared_ptr<served_processor>& served,
   if (abandoned == served->abandoned_calls) return;
   auto next = std::make_shared<served_processor>(served->object);
   next->abandoned_calls = abandoned;
-  next->was_leader = served->was_leader;
+  next->leading_term = served->leading_term.exchange({});
   ++served->newest_host;
   served = std::move(next);
 }
@@ -128,9 +128,7 @@ struct shared_view {
 struct host_state {
   static inline const char* name = "processor_host";
   host_state() = default;
-  ~host_state() {
-    if (served) served->newest_host.compare_exchange_strong(number, number + 1);
-  }
+  ~host_state();
   std::shared_ptr<served_processor> served;
   std::uint64_t number = 0;  ///< of this host, among those of the processor
   std::shared_ptr<query_pool> pool;
@@ -157,6 +155,20 @@ void run_hook(const actors::monitored_state& data, const char* which, Hook&& hoo
   } catch (...) {
     data.monitor().note_exception(which, "not a std::exception");
   }
+}
+
+/// The caller has the turn.
+void stop_leading(served_processor& served, const actors::monitored_state& data) {
+  if (served.leading_term.exchange({}).is_none()) return;
+  run_hook(data, "leader_stopped", [&] { served.object->leader_stopped(); });
+}
+
+host_state::~host_state() {
+  // This cancels a load. If a newer host has taken over, that one calls leader_stopped().
+  if (!served || !served->newest_host.compare_exchange_strong(number, number + 1)) return;
+  if (!data || served->leading_term.load().is_none()) return;
+  const turn_with last(*served, number + 1);
+  if (last) stop_leading(*served, *data);
 }
 
 /// Lets the processor say what changed, before the answers do.
@@ -260,13 +272,11 @@ void tell_leadership(const host_state& state, const member_state& now) {
   if (!here) return;
   auto& object = *served.object;
   run_hook(*state.data, "member_changed", [&] { object.member_changed(now); });
-  if (now.is_leader == served.was_leader) return;
-  served.was_leader = now.is_leader;
-  if (now.is_leader) {
-    run_hook(*state.data, "leader_started", [&] { object.leader_started(now.term); });
-  } else {
-    run_hook(*state.data, "leader_stopped", [&] { object.leader_stopped(); });
-  }
+  if (now.is_leader && now.term == served.leading_term.load()) return;
+  stop_leading(served, *state.data);
+  if (!now.is_leader) return;
+  served.leading_term = now.term;
+  run_hook(*state.data, "leader_started", [&] { object.leader_started(now.term); });
 }
 
 void run_loaded(served_processor& served, std::uint64_t host, const actors::monitored_state& data) {
@@ -287,9 +297,7 @@ void begin_again(served_processor& served, std::uint64_t host,
                  const actors::monitored_state& data) {
   const turn_with now(served, host);
   if (!now) return;
-  if (std::exchange(served.was_leader, false)) {
-    run_hook(data, "leader_stopped", [&] { served.object->leader_stopped(); });
-  }
+  stop_leading(served, data);
   run_loaded(served, host, data);
 }
 

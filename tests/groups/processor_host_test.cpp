@@ -251,6 +251,15 @@ TEST_CASE("hooks follow leadership, a new host of a leading processor begins as 
         texts{"loaded", "started 2", "stopped", "started 4", "stopped", "loaded"});
 }
 
+TEST_CASE("leader_stopped is called before the next term starts, and when the last host exits") {
+  host_rig r;
+  r.lead(1, true);
+  r.lead(2, true);
+  test_system::end(*r.host);
+  r.t.run();
+  CHECK(r.object->hooks == texts{"loaded", "started 1", "stopped", "started 2", "stopped"});
+}
+
 TEST_CASE("what comes while a processor loads much waits until it has, in order") {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     host_rig r(10, std::make_shared<moody_view>());

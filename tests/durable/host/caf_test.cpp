@@ -204,4 +204,32 @@ TEST_CASE("an ordered group handle keeps the order when a command is lost or fin
   CHECK(std::string(applied->data.view()) == (code == error_code::overloaded ? "bc" : "abc"));
 }
 
+TEST_CASE("a leading actor gets leader_stopped when it fails and when its node stops") {
+  using failing_actor = processor_actor<caf::reacts_to<int>>;
+  struct counts {
+    std::atomic<int> started = 0;
+    std::atomic<int> stopped = 0;
+  } calls;
+  struct failing_once : journal {
+    failing_once(failing_actor::pointer actor, counts& all) : self(actor), calls(all) {}
+    void leader_started(raft::term) override {
+      if (++calls.started == 1) self->send(failing_actor(self), 0);
+    }
+    void leader_stopped() override { ++calls.stopped; }
+    failing_actor::pointer self;
+    counts& calls;
+  };
+  testing::cluster nodes(1, {});
+  const auto added = add_actor<failing_actor>(
+      nodes.at(1), "journal", [&](failing_actor::pointer me, const replica& r) {
+        return r.behavior(me, std::make_shared<failing_once>(me, calls),
+                          [](int) { throw std::runtime_error("a bug"); });
+      });
+  REQUIRE(added.code == error_code::ok);
+  REQUIRE(testing::eventually([&] { return calls.started == 2; }));
+  CHECK(calls.stopped == 1);
+  nodes.stop(raft::node_id(1));
+  CHECK(calls.stopped == 2);
+}
+
 }  // namespace caf_test
