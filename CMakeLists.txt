@@ -32,6 +32,13 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 # A fused multiply-add rounds once instead of twice, and only some processors have one. Replicas
 # would then compute different values. raft/CMakeLists.txt passes this on to users' targets.
 add_compile_options(-ffp-contract=off)
+# The libraries may be linked into a shared library. Programs get the same flags, because they share
+# precompiled headers with the libraries. Without interposition, functions are inlined and called
+# directly, as in an executable. The TLS model stays the default: the linker turns it into direct
+# access in a program, whereas initial-exec can make dlopen() fail.
+add_compile_options(-fPIC -fno-semantic-interposition)
+# Not passed on to users, whose messages may have no type IDs.
+add_compile_definitions(CAF_ENABLE_TYPE_ID_CHECKS)
 
 include(Sanitize)
 include(Ccache)

@@ -395,9 +395,10 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::actors::query_job)        \
   X(troupe::actors::leadership)
 
-// Ids are for CAF's tables inside one process; nothing here is ever serialised.
+// Ids are for CAF's tables inside one process; nothing here is ever serialised. They start far
+// from caf::first_custom_type_id and from round numbers, where programs start their own.
 #define TROUPE_ADD_TYPE_ID(type) CAF_ADD_TYPE_ID(troupe_actors, (type))
-CAF_BEGIN_TYPE_ID_BLOCK(troupe_actors, caf::first_custom_type_id)
+CAF_BEGIN_TYPE_ID_BLOCK(troupe_actors, 47300)
 TROUPE_LOCAL_MESSAGES(TROUPE_ADD_TYPE_ID)
 CAF_END_TYPE_ID_BLOCK(troupe_actors)
 

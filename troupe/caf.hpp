@@ -266,7 +266,8 @@ caf_handle_type<Actor> ordered_caf_handle(caf::actor_system& system, const ref<A
 
 }  // namespace troupe
 
-// Start your own block of type IDs at caf::id_block::troupe_handles::end.
+// Troupe's type IDs are within 47300 to 47499. Start your own at caf::first_custom_type_id, or at
+// caf::id_block::troupe_handles::end.
 CAF_BEGIN_TYPE_ID_BLOCK(troupe_handles, caf::id_block::troupe_groups::end)
 CAF_ADD_TYPE_ID(troupe_handles, (troupe::response))
 CAF_ADD_TYPE_ID(troupe_handles, (troupe::group_command))

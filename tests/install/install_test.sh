@@ -61,6 +61,28 @@ compile() {
   g++ -std=c++20 "$@" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe)
 }
 
+# The whole example is in the library, even its main().
+run_from_shared_library() {
+  local pc
+  pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
+  # shellcheck disable=SC2046
+  compile -fPIC -shared "$WORK/counter/main.cpp" -o "$WORK/libcounter.so" -Wl,-z,defs \
+    $(PKG_CONFIG_PATH=$pc pkg-config --libs troupe) &&
+    g++ "$WORK/libcounter.so" -o "$WORK/counter_shared" && timeout 60 "$WORK/counter_shared"
+}
+
+own_caf_messages_compile() {
+  compile -fsyntax-only -x c++ - <<'END'
+#include <troupe/caf.hpp>
+struct order {};
+CAF_BEGIN_TYPE_ID_BLOCK(own, first_custom_type_id)
+CAF_ADD_TYPE_ID(own, (order))
+CAF_END_TYPE_ID_BLOCK(own)
+const auto without_id = caf::make_message(std::vector<int>{1});
+static_assert(caf::id_block::troupe_handles::end <= 47500);
+END
+}
+
 include_released_headers() {
   sed 's|.*|#include <troupe/&>|' "$ROOT/tests/install/released/headers.txt" >"$WORK/all.cpp"
   compile -fsyntax-only "$WORK/all.cpp"
@@ -155,6 +177,8 @@ check "build a server with pkg-config" \
 check "build a server without Nacos with pkg-config" \
   link_server_with_pkg_config troupe-server-core "$WORK/tags/main.cpp"
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
+check "counter, as a shared library" run_from_shared_library
+check "a program's own CAF messages compile, with and without type IDs" own_caf_messages_compile
 check "every released header can be included" include_released_headers
 check "the public headers do not hide a program's own" own_headers_win
 check "users' code is compiled without fused multiply-add" multiplication_is_not_fused
