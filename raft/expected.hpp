@@ -2,9 +2,13 @@
 // Give way to the standard's as soon as every supported compiler has it.
 #pragma once
 
+#include <iosfwd>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <variant>
+
+#include "raft/bad_access.hpp"
 
 namespace troupe::raft {
 
@@ -46,9 +50,19 @@ class [[nodiscard]] expected {
   [[nodiscard]] bool has_value() const { return held_.index() == 0; }
   explicit operator bool() const { return has_value(); }
 
-  [[nodiscard]] const T& value() const& { return std::get<0>(held_); }
-  [[nodiscard]] T& value() & { return std::get<0>(held_); }
-  [[nodiscard]] T&& value() && { return std::get<0>(std::move(held_)); }
+  /// These throw bad_access, which names the error, if there is no value.
+  [[nodiscard]] const T& value() const& {
+    check();
+    return std::get<0>(held_);
+  }
+  [[nodiscard]] T& value() & {
+    check();
+    return std::get<0>(held_);
+  }
+  [[nodiscard]] T&& value() && {
+    check();
+    return std::get<0>(std::move(held_));
+  }
   const T& operator*() const& { return value(); }
   T& operator*() & { return value(); }
   T&& operator*() && { return std::move(*this).value(); }
@@ -59,6 +73,10 @@ class [[nodiscard]] expected {
   [[nodiscard]] E&& error() && { return std::get<1>(std::move(held_)); }
 
  private:
+  void check() const {
+    if (!has_value()) raft::report_bad_access(error());
+  }
+
   /// Unlike a cast, considers no explicit constructor.
   template <class From>
   static T converted(From&& value) {
@@ -82,5 +100,15 @@ class [[nodiscard]] expected<void, E> {
  private:
   std::variant<std::monostate, E> held_;
 };
+
+/// Prints the error, or "ok" with the value if that can be printed. Test frameworks use it.
+template <class Traits, class T, class E>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const expected<T, E>& shown) {
+  if (!shown) return out << raft::text_of_error(shown.error());
+  out << "ok";
+  if constexpr (requires { out << *shown; }) out << ": " << *shown;
+  return out;
+}
 
 }  // namespace troupe::raft

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <iosfwd>
 #include <string>
 
 namespace troupe::raft {
@@ -70,6 +71,11 @@ constexpr std::uint64_t distance(log_index from, log_index to) {
 template <class Tag>
 std::string to_string(number<Tag> n) {
   return std::to_string(n.value());
+}
+
+template <class Traits, class Tag>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, number<Tag> n) {
+  return out << n.value();
 }
 
 }  // namespace troupe::raft

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -87,6 +88,31 @@ struct error {
     return std::forward<Error>(from).*std::get<Index>(members);
   }
 };
+
+// These are templates so that a program's own operators take precedence.
+
+/// Prints the name, or the number of an unknown code.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             error_code code) {
+  const auto name = name_of(code);
+  return name.empty() ? out << static_cast<int>(code) : out << name;
+}
+
+/// Prints the name, or the number of an unknown reason.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             error_reason reason) {
+  const auto name = reason == error_reason::unspecified ? "unspecified" : name_of(reason);
+  return name.empty() ? out << static_cast<int>(reason) : out << name;
+}
+
+/// Prints the code and the message, as in "refused: not enough bolts".
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const error& failure) {
+  return out << failure.code << (failure.message.empty() ? "" : ": ") << failure.message;
+}
 
 }  // namespace troupe
 

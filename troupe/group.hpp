@@ -32,6 +32,13 @@ struct response {
   raft::term term;        ///< the term of that entry; none for a query
 };
 
+/// Prints the data in quotes.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const response& shown) {
+  return out << '"' << shown.data.view() << '"';
+}
+
 /// Test it like a pointer, then read `r->data.view()` or `r.error()`.
 using result = raft::expected<response, error>;
 
