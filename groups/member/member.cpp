@@ -137,6 +137,12 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   control_.emplace(processor_control::replica{node_, spec_, level_, *core_, *monitor_, *fsm_caller_,
                                               entry_.get()});
   timer_ = actors::spawn_election_timer(system, node_.ticker, self);
+  // An actor that loses its last reference ends on the thread that dropped it, and can no longer
+  // send. So the processor is held until it has an exit message, and runs its last hook in a turn.
+  caf::actor_cast<caf::abstract_actor*>(self)->attach_functor(
+      [held = *processor_](const caf::error& why) {
+        if (!why) actors::stop(held);  // a link does not pass on a normal exit
+      });
   keep("processor", caf::actor_cast<caf::actor>(*processor_));
   keep("fsm_caller", caf::actor_cast<caf::actor>(*fsm_caller_));
   keep("election_timer", caf::actor_cast<caf::actor>(*timer_));
