@@ -39,6 +39,19 @@ class processes final : public test_cluster {
   /// down.
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;
 
+  using test_cluster::group;
+  using test_cluster::leader;
+  /// Any group of the program. Pass its futures to await().
+  [[nodiscard]] troupe::group group(std::string name);
+  /// Like leader(), for any group of the program, or a shard of any app. Both ignore paused nodes.
+  [[nodiscard]] int leader(const std::string& name, int shard = 0);
+
+  /// Stops a running node with SIGSTOP, until resume(), kill() or an upgrade. Its connections stay
+  /// open. As in a simulation, heal() does not resume it.
+  void pause(int node);
+  /// Does nothing unless the node is paused.
+  void resume(int node);
+
   /// Stops one node with SIGTERM, starts another program on its data and waits until it is ready.
   void upgrade(int node, const std::string& program);
   /// Waits until the running nodes are ready, then upgrades all nodes one after the other.

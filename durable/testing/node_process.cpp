@@ -23,6 +23,7 @@ void node_process::start(std::vector<std::string> command) {
   if (child < 0) throw std::system_error(errno, std::generic_category(), "cannot start a node");
   if (child > 0) {
     pid_ = child;
+    is_paused_ = false;
     return;
   }
   // Other threads may hold locks, so only system calls are safe from here on.
@@ -44,6 +45,21 @@ void node_process::kill() {
 
 void node_process::terminate() const {
   if (is_running()) ::kill(pid_, SIGTERM);
+}
+
+void node_process::pause() {
+  if (!is_running() || is_paused_) return;
+  ::kill(pid_, SIGSTOP);
+  // WNOWAIT leaves an exit for take_exit_code().
+  siginfo_t changed{};
+  while (waitid(P_PID, pid_, &changed, WSTOPPED | WEXITED | WNOWAIT) < 0 && errno == EINTR) {
+  }
+  is_paused_ = true;
+}
+
+void node_process::resume() {
+  if (is_paused()) ::kill(pid_, SIGCONT);
+  is_paused_ = false;
 }
 
 std::optional<int> node_process::take_exit_code() {

@@ -24,15 +24,20 @@ class node_process {
   void kill();
   /// Sends SIGTERM and returns at once.
   void terminate() const;
+  /// Sends SIGSTOP and waits until the child has stopped.
+  void pause();
+  void resume();
   /// If the child has ended since the last call: its exit code, or 128 plus the signal's number.
   [[nodiscard]] std::optional<int> take_exit_code();
 
   [[nodiscard]] bool is_running() const { return pid_ > 0; }
+  [[nodiscard]] bool is_paused() const { return is_running() && is_paused_; }
   [[nodiscard]] std::string output() const;
 
  private:
   std::string output_path_;
   pid_t pid_ = 0;
+  bool is_paused_ = false;
 };
 
 }  // namespace troupe::durable

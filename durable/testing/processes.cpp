@@ -64,11 +64,38 @@ struct processes::parts {
   server_node& node(int id) { return nodes[id - 1]; }
   /// Not an object unless the request succeeds.
   nlohmann::json get(int id, const std::string& path) {
+    if (node(id).process.is_paused()) return nullptr;
     return nlohmann::json::parse(durable::loopback_get(node(id).http_port.port(), path), nullptr,
                                  false);
   }
   [[nodiscard]] std::string group_of(int shard) const {
     return codec::shard_group_name(group, shard, shard_count);
+  }
+  /// 0 if there is none.
+  int leader_of(const std::string& name) {
+    int found = 0;
+    std::uint64_t highest = 0;
+    for (int id = 1; id <= std::ssize(nodes); ++id) {
+      const auto status = get(id, "/admin/v1/groups/" + name);
+      if (!status.is_object() || status.value("role", "") != "leader") continue;
+      if (const auto term = status.value("term", std::uint64_t{0}); term > highest) {
+        found = id;
+        highest = term;
+      }
+    }
+    return found;
+  }
+  /// 1 for a group, and 0 if no node responds that knows the name.
+  std::uint32_t shards_of(const std::string& name) {
+    for (int id = 1; id <= std::ssize(nodes); ++id) {
+      if (get(id, "/admin/v1/groups/" + name).is_object()) return 1;
+      const auto placed = get(id, "/admin/v1/placement?consistency=local");
+      if (!placed.is_object()) continue;
+      for (const auto& listed : placed.at("apps")) {
+        if (listed.at("name") == name) return listed.at("shards").get<std::uint32_t>();
+      }
+    }
+    return 0;
   }
 
   std::string group;
@@ -121,16 +148,8 @@ void processes::check_program(const std::string& program) const {
 }
 
 void processes::find_shards(const std::string& program) {
-  if (parts_->get(1, "/admin/v1/groups/" + parts_->group).is_object()) return;
-  const auto placed = parts_->get(1, "/admin/v1/placement?consistency=local");
-  if (placed.is_object()) {
-    for (const auto& app : placed.at("apps")) {
-      if (app.at("name") != parts_->group) continue;
-      parts_->shard_count = app.at("shards").get<std::uint32_t>();
-      return;
-    }
-  }
-  fail(program + " has no app or processor named " + parts_->group);
+  parts_->shard_count = parts_->shards_of(parts_->group);
+  if (parts_->shard_count == 0) fail(program + " has no app or processor named " + parts_->group);
 }
 
 void processes::enable_placement(int replicas) {
@@ -194,10 +213,43 @@ void processes::wait_until_node_is(int node, const std::string& health) {
   }
 }
 
+troupe::group processes::group(std::string name) {
+  return parts_->connection->group(std::move(name));
+}
+
+int processes::leader(const std::string& name, int shard) {
+  std::uint32_t count = 0;
+  if (!run_until([&] { return (count = parts_->shards_of(name)) != 0; }, grace)) {
+    fail("no running node has an app or group named " + name);
+  }
+  if (shard < 0 || shard >= static_cast<int>(count)) {
+    fail(name + " has no shard " + std::to_string(shard) + "; use 0 to " +
+         std::to_string(count - 1));
+  }
+  const auto wanted = codec::shard_group_name(name, shard, count);
+  int found = 0;
+  if (!run_until([&] { return (found = parts_->leader_of(wanted)) != 0; }, grace)) {
+    fail(wanted + " elected no leader in a minute; a majority must be running and connected");
+  }
+  return found;
+}
+
+void processes::pause(int node) {
+  check_node(node);
+  if (!is_running(node)) fail("node " + std::to_string(node) + " is down");
+  parts_->node(node).process.pause();
+}
+
+void processes::resume(int node) {
+  check_node(node);
+  parts_->node(node).process.resume();
+}
+
 void processes::upgrade(int node, const std::string& program) {
   check_node(node);
   check_program(program);
   auto& upgraded = parts_->node(node);
+  resume(node);
   // A process that has just started does not handle SIGTERM yet.
   if (is_running(node)) wait_until_node_is(node, "live");
   upgraded.is_stopping = true;
@@ -211,6 +263,7 @@ void processes::upgrade(int node, const std::string& program) {
 }
 
 void processes::rolling_upgrade(const std::string& program) {
+  for (int node = 1; node <= nodes(); ++node) resume(node);
   for (int node = 1; node <= nodes(); ++node) {
     if (is_running(node)) wait_until_node_is(node, "ready");
   }
@@ -228,17 +281,7 @@ std::string processes::output(int node) const {
 }
 
 int processes::current_leader(int shard) {
-  int found = 0;
-  std::uint64_t highest = 0;
-  for (int id = 1; id <= nodes(); ++id) {
-    const auto status = parts_->get(id, "/admin/v1/groups/" + parts_->group_of(shard));
-    if (!status.is_object() || status.value("role", "") != "leader") continue;
-    if (const auto term = status.value("term", std::uint64_t{0}); term > highest) {
-      found = id;
-      highest = term;
-    }
-  }
-  return found;
+  return parts_->leader_of(parts_->group_of(shard));
 }
 
 bool processes::is_running(int node) {

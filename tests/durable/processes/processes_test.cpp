@@ -43,8 +43,23 @@ TEST_CASE("real processes with placed shards serve after the loss of a zone") {
     REQUIRE(real.call(account(i), bank::transfer{"0", i}, one_minute));
     CHECK(real.zone_of(real.leader_of(account(i))) != 1);
   }
+  CHECK(real.zone_of(real.leader("bank", 3)) != 1);
+  CHECK_THROWS_WITH(real.leader("bank", 4), Catch::Contains("use 0 to 3"));
   REQUIRE(real.drain());
   CHECK(*real.call(account(0), bank::deposit{1}, one_minute) == 37);
+}
+
+TEST_CASE("a paused process loses the leadership of any group, and votes again when resumed") {
+  troupe::testing::processes real(SHOP_PROGRAM, "shop", {.nodes = 3});
+  const int paused = real.leader("nacos_config");
+  real.pause(paused);
+  const int successor = real.leader("nacos_config");
+  CHECK(successor != paused);
+
+  real.resume(paused);
+  real.kill(successor);
+  CHECK(real.call(real.ref<stock>("nut"), restock{1}, {.timeout = 1min}));
+  CHECK_THROWS_WITH(real.pause(successor), Catch::Contains("is down"));
 }
 
 TEST_CASE("a cluster of processes says why it cannot start") {
