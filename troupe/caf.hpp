@@ -1,6 +1,6 @@
 // caf: for programs built from CAF 0.17 actors: a typed actor as a group's processor, and a group
 // or a durable actor as a typed actor. This is the only public header that includes CAF. See
-// examples/actor_processor.
+// examples/ticket_office and examples/actor_processor.
 #pragma once
 
 #include <chrono>
