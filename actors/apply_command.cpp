@@ -6,10 +6,10 @@
 
 #include "actors/apply_hold.hpp"
 #include "actors/applying/monitored_state.hpp"
+#include "codec/missing_value.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sessions.hpp"
 #include "persistence/shortage.hpp"
-#include "raft/bad_access.hpp"
 
 namespace troupe::actors {
 namespace {
@@ -102,7 +102,7 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
 
 reply apply_command(const command& c, persistence::state_write& write,
                     const command_applier& apply) {
-  const raft::plain_bad_access as_released(c.level < codec::group_level::level_5);
+  const codec::unnamed_missing_values as_released(c.level < codec::group_level::level_5);
   try {
     return decide(c, write, apply);
   } catch (const incompatible_program& e) {

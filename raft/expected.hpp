@@ -8,8 +8,6 @@
 #include <utility>
 #include <variant>
 
-#include "raft/bad_access.hpp"
-
 namespace troupe::raft {
 
 template <class E>
@@ -50,7 +48,7 @@ class [[nodiscard]] expected {
   [[nodiscard]] bool has_value() const { return held_.index() == 0; }
   explicit operator bool() const { return has_value(); }
 
-  /// These throw bad_access, which names the error, if there is no value.
+  /// These throw std::bad_variant_access if there is no value.
   [[nodiscard]] const T& value() const& {
     check();
     return std::get<0>(held_);
@@ -73,8 +71,11 @@ class [[nodiscard]] expected {
   [[nodiscard]] E&& error() && { return std::get<1>(std::move(held_)); }
 
  private:
+  /// An error's type may throw an exception that says more.
   void check() const {
-    if (!has_value()) raft::report_bad_access(error());
+    if constexpr (requires(const E& why) { report_missing_value(why); }) {
+      if (!has_value()) report_missing_value(error());
+    }
   }
 
   /// Unlike a cast, considers no explicit constructor.
@@ -105,7 +106,11 @@ class [[nodiscard]] expected<void, E> {
 template <class Traits, class T, class E>
 std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
                                              const expected<T, E>& shown) {
-  if (!shown) return out << raft::text_of_error(shown.error());
+  if (!shown) {
+    if constexpr (requires { out << shown.error(); }) return out << shown.error();
+    if constexpr (requires { out << shown.error().message; }) return out << shown.error().message;
+    return out << "an error";
+  }
   out << "ok";
   if constexpr (requires { out << *shown; }) out << ": " << *shown;
   return out;

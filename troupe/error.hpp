@@ -89,6 +89,9 @@ struct error {
   }
 };
 
+/// Reading the value of a failed result calls this. It throws an exception that names the error.
+[[gnu::cold]] void report_missing_value(const error& why);
+
 // These are templates so that a program's own operators take precedence.
 
 /// Prints the name, or the number of an unknown code.

@@ -112,6 +112,10 @@ struct start_failure {
   std::string message;  ///< the value, the problem and the fix
 };
 
+inline void report_missing_value(const start_failure& why) {
+  report_missing_value(error{error_code::refused, why.setting + ": " + why.message, {}});
+}
+
 /// Open it, add() the same processors on every node, then send requests through group(). Each
 /// `done` is called once, from any thread, and must not block.
 class node : public cluster_view {
