@@ -152,7 +152,7 @@ TEST_CASE(
   stop();
 }
 
-/// Drops the first attempt of the command "a", and reports that once "c" has overtaken it.
+/// Drops the first attempt of the command "a", and reports that once "b" has overtaken it.
 class dropping_backend : public group_backend {
  public:
   dropping_backend(group real, error_code code) : real_(std::move(real)), code_(code) {}
@@ -164,7 +164,7 @@ class dropping_backend : public group_backend {
       return;
     }
     real_.propose(data, options, std::move(done));
-    if (data.view().ends_with('c') && dropped_) {
+    if (data.view().ends_with('b') && dropped_) {
       std::exchange(dropped_, nullptr)(raft::unexpected(error{code_, "dropped", {}}));
     }
   }
@@ -195,7 +195,7 @@ TEST_CASE("an ordered group handle keeps the order when a command is lost or fin
   const auto command_of = [](std::string text) {
     return group_command{shared_bytes(std::move(text)), {.timeout = patience, .expected_term = {}}};
   };
-  for (const auto* text : {"a", "!", "b"}) caf::anon_send(handle, command_of(text));
+  for (const auto* text : {"a", "b", "!"}) caf::anon_send(handle, command_of(text));
   const caf::scoped_actor self{system};
   self->request(handle, caf::infinite, command_of("c"))
       .receive([](const response&) {}, [](const caf::error& e) { FAIL(failure_of(e).message); });
