@@ -20,7 +20,8 @@ class session::internals : public std::enable_shared_from_this<internals> {
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] const group& where() const { return where_; }
 
-  void propose(std::string_view command, std::chrono::milliseconds timeout, completion done) {
+  void propose(std::string_view command, std::chrono::milliseconds timeout,
+               std::optional<raft::term> expected_term, completion done) {
     const auto now = clock::now();
     std::unique_lock lock(guard_);
     if (window_.is_full()) {
@@ -30,7 +31,7 @@ class session::internals : public std::enable_shared_from_this<internals> {
           "a session has at most " + std::to_string(window::commands_max) + " pending commands",
           {}}));
     }
-    window_.add(command, deadline_after(now, timeout), std::move(done));
+    window_.add(command, deadline_after(now, timeout), std::move(done), expected_term);
     drain(lock, now);
   }
 
@@ -53,6 +54,7 @@ class session::internals : public std::enable_shared_from_this<internals> {
   void perform(window::attempt a) {
     propose_options options;
     options.timeout = a.timeout;
+    options.expected_term = a.expected_term;
     options.in_session = true;
     where_.propose(std::move(a.entry), options,
                    [self = shared_from_this(), sequence = a.sequence](result r) {
@@ -98,7 +100,7 @@ void session::open(group where, const session_options& options, std::function<vo
     done(session(std::make_shared<internals>(where, commands)));
   };
   std::make_shared<internals>(std::move(where), h)
-      ->propose({}, options.timeout, std::move(answered));
+      ->propose({}, options.timeout, std::nullopt, std::move(answered));
 }
 
 std::future<session::opened> session::open(group where, const session_options& options) {
@@ -111,7 +113,7 @@ std::future<session::opened> session::open(group where, const session_options& o
 void session::propose(raft::bytes command, const propose_options& options, completion done) const {
   // A completion that runs at once may destroy this session.
   const auto parts = internals_;
-  parts->propose(command.view(), options.timeout, std::move(done));
+  parts->propose(command.view(), options.timeout, options.expected_term, std::move(done));
 }
 
 std::future<result> session::propose(std::string command, const propose_options& options) const {

@@ -39,6 +39,7 @@ class session {
   /// applied after one of them. Completions may run in any order. Errors:
   ///   overloaded        64 commands of this session are already in flight
   ///   session_expired   the command was not applied; open a new session
+  ///   term_mismatch     the leader's term is not `expected_term`; the command was not applied
   ///   outcome_unknown   an attempt was lost, and no later attempt could find out its result
   void propose(shared_bytes command, const propose_options& options, completion done) const;
   [[nodiscard]] std::future<result> propose(std::string command,

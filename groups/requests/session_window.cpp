@@ -36,9 +36,10 @@ result timed_out_in_window() {
 
 }  // namespace
 
-void session_window::add(std::string_view command, time_point deadline, completion done) {
+void session_window::add(std::string_view command, time_point deadline, completion done,
+                         std::optional<raft::term> expected_term) {
   commands_.push_back({encode(oldest_ + commands_.size(), command), oldest_, deadline,
-                       std::move(done), actors::backoff(session_pauses)});
+                       expected_term, std::move(done), actors::backoff(session_pauses)});
 }
 
 std::optional<session_window::completed> session_window::on_result(std::uint64_t sequence, result r,
@@ -125,7 +126,8 @@ session_window::attempt session_window::start_attempt(std::uint64_t sequence, ti
   }
   const std::chrono::milliseconds left{milliseconds_left(now, command.deadline)};
   return {sequence, command.entry,
-          std::clamp(left, std::chrono::milliseconds{1}, session_attempt_max)};
+          std::clamp(left, std::chrono::milliseconds{1}, session_attempt_max),
+          command.expected_term};
 }
 
 void session_window::rewind_after(std::uint64_t sequence) {

@@ -31,6 +31,7 @@ class session_window {
     std::uint64_t sequence = 0;
     raft::bytes entry;
     std::chrono::milliseconds timeout{};
+    std::optional<raft::term> expected_term;
   };
   /// Pass it to on_timer() after `delay`. It may fire early, as when the node or client stops.
   struct timer {
@@ -50,7 +51,8 @@ class session_window {
 
   [[nodiscard]] bool is_full() const { return commands_.size() >= commands_max; }
   /// The window must not be full.
-  void add(std::string_view command, time_point deadline, completion done);
+  void add(std::string_view command, time_point deadline, completion done,
+           std::optional<raft::term> expected_term = std::nullopt);
   [[nodiscard]] std::optional<completed> on_result(std::uint64_t sequence, result r,
                                                    time_point now);
   [[nodiscard]] std::optional<completed> on_timer(const timer& fired);
@@ -70,6 +72,7 @@ class session_window {
     raft::bytes entry;
     std::uint64_t acked = 0;  ///< as encoded in `entry`
     time_point deadline;
+    std::optional<raft::term> expected_term;
     completion done;
     actors::backoff pauses;
     phase state = phase::ready;

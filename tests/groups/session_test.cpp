@@ -21,11 +21,12 @@ class scripted_backend : public group_backend {
  public:
   explicit scripted_backend(std::vector<error_code> then) : then_(std::move(then)) {}
 
-  void propose(const std::string&, raft::bytes command, const propose_options&,
+  void propose(const std::string&, raft::bytes command, const propose_options& options,
                completion done) override {
     if (codec::decode_session(command)->header.client == 0) {
       return done(response{{}, raft::log_index{7}, raft::term{1}});
     }
+    if (options.expected_term == raft::term{3}) ++asked_in_term_3;
     const auto turn = asked++;
     const auto code = turn < then_.size() ? then_[turn] : then_.back();
     if (code == error_code::ok) return done(response{raft::bytes("done"), {}, {}});
@@ -34,6 +35,7 @@ class scripted_backend : public group_backend {
   void query(const std::string&, raft::bytes, const query_options&, completion) override {}
 
   std::atomic<std::size_t> asked{0};
+  std::atomic<std::size_t> asked_in_term_3{0};
 
  private:
   std::vector<error_code> then_;
@@ -80,12 +82,30 @@ TEST_CASE("a session command with an infinite timeout keeps waiting") {
 TEST_CASE("after a lost attempt, no later error claims that the command was not applied") {
   const auto last =
       GENERATE(error_code::session_expired, error_code::overloaded, error_code::disk_full,
-               error_code::shutting_down, error_code::unknown_group);
+               error_code::shutting_down, error_code::unknown_group, error_code::term_mismatch);
   INFO(name_of(last));
   CHECK(scripted_session({last}).propose(1min) == name_of(last));
   CHECK(scripted_session({error_code::outcome_unknown, last}).propose(1min) == "outcome_unknown");
   CHECK(scripted_session({error_code::outcome_unknown, error_code::refused}).propose(1min) ==
         "refused");
+}
+
+TEST_CASE("every attempt of a session command carries its own expected term") {
+  const scripted_session s({error_code::no_leader, error_code::term_mismatch, error_code::ok});
+  const propose_options fenced{.timeout = for_ever, .expected_term = raft::term{3}};
+  CHECK(outcome_of(s.opened->propose("5", fenced)) == "term_mismatch");
+  CHECK(s.propose(for_ever) == "done");
+  CHECK(s.backend->asked_in_term_3 == 2);
+}
+
+TEST_CASE("a session command for another term is not applied, and does not block the next") {
+  cluster c(1);
+  c.await_leader();
+  const auto opened = session::open(c.at(1).group("counter")).get();
+  REQUIRE(opened);
+  auto fenced = opened->propose("5", {.expected_term = raft::term{1'000}});
+  CHECK(outcome_of(opened->propose("2")) == "2");
+  CHECK(outcome_of(std::move(fenced)) == "term_mismatch");
 }
 
 TEST_CASE("a session command completes when its node stops") {
