@@ -6,6 +6,7 @@
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
+#include "durable/shard/types/actor_tables.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/shard/types/stored_run.hpp"
 #include "durable/turns.hpp"
@@ -17,15 +18,30 @@ namespace {
 /// An item that overtakes others rewrites their rows.
 constexpr std::uint64_t overtaken_bytes_max = std::uint64_t{4} << 20U;
 
+/// `known` and `extended` are the same type in the two schemas. `seen` has the structs visited.
+bool lacks_enum_value(const schema& earlier, const schema& newest, const schema_type& known,
+                      const schema_type& extended, std::set<std::string>& seen) {
+  if (!known.element.empty() && !extended.element.empty()) {
+    return lacks_enum_value(earlier, newest, known.element.front(), extended.element.front(), seen);
+  }
+  if (known.kind != type_kind::structure) return known.names.size() < extended.names.size();
+  if (!seen.insert(known.name).second) return false;
+  return std::ranges::any_of(earlier.structs.at(known.name), [&](const auto& field) {
+    return !field.second.is_retired &&
+           lacks_enum_value(earlier, newest, field.second.type,
+                            newest.structs.at(known.name).at(field.first).type, seen);
+  });
+}
+
 }  // namespace
 
 std::string lacked_for_item(const state_view& view, shard_mode mode, const schema& earlier,
                             const work_item& item) {
   if (item.failed_ms >= earlier.version) {
-    const auto writer = item.kind == work_kind::response ? "the response to " + item.name
-                        : is_place_of_timer(item) ? "a timer"
-                                                  : "handler " + item.actor.type + '.' + item.name;
-    return "a field in a value that " + writer + " writes";
+    const auto user = item.kind == work_kind::response ? "the response to " + item.name
+                      : is_place_of_timer(item) ? "a timer"
+                                                : "handler " + item.actor.type + '.' + item.name;
+    return "a field or enum value in data that " + user + " uses";
   }
   if (is_place_of_timer(item)) {
     return lacked_for_item(view, mode, earlier,
@@ -80,6 +96,19 @@ next_item find_next_item(const state_view& view, shard_mode mode, const schema& 
     if (!item.sender.type.empty()) held_senders.insert(item.sender);
   }
   return found;
+}
+
+bool may_have_unreadable_rows(const state_view& view, const schema& earlier, const schema& newest,
+                              const std::string& type, const actor_record& actor) {
+  if (actor.version <= earlier.version) return false;  // no later version has written it
+  actor_tables rows(view, actor.tables_id, true);
+  const auto& extended = newest.actors.at(type).tables;
+  std::set<std::string> seen;
+  return std::ranges::any_of(earlier.actors.at(type).tables, [&](const auto& table) {
+    const auto same = extended.find(table.first);
+    return same != extended.end() && rows.count(table.first) > 0 &&
+           lacks_enum_value(earlier, newest, table.second, same->second, seen);
+  });
 }
 
 void hold_first_item(shard_write& w, work_item first) {

@@ -31,7 +31,12 @@ std::string lacked_for_item(const state_view& view, shard_mode mode, const schem
 std::string lacked_for_state(const schema& earlier, const std::string& type,
                              std::string_view state);
 
-/// Marks the first item of an inbox, whose result could not keep the fields of later versions. It
+/// Whether the actor's rows may have an enum value that `earlier` lacks. Reading such a row fails
+/// a handler. Decides by the tables' types, because the rows may be too many to read.
+bool may_have_unreadable_rows(const state_view& view, const schema& earlier, const schema& newest,
+                              const std::string& type, const actor_record& actor);
+
+/// Marks the first item of an inbox, whose handler could not use the data of later versions. It
 /// is held until a later version is active. The mark is the active version in `failed_ms`, which
 /// otherwise only a dead letter has, and which does not count in an item's size.
 void hold_first_item(shard_write& w, work_item first);

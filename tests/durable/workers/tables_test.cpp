@@ -250,6 +250,32 @@ TEST_CASE("an earlier version keeps a row's later fields, and cannot read a late
   CHECK(s.turn_of("a").is_null() == !waits);
 }
 
+TEST_CASE("after going back, a failed handler waits if a row may have a later enum value") {
+  const auto level = GENERATE(codec::group_level::level_4, codec::group_level::level_5);
+  const bool has_entry = GENERATE(false, true);
+  const bool rejects = GENERATE(false, true);
+  CAPTURE(has_entry, rejects);
+  table_shard s({}, app_with_tables(), level);
+  const auto first = s.app;
+  const auto second = registered(app_with_tables(2));
+  const auto activate = [&](const registration_ptr& wanted) {
+    const activation_request by{"ann", "", true, wanted == second ? "" : wanted->encoded_schema};
+    REQUIRE(s.apply(declare_command{second->encoded_schema, {}, by}).success);
+    s.app = wanted;
+  };
+  activate(second);
+  s.act(std::vector<json>(
+      1, has_entry ? put_of("entries", 1, {{"mood", "wild"}}) : put_of("names", "a", 1)));
+  activate(first);
+  REQUIRE(s.finish(s.next_turn(), rejects ? R"([{"reject":"no"}])" : R"([{"error":"unreadable"}])")
+              .empty());
+  const bool waits = level == codec::group_level::level_5 && has_entry && !rejects;
+  CHECK(s.summary.turns.calls.empty() == waits);
+  CHECK(s.turn_of("a").is_null());
+  activate(second);
+  CHECK(s.turn_of("a").is_null() == !waits);
+}
+
 TEST_CASE("rows and their stamp follow their actor into another shard count") {
   table_shard old;
   old.act({put_of("names", "a", 1), put_of("names", "b", 2)});
