@@ -217,6 +217,9 @@ class context_backend {
   virtual void publish(std::string event) = 0;
   /// Reports a failure that has no other place. It cannot be retried. Needs level 4.
   virtual void add_dead_letter(std::string_view name, std::string why) = 0;
+  /// Likewise for a message to this actor, which the dead letter keeps. Needs level 5.
+  virtual void add_dead_message(std::string_view name, std::string_view message,
+                                std::string why) = 0;
   virtual void destroy() = 0;
 
   /// Before each access but an erase. Throws if the table has another row type.

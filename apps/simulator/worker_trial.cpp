@@ -4,6 +4,7 @@
 #include <array>
 
 #include "durable/host/hosted_app.hpp"
+#include "durable/workflow/signal_queue.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::simulated {
@@ -257,7 +258,10 @@ void worker_trial::check(bool is_busy) {
 }
 
 void worker_trial::check_dead_letters() {
-  const auto letters = app_view(cluster_).dead_letters();
+  auto letters = app_view(cluster_).dead_letters();
+  std::erase_if(letters, [](const durable::work_item& letter) {
+    return letter.reason.message == durable::unread_signal_reason;
+  });
   if (letters.empty() || options_.allow_dead_letters) return;
   const auto& first = letters.front();
   fail({"leaves a dead letter of " + first.actor.type + '.' + first.name,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "durable/effects/failure_facts.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/protocol_fields.hpp"
 
@@ -168,6 +169,8 @@ void effect_schedule::was_read(effect_type& type, std::uint64_t id, const result
   auto& effect = type.active.at(id);
   effect.at = active_effect::stage::read;
   effect.key = item.effect_key;
+  const auto* const owner = app_->find_actor(item.actor.type);
+  effect.is_of_run = owner != nullptr && owner->is_workflow;
   effect.created_ms = item.time_ms;
   effect.next = {.id = id,
                  .name = std::move(item.name),
@@ -208,6 +211,7 @@ void effect_schedule::attempt_finished(std::uint64_t effect_id, attempt_result o
 
 void effect_schedule::take_output(const shard_status& status, std::uint64_t now_ms,
                                   std::uint64_t& last_request_id, driver_output& out) {
+  if (first_own_id_ == 0) first_own_id_ = status.next_id;
   const auto send = [&](in_flight what, bool is_query, std::string bytes) {
     requests_.emplace(++last_request_id, what);
     out.requests.push_back({last_request_id, is_query, std::move(bytes)});
@@ -230,14 +234,7 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
       }
       if (effect.at != active_effect::stage::ending) continue;
       effect.at = active_effect::stage::proposed;
-      const auto& failure = effect.outcome.failure;
-      send({&type, id}, false,
-           encode(effect_done_command{
-               .id = id,
-               .key = effect.key,
-               .failure = failure.code == error_code::ok ? error{} : as_final(failure),
-               .value = effect.outcome.value,
-               .is_rejection = effect.outcome.is_rejection && status.has_level_3()}));
+      send({&type, id}, false, encode(result_of(type, id, status)));
     }
     for (auto& slot : type.slots.take(type.waiting.ready(now_ms, type.free_places()))) {
       const auto id = type.waiting.pop(now_ms);
@@ -251,6 +248,24 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
   if (is_listing_) {
     send({nullptr, unlisted_id_}, true, encode(effects_query{unlisted_id_, page_items_max}));
   }
+}
+
+effect_done_command effect_schedule::result_of(const effect_type& type, std::uint64_t id,
+                                               const shard_status& status) {
+  const auto& effect = type.active.at(id);
+  effect_done_command done{.id = id,
+                           .key = effect.key,
+                           .value = effect.outcome.value,
+                           .is_rejection = effect.outcome.is_rejection && status.has_level_3()};
+  if (effect.outcome.failure.code == error_code::ok) return done;
+  done.failure = as_final(effect.outcome.failure);
+  if (effect.is_of_run && status.level >= codec::group_level::level_5) {
+    const auto& past = histories_[id];
+    const bool is_inherited = id < first_own_id_ && !past.is_claimed;
+    const failure_facts facts{past.attempts > 1 || is_inherited, type.options.at_most_once};
+    done.value = facts.encode();
+  }
+  return done;
 }
 
 void effect_schedule::advance_attempts(effect_type& type, std::uint64_t now_ms,

@@ -74,6 +74,7 @@ class effect_schedule {
     stage at = stage::reading;
     effect_attempt next{};  ///< until it runs
     std::string key{};
+    bool is_of_run = false;
     std::uint64_t created_ms = 0;
     std::uint64_t deadline_ms = 0;
     attempt_result outcome{};
@@ -117,6 +118,8 @@ class effect_schedule {
   [[nodiscard]] bool settle(effect_type& type, std::uint64_t id, active_effect& effect,
                             std::uint64_t now_ms);
   void advance_attempts(effect_type& type, std::uint64_t now_ms, driver_output& out);
+  [[nodiscard]] effect_done_command result_of(const effect_type& type, std::uint64_t id,
+                                              const shard_status& status);
   [[nodiscard]] bool needs_listing(const shard_status& status);
 
   std::shared_ptr<const app_definition> app_;
@@ -126,6 +129,7 @@ class effect_schedule {
   std::map<std::uint64_t, history> histories_;  ///< after an attempt, a claim or a stop
   std::map<std::uint64_t, in_flight> requests_;
 
+  std::uint64_t first_own_id_ = 0;  ///< an earlier leader may have attempted the effects below it
   std::uint64_t unlisted_id_ = 1;  ///< every pending effect below it is queued or active
   bool is_listing_ = false;
   bool has_more_ = false;  ///< after the last page

@@ -36,14 +36,18 @@ reply entry_run::operator()(const control_command& control) {
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   begin_writing();
   control_reply done;
+  const bool is_run = w_.mode.has_level_5 && active_.actors.at(actor.type).is_workflow;
+  const bool is_paused_run = is_run && backlog_of(w_, actor).pause == pause_reason::by_operator;
   switch (control.action) {
     case actor_action::pause:
       set_pause(w_, actor, pause_reason::by_operator);
+      if (is_run) static_cast<void>(work_.order_run(actor, run_order::pause));
       break;
     case actor_action::resume:
       actors::allow_queries(actor.type, actor.key);
       forgive(w_, actor);
       end_pause(w_, actor);
+      if (is_paused_run) static_cast<void>(work_.order_run(actor, run_order::unpause));
       // A paused run gets no turns.
       if (w_.mode.has_live_runs && actor.type != limit_type && is_live_type(active_, actor.type)) {
         static_cast<void>(work_.order_run(actor, {}));

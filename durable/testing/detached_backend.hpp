@@ -57,6 +57,7 @@ class detached_backend final : public context_backend {
   void cancel_effect(std::uint64_t) override {}
   void publish(std::string) override {}
   void add_dead_letter(std::string_view, std::string) override {}
+  void add_dead_message(std::string_view, std::string_view, std::string) override {}
   void destroy() override {}
   void check_table(std::string_view, const row_type&, bool) override {}
   // NOLINTEND(readability-named-parameter)

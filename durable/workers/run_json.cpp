@@ -7,6 +7,7 @@
 #include "codec/fields.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
+#include "durable/protocol_fields.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workers/member_writer.hpp"
 #include "durable/workflow/journal.hpp"
@@ -18,19 +19,23 @@
 namespace troupe::durable {
 namespace {
 
-/// By record_kind, from 1. The empty ones are not part of the protocol.
+/// By record_kind, from 1. The empty one is not part of the protocol.
 constexpr std::array<std::string_view, 19> record_names{
-    "step", "result", "signal",     "",        "cancel",  "repeat",  "start",
-    "end",  "",       "options",    "attempt", "failure", "deliver", "ready",
-    "wait", "resume", "near_limit", "event",   "restart"};
+    "step", "result",    "signal",     "",        "cancel",  "repeat",  "start",
+    "end",  "terminate", "options",    "attempt", "failure", "deliver", "ready",
+    "wait", "resume",    "near_limit", "event",   "restart"};
 constexpr std::array<std::string_view, 6> step_kind_names{"call",  "send",   "effect",
                                                           "sleep", "signal", "child"};
 constexpr std::array<std::string_view, 5> step_state_names{"", "completed", "failed", "uncertain",
                                                            "abandoned"};
 constexpr std::array<std::string_view, 3> ending_names{"completed", "failed", "stuck"};
+/// The positions are stored. Only workers interpret them.
+constexpr std::array<std::string_view, 5> failure_cause_names{"", "error", "timeout", "lost",
+                                                              "not_begun"};
 
 /// The 1 MiB of the protocol, one more record, and what encoding may add.
 constexpr std::size_t append_bytes_max = std::size_t{4} << 20U;
+constexpr std::size_t named_steps_max = 2000;
 
 // ---- appends -----------------------------------------------------------------------------------
 
@@ -62,16 +67,19 @@ class record_reader {
         out.value = in.text("text");
         break;
       case record_kind::attempt:
-        in.allow({"kind", "step", "timeout_ms"});
+        in.allow({"kind", "step", "timeout_ms", "holds_permit"});
+        if (in.flag("holds_permit")) out.flags |= record_flag::holds_permit;
         out.ms = time_in(in, "timeout_ms");
         break;
       case record_kind::failure:
-        in.allow({"kind", "step", "error", "retry_ms"});
+        in.allow({"kind", "step", "error", "retry_ms", "cause"});
+        if (in.find("cause") != nullptr) out.how = choice_in(in, "cause", failure_cause_names);
         out.value = in.text("error");
         out.ms = time_in(in, "retry_ms");
         break;
       case record_kind::result:
-        in.allow({"kind", "step", "state", "text", "error"});
+        in.allow({"kind", "step", "state", "text", "error", "may_have_run"});
+        if (in.flag("may_have_run")) out.flags |= record_flag::may_have_run;
         out.how = choice_in(in, "state", step_state_names);
         out.value = text_in(in, out.how == as_how(step_state::completed) ? "text" : "error");
         break;
@@ -86,11 +94,7 @@ class record_reader {
         read_event(in, out);
         break;
       case record_kind::end:
-        in.allow({"kind", "phase", "value", "error"});
-        out.how = choice_in(in, "phase", ending_names);
-        out.value = out.how == as_how(run_ending::completed)
-                        ? value_in(in, "value", result_type_of(active_, type_))
-                        : text_in(in, "error");
+        read_end(in, out);
         break;
       case record_kind::restart:
         in.allow({"kind", "input"});
@@ -163,6 +167,24 @@ class record_reader {
     out.number = in.number("max", 1, limit_max, 0);
   }
 
+  void read_end(const json_object& in, run_record& out) {
+    in.allow({"kind", "phase", "value", "error", "steps", "caught", "can_undo"});
+    out.how = choice_in(in, "phase", ending_names);
+    out.value = out.how == as_how(run_ending::completed)
+                    ? value_in(in, "value", result_type_of(active_, type_))
+                    : text_in(in, "error");
+    if (in.flag("caught")) out.flags |= record_flag::caught;
+    if (in.flag("can_undo")) out.flags |= record_flag::undoes;
+    if (in.find("steps") == nullptr) return;
+    step_set steps;
+    for (const auto& one : in.list("steps", named_steps_max)) {
+      const auto number = one.is_number_unsigned() ? one.get<std::uint64_t>() : 0;
+      if (number == 0 || number > INT32_MAX) in.fail("steps", "must have the numbers of steps");
+      steps.insert(static_cast<step_number>(number));
+    }
+    out.check = key_ = encode_fields(steps);
+  }
+
   void read_event(const json_object& in, run_record& out) {
     in.allow({"kind", "step", "attempt", "text"});
     out.number = in.number("attempt", 0, UINT32_MAX, 0);
@@ -196,6 +218,10 @@ class record_writer {
     switch (record.kind) {
       case record_kind::start:
         write_value("input", type_, "start", &schema_handler::message, record.value);
+        if (record.has(record_flag::level_5)) add_.number("level", 5);
+        break;
+      case record_kind::resume:
+        if (record.has(record_flag::undoes)) add_.json("undoes", "true");
         break;
       case record_kind::signal:
         add_.text("name", record.name);
@@ -212,6 +238,7 @@ class record_writer {
         break;
       case record_kind::failure:
         add_.text("error", record.value);
+        if (record.how != 0) add_.text("cause", failure_cause_names.at(record.how));
         add_.number("retry_ms", static_cast<std::uint64_t>(record.ms));
         break;
       case record_kind::deliver:
@@ -240,6 +267,7 @@ class record_writer {
   void write_result(const run_record& record) {
     add_.text("state", step_state_names.at(record.how));
     if (record.has(record_flag::threw)) add_.json("threw", "true");
+    if (record.has(record_flag::may_have_run)) add_.json("may_have_run", "true");
     if (record.how != as_how(step_state::completed)) return add_.text("error", record.value);
     if (record.has(record_flag::by_worker)) return add_.text("text", record.value);
     if (record.type.empty()) return add_.json("value", "null");

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
+#include "durable/effects/failure_facts.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 #include "troupe/context.hpp"
@@ -80,11 +81,13 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
     case end::waiting:
       return;
     case end::stuck:
-      return become_stuck(std::move(result.text));
+      become_stuck(std::move(result.text));
+      return prepare_repair(pass, result.has_diverged);
     case end::restarted:
       return begin_again(result.text, store_.is_stopping() || !pass.has_thrown_cancelled());
     case end::failed:
       fail(std::move(result.text));
+      prepare_repair(pass, false);
       break;
     case end::completed:
       complete(result.text);
@@ -110,9 +113,50 @@ void cpp_run::report_failures(const std::vector<step_number>& unread) {
   report_unread(*first, static_cast<std::size_t>(std::ranges::count_if(unread, is_failure) - 1));
 }
 
-void cpp_run::continue_run() {
+// ---- repair ------------------------------------------------------------------------------------
+
+void cpp_run::note(const run_record& record) {
+  if (backend_.has_level_5() && store_.has_room_for_result(short_value_bytes_max + 1)) {
+    journal_.append(record);
+  }
+}
+
+void cpp_run::prepare_repair(const replay& pass, bool has_diverged) {
+  if (!backend_.has_level_5()) return;
+  const bool is_retry = state_.phase == run_phase::failed;
+  auto& steps = journal_.header().awaited;
+  if (!has_diverged) steps = pass.steps_to_repair(is_retry);
+  if (is_retry) return;
+  const bool is_dead_end = !has_diverged && pass.is_uncertain() && steps.empty();
+  note({.kind = record_kind::end,
+        .flags = is_dead_end ? record_flag::undoes : 0,
+        .how = as_how(run_ending::stuck),
+        .ms = pass.time_reads()});
+}
+
+std::vector<step_number> cpp_run::steps_to_repair() {
+  return journal_.header().awaited;
+}
+
+bool cpp_run::can_undo() const {
+  const auto& totals = journal_.totals();
+  return totals.options == stop_options || (totals.stuck && totals.stuck->has(record_flag::undoes));
+}
+
+void cpp_run::continue_run(bool undoes) {
   ask_pending_children();
   if (state_.phase == run_phase::running) return;
+  const auto stuck = journal_.totals().stuck;
+  note({.kind = record_kind::resume,
+        .flags = undoes ? record_flag::undoes : 0,
+        .time_ms = backend_.now_ms(),
+        .number = journal_.header().progress,
+        .ms = stuck ? stuck->ms : 0});
+  auto named = steps_to_repeat();
+  if (undoes) {
+    keep_stopped_effects(named);
+    for (const auto number : std::exchange(named, {})) store_.repeat_step(number, true);
+  }
   set_phase(run_phase::running);
   const auto own_version = std::exchange(state_.version, backend_.version());
   std::optional<replay> pass(store_);
@@ -122,8 +166,15 @@ void cpp_run::continue_run() {
     state_.version = own_version;
     result = pass.emplace(store_).run();
   }
-  if (result.how == pass_result::end::stuck && !result.has_diverged &&
-      pass->retry_unsettled_steps()) {
+  std::vector<step_number> steps;
+  if (result.how == pass_result::end::stuck && !result.has_diverged && !undoes) {
+    steps = pass->steps_to_repair(false);
+  }
+  // Fixed code may have reached another failure, which the operator has not seen.
+  if (stuck) {
+    std::erase_if(steps, [&](auto number) { return !std::ranges::binary_search(named, number); });
+  }
+  if (pass->repeat_steps(steps, false)) {
     journal_.header().progress = pass->progress();
     result = pass.emplace(store_).run();
   }
@@ -134,7 +185,7 @@ bool cpp_run::repeat_failed_steps() {
   std::optional<replay> pass(store_);
   const auto steps = journal_.totals().steps;
   if (pass->run().how != pass_result::end::failed || journal_.totals().steps != steps ||
-      !pass->retry_failed_steps()) {
+      !pass->repeat_steps(pass->steps_to_repair(true), true)) {
     return false;
   }
   journal_.header().parent.id = next_parent_id_;
@@ -169,9 +220,22 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
   // An effect has run before its result can be too large.
   const bool is_uncertain = code == error_code::outcome_unknown ||
                             (code == error_code::too_large && kind == step_kind::effect);
-  const bool has_thrown = response.has_thrown && kind == step_kind::call;
+  const auto flags = flags_of_failure(number, response);
+  // It has not stopped the run, so no repair repeats it.
+  if ((flags & record_flag::at_most_once) != 0 && state_.phase != run_phase::running) {
+    std::erase(journal_.header().awaited, number);
+  }
   return end_step(number, is_uncertain ? step_state::uncertain : step_state::failed,
-                  response.failure.message, has_thrown ? record_flag::threw : 0);
+                  response.failure.message, flags);
+}
+
+std::uint32_t cpp_run::flags_of_failure(step_number number, const handler_input& response) {
+  const auto& step = journal_.step(number);
+  if (step.request.kind == step_kind::call) return response.has_thrown ? record_flag::threw : 0;
+  if (step.request.kind != step_kind::effect || !backend_.has_level_5()) return 0;
+  const auto facts = failure_facts::decode(response.message);
+  return (facts.may_have_run || step.was_uncertain ? record_flag::may_have_run : 0) |
+         (facts.at_most_once ? record_flag::at_most_once : 0);
 }
 
 encoded_outcome cpp_run::end_step(step_number number, step_state how, std::string_view payload,
@@ -198,7 +262,17 @@ void cpp_run::stop_step(step_number number) {
   if (step.awaits_permit()) return store_.release_permit(step.request.key, step.id);
   if (step.request.kind != step_kind::effect) return;
   store_.stop_retries(number);  // tells an attempt that is running
-  backend_.cancel_effect(step.id);
+  // The effect's row holds the permit, so it stays until the leader has seen that attempt return.
+  if (step.request.limit == 0 || !backend_.has_level_5()) backend_.cancel_effect(step.id);
+}
+
+void cpp_run::set_paused(bool is_paused) {
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    const auto& step = journal_.step(number);
+    if (!step.awaits_permit()) continue;
+    store_.release_permit(step.request.key, step.id);
+    if (!is_paused) store_.repeat_step(number, true);
+  }
 }
 
 bool cpp_run::is_stopped(step_number number) {

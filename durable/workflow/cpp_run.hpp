@@ -28,7 +28,10 @@ class cpp_run final : public run_engine {
  private:
   [[nodiscard]] journal_form new_form() const override;
   void proceed(record_kind arrived, std::string_view signal_name) override;
-  void continue_run() override;
+  void continue_run(bool undoes) override;
+  [[nodiscard]] bool can_undo() const override;
+  [[nodiscard]] std::vector<step_number> steps_to_repair() override;
+  void set_paused(bool is_paused) override;
   bool repeat_failed_steps() override;
   [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
   void do_timed_work() override;
@@ -53,6 +56,11 @@ class cpp_run final : public run_engine {
   void report_failures(const std::vector<step_number>& unread);
   void conclude(const replay& pass, pass_result result);
   void ask_pending_children();
+  /// After a pass that has ended stuck or failed.
+  void prepare_repair(const replay& pass, bool has_diverged);
+  /// Appends a record without text from level 5, unless the journal is full.
+  void note(const run_record& record);
+  [[nodiscard]] std::uint32_t flags_of_failure(step_number number, const handler_input& response);
 
   run_store& store_;
   std::uint64_t next_parent_id_ = 0;  ///< during retry_for()

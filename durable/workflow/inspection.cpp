@@ -1,6 +1,7 @@
 #include "durable/workflow/inspection.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/json.hpp"
@@ -171,7 +172,8 @@ encoded_outcome list_steps(const schema& described, std::string_view type, const
   return encode_or_fail("the response", type_of<step_page>(), &page);
 }
 
-run_summary summary_of(const run_state& state, journal& recorded) {
+run_summary summary_of(const run_state& state, journal& recorded,
+                       std::vector<step_number> repeated) {
   run_summary summary;
   if (state.phase.empty()) return summary;
   const auto& header = recorded.header();
@@ -187,11 +189,12 @@ run_summary summary_of(const run_state& state, journal& recorded) {
   for (const auto& queue : header.waiting) {
     summary.queued_signals += static_cast<std::uint32_t>(queue.next - queue.first);
   }
-  // The engine does not know which of them a worker's function awaits.
-  const bool awaits_all =
-      recorded.form() == journal_form::indexed && state.phase == run_phase::running;
-  const auto awaited =
-      awaits_all ? recorded.totals().pending.first(examined_steps_max) : header.awaited;
+  auto awaited = std::move(repeated);
+  if (state.phase == run_phase::running) {
+    // The engine does not know which of them a worker's function awaits.
+    const bool awaits_all = recorded.form() == journal_form::indexed;
+    awaited = awaits_all ? recorded.totals().pending.first(examined_steps_max) : header.awaited;
+  }
   for (const auto number : awaited) {
     if (summary.waiting_for.size() == shown_steps_max) break;
     if (end_of_wait(recorded, number).number != 0) continue;

@@ -10,7 +10,9 @@
 
 namespace troupe::durable {
 
-run_summary summary_of(const run_state& state, journal& recorded);
+/// `repeated` is run_engine::steps_to_repeat().
+run_summary summary_of(const run_state& state, journal& recorded,
+                       std::vector<step_number> repeated);
 /// `message` is a get_run_steps, and the response a step_page.
 encoded_outcome list_steps(const schema& described, std::string_view type, const run_state& state,
                            journal& recorded, std::string_view message);

@@ -15,6 +15,8 @@ namespace {
 /// More than the fields of a record need, apart from its texts.
 constexpr std::size_t record_overhead_bytes = 64;
 constexpr char arguments_row = 'a';
+constexpr auto result_flags =
+    record_flag::threw | record_flag::may_have_run | record_flag::at_most_once;
 
 std::string check_of(std::string_view arguments) {
   return std::to_string(codec::checksum64(arguments));
@@ -132,7 +134,8 @@ const journal_signal* journal::first_queued(std::string_view name) const {
 
 /// A new record takes effect by being read, so the next handler sees exactly what this one does.
 void journal::append(run_record record) {
-  if (form_ == journal_form::single_field && record.kind == record_kind::end) {
+  if (form_ == journal_form::single_field && record.kind == record_kind::end &&
+      record.how == as_how(run_ending::completed)) {
     result_ = keep(std::string(record.value));
     return;
   }
@@ -237,7 +240,7 @@ void journal::apply(const run_record& record, record_place place) {
       return add_step(record, place);
     case record_kind::result: {
       auto& ended = end_step(record.step, static_cast<step_state>(record.how), now);
-      ended.flags |= record.flags & record_flag::threw;
+      ended.flags |= record.flags & result_flags;
       ended.payload = record.value;
       ended.ended_at = place;
       ended.spilled_bytes = record.number;
@@ -271,7 +274,11 @@ void journal::apply(const run_record& record, record_place place) {
       if (repeated.request.limit != 0) repeated.stage = effect_stage::waiting;
       if (!record.has(record_flag::keeps_place)) repeated.place = {};
       if (repeated.state == step_state::failed) ++repeated.rejections;
-      repeated.flags &= ~record_flag::threw;
+      if (repeated.state != step_state::pending) {
+        repeated.was_uncertain =
+            repeated.state == step_state::uncertain && !repeated.has_never_run();
+      }
+      repeated.flags &= ~result_flags;
       repeated.state = step_state::pending;
       repeated.payload = {};
       repeated.ended = {};
@@ -295,7 +302,15 @@ void journal::apply(const run_record& record, record_place place) {
       failed.ended_at = place;
       return;
     }
+    case record_kind::resume:
+      totals_.resumes.push_back(
+          {totals_.steps, record.number, record.ms, now.time_ms, record.has(record_flag::undoes)});
+      return;
     case record_kind::end:
+      if (record.how == as_how(run_ending::stuck)) {
+        totals_.stuck = record;
+        return;
+      }
       result_ = record.value;
       totals_.result_at = place;
       return;

@@ -102,6 +102,7 @@ struct journal_step {
   arrival place{};
   std::uint32_t rejections = 0;  ///< after which it was repeated
   bool was_permitted = false;    ///< it has had a permit, perhaps before a repeat
+  bool was_uncertain = false;    ///< before a repeat with the same key
 
   effect_stage stage = effect_stage::ready;
 
@@ -120,6 +121,12 @@ struct journal_step {
   /// Whether a C++ effect has stopped waiting for its first permit.
   [[nodiscard]] bool has_never_run() const {
     return state == step_state::uncertain && request.limit != 0 && !was_permitted;
+  }
+  /// Whether `resume`, or else `retry`, can repeat it. A call with an unknown outcome must not run
+  /// twice.
+  [[nodiscard]] bool is_repeatable(bool is_retry) const {
+    if (state == step_state::failed) return is_retry || has(record_flag::threw);
+    return state == step_state::uncertain && request.kind == step_kind::effect;
   }
   /// Whether a replay has asked for the same. An effect's limit may differ.
   [[nodiscard]] bool is_repeated_by(const step_request& other) const;
@@ -162,11 +169,20 @@ struct journal_header {
   run_parent parent{};
   // Of a C++ function's last pass.
   std::uint64_t progress = 0;  ///< see replay::log()
-  std::vector<step_number> awaited{};
+  std::vector<step_number> awaited{};  ///< if it is stuck or has failed: replay::steps_to_repair()
   // From format 2.
   step_number review_from = 0;  ///< see run_engine::review_steps(); 0 if it has finished
   bool is_deleted = false;      ///< once that has finished
   std::vector<waiting_signals> waiting{};
+};
+
+/// Where a C++ function was stuck, and when it was resumed.
+struct resume_point {
+  std::size_t steps = 0;
+  std::uint64_t progress = 0;
+  std::int64_t time_reads = 0;  ///< since its last step or wait
+  std::int64_t time_ms = 0;
+  bool undoes = false;
 };
 
 /// What the records add up to.
@@ -184,6 +200,8 @@ struct journal_totals {
   bool has_reached_limit = false;
   /// The progress and the number of steps with which the function first learned of it.
   std::optional<std::pair<std::uint64_t, std::size_t>> near_limit{};
+  std::optional<run_record> stuck{};  ///< the last such `end`
+  std::vector<resume_point> resumes{};
 };
 
 /// Its views point into the stored bytes, which must outlive it, or into its own memory. Its

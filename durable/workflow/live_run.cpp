@@ -40,16 +40,20 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("running", m.running);
   f("undelivered", m.undelivered);
   f("unanswered", m.unanswered);
-  if (!final_part(f, m.oldest_reader != 0 || m.is_held)) return;
+  const bool uses_level_5 = m.oldest_reader != 0 || m.is_held || m.is_paused ||
+                            m.resumed_error != 0 || m.can_undo || m.has_named_steps;
+  if (!final_part(f, uses_level_5)) return;
   f("oldest reader", m.oldest_reader);
   f("is held", m.is_held);
+  f("is paused", m.is_paused);
+  f("resumed error", m.resumed_error);
+  f("can undo", m.can_undo);
+  f("has named steps", m.has_named_steps);
+  f("are steps caught", m.are_steps_caught);
+  f("named steps", m.named_steps);
 }
 
 namespace {
-
-/// By one command. Another `resume` repeats the rest.
-constexpr std::size_t repeated_steps_max = 2000;
-constexpr std::size_t repeated_bytes_max = std::size_t{4} << 20U;
 
 void count_down(std::uint32_t& count) {
   if (count > 0) --count;
@@ -72,8 +76,8 @@ live_run::live_run(const actor_address& run, run_state& state, live_backend& bac
 // ---- who must do what --------------------------------------------------------------------------
 
 run_queue live_run::queue() const {
-  if (journal_.totals().is_terminated) return no_queue;
   if (!live_.running.empty()) return attempts_queue;
+  if (journal_.totals().is_terminated) return no_queue;
   if (state_.phase == run_phase::stuck) {
     return live_.needs_own_version ? queue_of_version(state_.version, true) : no_queue;
   }
@@ -97,7 +101,53 @@ void live_run::remove_owner() {
   live_.seen = {};
   const bool had_attempts = !live_.running.empty();
   live_.running.clear();
-  if (had_attempts && state_.phase == run_phase::stuck) review_steps();
+  const bool is_terminated = journal_.totals().is_terminated && backend_.has_level_5();
+  if (had_attempts && (state_.phase == run_phase::stuck || is_terminated)) review_steps();
+}
+
+bool live_run::needs_owner() {
+  if (!journal_.totals().is_terminated) {
+    return state_.phase != run_phase::stuck || !live_.running.empty();
+  }
+  return std::ranges::any_of(live_.running.first(SIZE_MAX),
+                             [&](step_number number) { return outlasts_termination(number); });
+}
+
+bool live_run::outlasts_termination(step_number number) {
+  return live_.running.contains(number) && journal_.step(number).has(record_flag::holds_permit);
+}
+
+/// The owner of a terminated run may be lost, with no other worker to take its place.
+std::optional<std::int64_t> live_run::next_work_ms() {
+  if (!journal_.totals().is_terminated) return std::nullopt;
+  return static_cast<std::int64_t>(live_.owned_until_ms);
+}
+
+void live_run::do_timed_work() {
+  if (journal_.totals().is_terminated && !is_owned()) remove_owner();
+}
+
+bool live_run::has_permits() {
+  return live_.ready > 0 &&
+         std::ranges::any_of(journal_.totals().pending.first(SIZE_MAX), [&](step_number number) {
+           const auto& step = journal_.step(number);
+           return step.limit != 0 && step.stage == effect_stage::ready;
+         });
+}
+
+bool live_run::has_permits_to_return() {
+  return live_.is_paused && !live_.running.empty() && has_permits();
+}
+
+void live_run::set_paused(bool is_paused) {
+  live_.is_paused = is_paused;
+  if (!is_paused) return review_steps();
+  // An append with an attempt may be on its way, and must not commit without its permit.
+  if (live_.running.empty() && has_permits()) remove_owner();
+  // Not in batches, because a paused run's timer does not fire.
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    if (journal_.step(number).limit != 0) review_step(number);
+  }
 }
 
 void live_run::tell(run_record record) {
@@ -109,7 +159,7 @@ void live_run::tell(run_record record) {
 void live_run::proceed(record_kind arrived, std::string_view /*signal_name*/) {
   if (arrived == record_kind::start) {
     auto trace = live_.head == 0 ? shard_.trace() : live_.trace;  // a restart keeps it
-    live_ = {.head = backend_.random(), .trace = std::move(trace)};
+    live_ = {.head = backend_.random(), .trace = std::move(trace), .is_paused = live_.is_paused};
   }
   if (arrived == record_kind::resume) live_.last_resume = journal_.totals().records;
   live_.last_news = journal_.totals().records;
@@ -125,9 +175,9 @@ void live_run::before_saving() {
     tell({.kind = record_kind::near_limit});
   }
   const bool is_stuck = state_.phase == run_phase::stuck;
-  if (live_.owner != 0 && (totals.is_terminated || (is_stuck && live_.running.empty()))) {
-    remove_owner();
-  }
+  if (live_.owner != 0 && !needs_owner()) remove_owner();
+  if (live_.is_paused && live_.running.empty() && has_permits()) set_paused(true);
+  if (totals.is_terminated && live_.owner != 0 && change_.lease == 0) change_.has_news = true;
   journal_.set_owner_state(encode_fields(live_));
   change_.queue = queue();
   if (is_owned()) change_.owner = live_.worker;
@@ -154,7 +204,9 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
   if (item.name == "start") return start(item.payload, input_hash, {});
   if (item.name == "cancel") return cancel();
   if (item.name == "resume") return resume();
-  if (item.name == "status") return encode_status(summary_of(state_, journal_), journal_.result());
+  if (item.name == "status") {
+    return encode_status(summary_of(state_, journal_, steps_to_repeat()), journal_.result());
+  }
   if (item.name == "steps") {
     return list_steps(backend_.active_schema(), run_.type, state_, journal_, item.payload);
   }
@@ -335,7 +387,7 @@ void live_run::make_ready(step_number number) {
 void live_run::arm(step_number number) {
   auto& step = journal_.change_step(number);
   if (step.limit == 0) return make_ready(number);
-  if (state_.phase == run_phase::stuck || live_.is_held) return;
+  if (state_.phase == run_phase::stuck || live_.is_held || live_.is_paused) return;
   step.stage = effect_stage::waiting;
   ++step.permit_requests;
   ask_for_permit(number);
@@ -384,7 +436,8 @@ void live_run::review_step(step_number number) {
   if (step.request.kind != step_kind::effect) return;
   if (stage == effect_stage::pausing) return set_step_timer(number);
   if (step.limit == 0 || live_.running.contains(number)) return;
-  if (state_.phase == run_phase::stuck || live_.is_held) {
+  const bool may_begin = stage == effect_stage::ready && live_.owner != 0;
+  if (state_.phase == run_phase::stuck || live_.is_held || (live_.is_paused && !may_begin)) {
     stop_step(number);
     if (stage == effect_stage::ready) tell({.kind = record_kind::wait, .step = number});
   } else if (stage == effect_stage::parked) {
@@ -404,58 +457,6 @@ void live_run::end_step(run_record result) {
   if (how != step_state::failed && how != step_state::uncertain) return;
   live_.undelivered.insert(number);
   if (!is_unfinished()) report_unread(number);
-}
-
-// ---- repair ------------------------------------------------------------------------------------
-
-/// The function has not acted on these steps, so it can get another result.
-bool live_run::repeat_steps(bool includes_failed) {
-  auto numbers = live_.unanswered.first(repeated_steps_max);
-  for (const auto number : live_.undelivered.first(repeated_steps_max)) numbers.push_back(number);
-  std::size_t bytes = 0;
-  bool has_repeated = false;
-  for (const auto number : numbers) {
-    const auto& step = journal_.step(number);
-    const auto kind = step.request.kind;
-    const bool is_failed = step.state == step_state::failed;
-    // A call with an unknown outcome must not run twice.
-    const bool is_repeated =
-        is_failed ? includes_failed || step.has(record_flag::threw) : kind == step_kind::effect;
-    if (!is_repeated || bytes > repeated_bytes_max) continue;
-    if (kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
-    live_.unanswered.erase(number);
-    live_.undelivered.erase(number);
-    tell({.kind = record_kind::repeat,
-          .flags = is_failed ? record_flag::new_key : 0,
-          .step = number});
-    dispatch(number);
-    has_repeated = true;
-  }
-  return has_repeated;
-}
-
-void live_run::continue_run() {
-  const bool was_stuck = state_.phase == run_phase::stuck;
-  if (was_stuck) set_phase(run_phase::running);
-  review_steps();
-  if (!was_stuck) return;
-  if (state_.version != backend_.version()) {
-    live_.earlier_version = std::exchange(state_.version, backend_.version());
-  }
-  live_.needs_own_version = false;
-  repeat_steps(false);
-  tell({.kind = record_kind::resume});
-  change_.has_progress = true;
-}
-
-bool live_run::repeat_failed_steps() {
-  if (live_.unanswered.empty()) return false;
-  journal_.header().parent.id = next_parent_id_;
-  set_phase(run_phase::running);
-  if (!repeat_steps(true)) return false;
-  tell({.kind = record_kind::resume});
-  if (live_.running.empty()) remove_owner();
-  return true;
 }
 
 }  // namespace troupe::durable

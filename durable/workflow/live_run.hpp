@@ -14,14 +14,17 @@
 //      earlier owner or of a discarded history can commit.
 //   2. A step is in `running` only if it is ready, and the current owner has recorded an attempt.
 //   3. A step has a request at its limit's actor exactly if it is waiting or ready. A stuck run has
-//      requests only for its running steps, once review_steps() has finished.
+//      requests only for its running steps, once review_steps() has finished. A paused run has
+//      none but for the steps that were ready while an attempt was running.
 //   4. A step has a timer exactly if it is a pending sleep, or pausing.
 //   5. The run is in a queue exactly if a worker has something to do; see queue().
+//   6. A terminated run has an owner only while an attempt with `holds_permit` is running.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "durable/workflow/live_backend.hpp"
 #include "durable/workflow/live_schema.hpp"
@@ -66,9 +69,16 @@ struct live_header {
   step_set undelivered{};
   step_set unanswered{};  ///< delivered, and no step has started since
 
-  // From level 5; see held_runs.hpp.
+  // From level 5.
   std::uint32_t oldest_reader = 0;  ///< older versions lack a field that the journal has
-  bool is_held = false;
+  bool is_held = false;             ///< see held_runs.hpp
+  bool is_paused = false;
+  std::uint64_t resumed_error = 0;  ///< a hash; see live_run::repeat_caught_steps()
+  // The rest is from the worker's last `end`.
+  bool can_undo = false;
+  bool has_named_steps = false;
+  bool are_steps_caught = false;
+  step_set named_steps{};
 };
 
 /// Appends a record to run_page::records. In live_turns.cpp.
@@ -84,6 +94,8 @@ class live_run final : public run_engine {
   /// Whether the item was a request that gets its response when the run ends.
   [[nodiscard]] bool responds_later() const { return responds_later_; }
   [[nodiscard]] std::uint32_t earlier_version() const { return live_.earlier_version; }
+  /// Such a run gets turns even while it is paused, or it could not report its attempts.
+  [[nodiscard]] bool has_permits_to_return();
 
   // In live_turns.cpp.
   struct next_turn {
@@ -99,8 +111,10 @@ class live_run final : public run_engine {
  private:
   [[nodiscard]] journal_form new_form() const override { return journal_form::indexed; }
   void proceed(record_kind arrived, std::string_view signal_name) override;
-  void continue_run() override;
-  bool repeat_failed_steps() override;
+  void set_paused(bool is_paused) override;
+  [[nodiscard]] bool outlasts_termination(step_number number) override;
+  [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
+  void do_timed_work() override;
   void set_timer(std::optional<std::int64_t> due_ms) override;
   void stop_child(step_number number, bool terminates) override;
   void stop_step(step_number number) override;
@@ -114,6 +128,8 @@ class live_run final : public run_engine {
   [[nodiscard]] std::uint32_t needed_version() const;
   [[nodiscard]] bool is_owned() const;
   void remove_owner();
+  [[nodiscard]] bool needs_owner();
+  [[nodiscard]] bool has_permits();
   /// Appends a record of the engine.
   void tell(run_record record);
   [[nodiscard]] std::string tag_of(step_number number) const;
@@ -131,7 +147,18 @@ class live_run final : public run_engine {
   /// For an effect that is parked.
   void arm(step_number number);
   void end_step(run_record result);
-  bool repeat_steps(bool includes_failed);
+
+  // In live_repair.cpp.
+  void continue_run(bool undoes) override;
+  bool repeat_failed_steps() override;
+  [[nodiscard]] bool can_undo() const override { return live_.can_undo; }
+  [[nodiscard]] std::vector<step_number> steps_to_repair() override;
+  void note_named_steps(const run_record& end);
+  [[nodiscard]] bool are_caught(const std::vector<step_number>& numbers);
+  /// Returns false if the run is stuck with this error instead.
+  bool repeat_caught_steps(std::string_view why);
+  bool repeat_steps(const std::vector<step_number>& numbers, bool is_retry);
+  void replay_again();
 
   // In live_turns.cpp.
   [[nodiscard]] std::uint64_t check_of(const journal_position& position);
@@ -140,6 +167,7 @@ class live_run final : public run_engine {
   void hold(std::uint32_t worker_version);
   void append(const run_append& sent, std::uint32_t worker_version);
   void append_record(run_record record, std::uint32_t worker_version);
+  void note_returned_attempt(const run_record& record);
   void start_step(run_record record);
   void check_step(const run_record& record) const;
   [[nodiscard]] std::string reason_to_fail(const run_record& step);

@@ -88,8 +88,9 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
     const auto records = journal_.segment(index);
     codec::field_reader in(records.substr(index == at.end.segment ? at.end.offset : 0));
     while (in.bytes_left() > 0) {
-      const auto record = read_record(in);
+      auto record = read_record(in);
       if (!in.ok()) fail_as_damaged(in.error().what);
+      if (at.records == 0 && backend_.has_level_5()) record.flags |= record_flag::level_5;
       const bool is_own = is_for_owner && at.records >= live_.records_before_owner &&
                           record.has(record_flag::by_worker);
       const bool is_sent = !is_own && record.kind != record_kind::end;
@@ -129,10 +130,15 @@ bool live_run::is_in_journal(const journal_position& position) {
 encoded_outcome live_run::finish_turn(const finished_turn& done) {
   change_.lease = done.lease;
   const auto& basis = done.basis;
-  if (state_.phase.empty() || journal_.totals().is_terminated || basis.digest != live_.head ||
+  const bool is_terminated = journal_.totals().is_terminated;
+  if (state_.phase.empty() || (is_terminated && live_.owner == 0) || basis.digest != live_.head ||
       done.results.empty()) {
     shard_.report({.run = run_, .lease = done.lease, .is_stale = true});
     return unchanged();
+  }
+  if (is_terminated && basis.revision == 0) {
+    remove_owner();
+    return save();
   }
   const auto& result = done.results.front();
   const bool is_too_old =
@@ -230,6 +236,9 @@ void live_run::append(const run_append& sent, std::uint32_t worker_version) {
 // ---- records -----------------------------------------------------------------------------------
 
 void live_run::append_record(run_record record, std::uint32_t worker_version) {
+  if (journal_.totals().is_terminated && backend_.has_level_5()) {
+    return note_returned_attempt(record);
+  }
   record.flags |= record_flag::by_worker;
   if (record.kind != record_kind::deliver) record.time_ms = backend_.now_ms();
   require_rule(record.value.size() <= value_bytes_max, "a value has more than 1048576 bytes");
@@ -266,6 +275,12 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
     default:
       throw broken_rule{"only the engine writes this kind of record"};
   }
+}
+
+/// In a terminated run, nothing else counts.
+void live_run::note_returned_attempt(const run_record& record) {
+  const bool has_ended = record.kind == record_kind::result || record.kind == record_kind::failure;
+  if (has_ended && live_.running.contains(record.step)) terminate_step(record.step);
 }
 
 void live_run::require_room() const {
@@ -334,6 +349,7 @@ void live_run::start_step(run_record record) {
   const auto number = record.step;
   journal_.append(record);
   live_.unanswered.clear();
+  live_.resumed_error = 0;
   if (record.how == as_how(step_kind::effect)) {
     journal_.change_step(number).stage = effect_stage::parked;
   }
@@ -354,6 +370,10 @@ void live_run::record_attempt(run_record record) {
       static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
   live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);
   live_.running.insert(record.step);
+  if (step.limit != 0 && backend_.has_level_5()) {
+    auto& flags = journal_.change_step(record.step).flags;
+    flags = (flags & ~record_flag::holds_permit) | (record.flags & record_flag::holds_permit);
+  }
   journal_.append(record);
 }
 
@@ -388,8 +408,9 @@ void live_run::record_result(const run_record& record) {
   const bool has_error = how != step_state::completed;
   const auto why = as_final({error_code::refused, has_error ? std::string(record.value) : "", {}});
   change_.has_progress = true;
+  const auto flags = backend_.has_level_5() ? record.flags & record_flag::may_have_run : 0;
   end_step({.kind = record_kind::result,
-            .flags = record_flag::by_worker,
+            .flags = record_flag::by_worker | flags,
             .step = record.step,
             .how = record.how,
             .value = has_error ? why.message : record.value});
@@ -402,7 +423,11 @@ void live_run::deliver_notice(const run_record& record) {
   for (const auto& one : journal_.signals()) {
     if (one.arrived.number != record.number) continue;
     const auto why = record.value.empty() ? "the workflow has dropped the signal" : record.value;
-    backend_.add_dead_letter(one.name, std::string(why));
+    if (backend_.has_level_5()) {
+      backend_.add_dead_message(one.name, journal_.payload_of(one), std::string(why));
+    } else {
+      backend_.add_dead_letter(one.name, std::string(why));
+    }
   }
 }
 
@@ -434,8 +459,14 @@ void live_run::deliver(run_record record) {
 
 void live_run::end(const run_record& record, std::uint32_t worker_version) {
   const auto how = static_cast<run_ending>(record.how);
-  if (how == run_ending::stuck) return give_up(std::string(record.value), worker_version);
+  if (how == run_ending::stuck) {
+    if (repeat_caught_steps(record.value)) return;
+    give_up(std::string(record.value), worker_version);
+    if (is_unfinished()) note_named_steps(record);
+    return;
+  }
   if (state_.phase != run_phase::running) return;
+  note_named_steps(record);
   change_.has_progress = true;
   if (how == run_ending::failed) {
     fail(std::string(record.value));
@@ -451,11 +482,12 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
 void live_run::give_up(std::string why, std::uint32_t worker_version) {
   change_.has_progress = true;
   if (!is_unfinished()) {
-    if (live_.ready == 0) return;
+    if (live_.ready == 0 || (journal_.totals().is_terminated && backend_.has_level_5())) return;
     // A finished run cannot be stuck, so its effects are given up.
     backend_.add_dead_letter("run", "the steps that the workflow has left cannot run: " + why);
     return terminate_steps();
   }
+  note_named_steps({});
   live_.needs_own_version = worker_version != state_.version && needed_version() == state_.version;
   if (live_.needs_own_version) {
     why.insert(0, "it needs a worker of version " + std::to_string(state_.version) +

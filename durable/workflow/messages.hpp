@@ -30,6 +30,9 @@ namespace run_order {
 inline constexpr std::string_view terminate = "terminate";
 inline constexpr std::string_view retry = "retry";
 inline constexpr std::string_view erase = "erase";
+// From level 5.
+inline constexpr std::string_view pause = "pause";
+inline constexpr std::string_view unpause = "unpause";
 }  // namespace run_order
 
 inline constexpr std::string_view terminated_with_parent = "its parent was terminated";

@@ -79,6 +79,12 @@ pass_result replay::run() {
   const auto marked = journal_.mark();
   auto result = call_workflow();
   if (result.how == end::completed && has_unseen_refusal_) result = cancelled_pass();
+  const bool ignores_cancellation =
+      result.how == end::stuck || (result.how == end::completed && !has_thrown_cancelled_);
+  if (ignores_cancellation && must_undo()) {
+    result = cancelled_pass();
+    escaped_.clear();
+  }
   const bool is_undone =
       result.how == end::failed || (result.how == end::completed && has_thrown_cancelled_);
   if (is_undone && !undos_.empty()) {
@@ -141,19 +147,23 @@ pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
   } catch (const run_cancelled&) {
     return cancelled_pass();
   } catch (const handler_threw& e) {
+    note_escaped(e);
     // `resume` cannot repeat a call on whose failure the code has acted.
     const bool is_answered = uses_[e.step - 1].thrown_at < uses_.size() - held_.size();
     if (is_answered) return {.how = end::failed, .text = e.what()};
     const auto call = describe_step(e.step, journal_.step(e.step).request);
     return stuck_pass(call + " failed: " + e.what());
   } catch (const step_failed& e) {
+    note_escaped(e);
     return {.how = end::failed, .text = e.what()};
   } catch (const step_uncertain& e) {
+    note_escaped(e);
     return stuck_pass(e.what());
   } catch (const handler_failure& e) {
     return stuck_pass(e.what());
   } catch (const std::exception& e) {
     if (persistence::is_shortage(e)) throw;
+    note_escaped(e);
     return stuck_pass(std::string("the workflow threw: ") + e.what());
   } catch (...) {
     return stuck_pass("the workflow threw");
@@ -177,38 +187,6 @@ std::vector<step_number> replay::unread_steps() const {
     if (!uses_[number - 1].is_returned) unread.push_back(number);
   }
   return unread;
-}
-
-// A step that started after the exception may depend on it, so it must be thrown again. Likewise,
-// the code may have given up on an unread effect at any wait, and compensated in a later step.
-bool replay::retry_steps(bool includes_failed) {
-  const auto is_unanswered = [&](step_number number) {
-    const auto& recorded = journal_.step(number);
-    return uses_[number - 1].thrown_at == uses_.size() &&
-           (includes_failed || recorded.state == step_state::uncertain ||
-            recorded.has(record_flag::threw));
-  };
-  bool has_unanswered = false;
-  for (step_number number = 1; number <= uses_.size(); ++number) {
-    has_unanswered = has_unanswered || is_unanswered(number);
-  }
-  bool has_retried = false;
-  for (step_number number = 1; has_unanswered && number <= uses_.size(); ++number) {
-    const auto& recorded = journal_.step(number);
-    const auto& use = uses_[number - 1];
-    const bool is_uncertain_effect =
-        recorded.request.kind == step_kind::effect && recorded.state == step_state::uncertain;
-    const bool is_failed =
-        recorded.state == step_state::failed && (use.is_shielded || !store_.is_stopping());
-    const bool has_thrown = recorded.has(record_flag::threw);
-    if (!is_uncertain_effect && !has_thrown && !(includes_failed && is_failed)) continue;
-    const bool is_in_last_batch = use.progress == uses_.back().progress;
-    const bool has_room = journal_.form() != journal_form::single_field || journal_.has_room(0);
-    if (!(is_unanswered(number) || is_in_last_batch) || !has_room) continue;
-    store_.repeat_step(number, use.is_returned);
-    has_retried = true;
-  }
-  return has_retried;
 }
 
 bool replay::is_beyond_earlier_passes() const {
@@ -307,6 +285,7 @@ step_number replay::repeat_or_start(const step_request& request, std::int64_t du
                                                              ? " now has other arguments"
                                                              : " is now " + now)));
   }
+  time_reads_ = 0;
   uses_.push_back({.progress = progress_, .is_shielded = is_shielded});
   return number;
 }
@@ -447,6 +426,7 @@ void replay::restart(const type_info& type, const void* input) {
 
 void replay::consume(const arrival& arrived) {
   ++progress_;
+  time_reads_ = 0;
   last_consumed_ = std::max(last_consumed_, arrived.number);
   now_ms_ = std::max(now_ms_, arrived.time_ms);
 }
@@ -550,10 +530,7 @@ void replay::read(step_number step, const type_info& type, void* value) {
   }
   if (recorded.has(record_flag::threw)) throw handler_threw(std::string(payload), step);
   if (recorded.state == step_state::failed) throw step_failed(std::string(payload));
-  if (recorded.state == step_state::uncertain) {
-    throw step_uncertain(describe_step(step, recorded.request) +
-                         " has an unknown outcome: " + std::string(payload));
-  }
+  if (recorded.state == step_state::uncertain) throw step_uncertain(error_of(step));
   if (value == nullptr) return;
   const auto failure = decode_value(type, payload, value);
   if (failure.code == error_code::ok) return;

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <optional>
 #include <span>
@@ -42,11 +43,14 @@ class replay {
 
   /// Call it once. Throws only if this machine is out of memory or file descriptors.
   pass_result run();
-  /// After a run() that ended stuck: starts the uncertain effects, and the calls whose handler
-  /// threw, again if the code has not acted on them. Returns whether there were any.
-  bool retry_unsettled_steps() { return retry_steps(false); }
-  /// Likewise after a run() that ended failed, and also for failed steps.
-  bool retry_failed_steps() { return retry_steps(true); }
+  /// After a run() that ended stuck or failed: the steps that have stopped it, and the unread ones
+  /// that it has started last. See "Resuming" in docs/specification/workflows.md.
+  [[nodiscard]] std::vector<step_number> steps_to_repair(bool is_retry) const;
+  /// Starts those again that can be repeated. Returns whether there were any.
+  bool repeat_steps(const std::vector<step_number>& steps, bool is_retry);
+  /// Whether a step_uncertain has left the function.
+  [[nodiscard]] bool is_uncertain() const { return is_uncertain_; }
+  [[nodiscard]] std::int64_t time_reads() const { return time_reads_; }
   [[nodiscard]] std::uint64_t progress() const { return progress_; }
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
   /// Those that no wait has returned.
@@ -54,7 +58,7 @@ class replay {
 
   [[nodiscard]] const std::string& key() const { return store_.backend.key(); }
   [[nodiscard]] std::uint32_t version() const { return store_.state.version; }
-  [[nodiscard]] std::int64_t now_ms() const { return now_ms_; }
+  std::int64_t now_ms();
   std::uint64_t random() { return store_.derive('r', random_numbers_++); }
   void log(std::string_view text);
 
@@ -110,7 +114,6 @@ class replay {
     const journal_signal* signal = nullptr;  ///< which the step has not taken yet
   };
 
-  bool retry_steps(bool includes_failed);
   /// Whether no earlier pass has come this far.
   [[nodiscard]] bool is_beyond_earlier_passes() const;
   [[nodiscard]] bool is_unwinding() const;
@@ -140,6 +143,14 @@ class replay {
   pass_result result_of(const std::function<pass_result()>& code);
   pass_result catch_exceptions(const std::function<pass_result()>& code);
 
+  // In replay_repair.cpp.
+  /// The text of the exception that a wait for this step throws.
+  [[nodiscard]] std::string error_of(step_number number) const;
+  void note_escaped(const std::exception& error);
+  [[nodiscard]] bool has_stopped_run(step_number number, bool is_retry) const;
+  /// Whether the run was cancelled while it was stuck here, or earlier.
+  [[nodiscard]] bool must_undo() const;
+
   // In replay_cancellation.cpp.
   static pass_result cancelled_pass();
   [[nodiscard]] bool refuses_steps() const;
@@ -150,6 +161,7 @@ class replay {
   void see_cancellation();
   [[noreturn]] void throw_cancellation();
   pass_result undo_steps(pass_result ended);
+  void stop_waiting_for_permits();
 
   run_store& store_;
   journal& journal_;
@@ -159,6 +171,9 @@ class replay {
   std::vector<held_step> held_;  ///< the last ones of uses_
   std::optional<pass_result> result_;
   std::int64_t now_ms_;
+  std::int64_t time_reads_ = 0;  ///< since the last step or wait
+  step_set escaped_;             ///< their errors have left the function
+  bool is_uncertain_ = false;
   std::uint32_t last_consumed_ = 0;  ///< the highest arrival number
   std::uint64_t progress_ = 0;       ///< counts waits and reads
   std::uint64_t random_numbers_ = 0;

@@ -76,6 +76,14 @@ void replay::throw_cancellation() {
 
 // ---- undo steps --------------------------------------------------------------------------------
 
+/// No forward step may begin once undoing has.
+void replay::stop_waiting_for_permits() {
+  if (uses_.size() < recorded_steps_ || !store_.backend.has_level_5()) return;
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    if (journal_.step(number).awaits_permit()) store_.stop_retries(number);
+  }
+}
+
 pass_result replay::undo_steps(pass_result ended) {
   const auto why = ended.how == pass_result::end::failed ? ended.text : cancelled_pass().text;
   std::string failures;
@@ -94,13 +102,17 @@ pass_result replay::undo_steps(pass_result ended) {
     wait(std::array{undo.undone});
     // It may be pending again after `resume`.
     if (undone.state == step_state::pending) end_pass({.awaited = {undo.undone}});
-    if (undone.state == step_state::failed || undone.has_never_run()) continue;
+    const bool is_rejected =
+        undone.state == step_state::failed && !undone.has(record_flag::may_have_run);
+    if (is_rejected || undone.has_never_run()) continue;
+    stop_waiting_for_permits();
     const auto number = start([&] { return repeat_or_start(undo.request); });
     wait(std::array{number});
     try {
       read(number, type_of<void>(), nullptr);
     } catch (const step_failed& e) {
       if (journal_.step(number).has(record_flag::threw)) throw;
+      escaped_.insert(number);
       failures += "; " + describe_step(number, undo.request) + " failed: " + e.what();
     }
   }

@@ -1,5 +1,6 @@
 #include "durable/workflow/run_engine.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,10 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
                                   const run_parent& parent) {
   if (!backend_.has_level_3()) return reject(level_3_message("a workflow"));
   if (!state_.phase.empty()) {
+    if (journal_.header().is_deleted && backend_.has_level_5()) {
+      return rejection(error_reason::run_exists,
+                       name() + " is being deleted; start it again once its steps have stopped");
+    }
     if (parent.id != 0) return reject(name() + " already exists; give the child another key");
     if (input_hash == journal_.header().first_input_hash) return unchanged();
     return rejection(error_reason::run_exists,
@@ -83,17 +88,22 @@ encoded_outcome run_engine::signal(std::string_view name, std::string_view paylo
 
 encoded_outcome run_engine::cancel() {
   if (!is_unfinished()) return reject_finished();
-  if (journal_.cancellation().number != 0) return unchanged();
-  journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
-  review_steps();
-  proceed(record_kind::cancellation, {});
+  const bool undoes = backend_.has_level_5() && state_.phase == run_phase::stuck && can_undo();
+  if (journal_.cancellation().number == 0) {
+    journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
+    review_steps();
+    proceed(record_kind::cancellation, {});
+  } else if (!undoes) {
+    return unchanged();
+  }
+  if (undoes) continue_run(true);
   return save();
 }
 
 encoded_outcome run_engine::resume() {
   if (!is_unfinished()) return reject_finished();
   timer_ms_.reset();  // an operator may have cancelled it
-  continue_run();
+  continue_run(false);
   return save();
 }
 
@@ -102,18 +112,31 @@ encoded_outcome run_engine::wake(std::string_view message) {
   if (message == run_order::retry) return retry();
   if (state_.phase.empty()) return unchanged();
   if (message == run_order::erase) return erase();
+  if (message == run_order::pause || message == run_order::unpause) {
+    set_paused(message == run_order::pause);
+    return save();
+  }
   timer_ms_.reset();
   if (const auto from = journal_.header().review_from; from != 0) review_steps(from);
-  if (!is_unfinished()) {
-    // The retention may have been extended.
-    const bool is_over = journal_.header().review_from == 0 && next_wake_ms() <= backend_.now_ms();
-    return is_over ? erase() : save();
-  }
+  if (!is_unfinished()) return wake_finished();
   for (const auto signal_name : admit_waiting_signals(journal_, backend_)) {
     proceed(record_kind::signal, signal_name);
   }
   if (is_unfinished()) do_timed_work();
   return save();
+}
+
+encoded_outcome run_engine::wake_finished() {
+  const auto& header = journal_.header();
+  if (header.review_from != 0) return save();
+  if (journal_.totals().is_terminated && has_pending_work()) do_timed_work();
+  if (has_signals_to_report()) {
+    report_waiting_signals(journal_, backend_);
+    return save();
+  }
+  // The retention may have been extended.
+  const bool is_over = retention_end_ms() <= backend_.now_ms() && !has_pending_work();
+  return header.is_deleted || is_over ? erase() : save();
 }
 
 encoded_outcome run_engine::terminate(std::string why) {
@@ -124,22 +147,52 @@ encoded_outcome run_engine::terminate(std::string why) {
 }
 
 encoded_outcome run_engine::erase() {
+  journal_.header().is_deleted = true;
   if (is_unfinished()) {
     terminate_steps();
     fail(name() + " was deleted");
   } else if (!journal_.totals().is_terminated) {
-    // A worker's effects need the journal, and those in C++ only until they have a permit.
-    for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
-      if (journal_.form() == journal_form::indexed || journal_.step(number).awaits_permit()) {
-        stop_step(number);
-      }
-    }
+    stop_remaining_steps();
   }
-  journal_.header().is_deleted = true;
-  if (journal_.header().review_from != 0) return save();
+  const bool holds_permits = journal_.totals().is_terminated && has_pending_work();
+  if (journal_.header().review_from != 0 || holds_permits) return save();
   before_destroying();
   backend_.destroy();
   return unchanged();
+}
+
+/// Of a finished run that is deleted. Its children go on.
+void run_engine::stop_remaining_steps() {
+  const auto pending = journal_.totals().pending.first(SIZE_MAX);
+  if (std::ranges::any_of(pending, [&](auto number) { return outlasts_termination(number); })) {
+    for (const auto number : pending) {
+      if (journal_.step(number).request.kind != step_kind::child) continue;
+      journal_.append(
+          {.kind = record_kind::result, .step = number, .how = as_how(step_state::abandoned)});
+    }
+    return terminate_steps();
+  }
+  // A worker's effects need the journal, and those in C++ only until they have a permit.
+  for (const auto number : pending) {
+    if (journal_.form() == journal_form::indexed || journal_.step(number).awaits_permit()) {
+      stop_step(number);
+    }
+  }
+}
+
+std::vector<step_number> run_engine::steps_to_repeat() {
+  const bool is_retry = state_.phase == run_phase::failed && !journal_.totals().is_terminated;
+  if (!backend_.has_level_5() || (!is_retry && state_.phase != run_phase::stuck)) return {};
+  auto steps = steps_to_repair();
+  std::erase_if(steps, [&](auto number) { return !journal_.step(number).is_repeatable(is_retry); });
+  return steps;
+}
+
+void run_engine::keep_stopped_effects(std::vector<step_number>& steps) {
+  std::erase_if(steps, [&](step_number number) {
+    const auto& step = journal_.step(number);
+    return step.request.kind != step_kind::effect || step.has(record_flag::shielded);
+  });
 }
 
 encoded_outcome run_engine::retry() {
@@ -198,6 +251,7 @@ void run_engine::finish() {
   header.awaited.clear();
   header.ended_ms = backend_.now_ms();
   if (header.parent.id != 0) report_to_parent();
+  if (backend_.has_level_5() && !header.is_deleted) report_queued_signals(journal_, backend_);
 }
 
 void run_engine::begin_journal(std::string_view input) {
@@ -259,15 +313,20 @@ void run_engine::review_steps(step_number from) {
     }
     if (!totals.is_terminated) {
       review_step(number);
-      continue;
+    } else if (!outlasts_termination(number)) {
+      terminate_step(number);
     }
-    stop_step(number);
-    const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal;
-    journal_.append({.kind = record_kind::result,
-                     .time_ms = backend_.now_ms(),
-                     .step = number,
-                     .how = as_how(is_wait ? step_state::abandoned : step_state::uncertain)});
   }
+}
+
+void run_engine::terminate_step(step_number number) {
+  stop_step(number);
+  const auto kind = journal_.step(number).request.kind;
+  const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal;
+  journal_.append({.kind = record_kind::result,
+                   .time_ms = backend_.now_ms(),
+                   .step = number,
+                   .how = as_how(is_wait ? step_state::abandoned : step_state::uncertain)});
 }
 
 void run_engine::report_unread(step_number number, std::size_t others) {
@@ -280,12 +339,36 @@ void run_engine::report_unread(step_number number, std::size_t others) {
 
 // ---- saving ------------------------------------------------------------------------------------
 
+std::int64_t run_engine::retention_end_ms() const {
+  return journal_.header().ended_ms +
+         static_cast<std::int64_t>(backend_.active_schema().workflow_retention_ms);
+}
+
+bool run_engine::has_pending_work() {
+  return backend_.has_level_5() &&
+         std::ranges::any_of(journal_.totals().pending.first(SIZE_MAX), [&](step_number number) {
+           const auto kind = journal_.step(number).request.kind;
+           return kind == step_kind::effect || kind == step_kind::call;
+         });
+}
+
+/// Reporting removes them, so it waits for as long as `retry` may need them.
+bool run_engine::has_signals_to_report() {
+  const auto& header = journal_.header();
+  return backend_.has_level_5() && !header.waiting.empty() && !header.is_deleted &&
+         (retention_end_ms() <= backend_.now_ms() || steps_to_repeat().empty());
+}
+
 std::optional<std::int64_t> run_engine::next_wake_ms() {
   const auto& header = journal_.header();
-  if (header.review_from != 0 || header.is_deleted) return 0;
+  if (header.review_from != 0) return 0;
+  if (journal_.totals().is_terminated && has_pending_work()) return next_work_ms();
+  if (header.is_deleted) return 0;
   if (run_phase::is_final(state_.phase)) {
-    return header.ended_ms +
-           static_cast<std::int64_t>(backend_.active_schema().workflow_retention_ms);
+    if (has_signals_to_report()) return 0;
+    // The command that ends the last step sets the timer again.
+    if (retention_end_ms() <= backend_.now_ms() && has_pending_work()) return std::nullopt;
+    return retention_end_ms();
   }
   if (has_signals_to_admit(journal_, backend_)) return 0;
   return next_work_ms();

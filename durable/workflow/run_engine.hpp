@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "durable/app_definition.hpp"
 #include "durable/workflow/journal.hpp"
@@ -41,6 +42,8 @@ class run_engine {
   [[nodiscard]] bool is_unfinished() const {
     return !state_.phase.empty() && !run_phase::is_final(state_.phase);
   }
+  /// What `resume` would repeat if the run is stuck, or `retry` if it has failed. From level 5.
+  [[nodiscard]] std::vector<step_number> steps_to_repeat();
 
  protected:
   /// The arguments must outlive it. A subclass's constructor ends with note_timer().
@@ -53,7 +56,16 @@ class run_engine {
   /// The record is in the journal, and the function may be waiting for it.
   virtual void proceed(record_kind arrived, std::string_view signal_name) = 0;
   /// Repairs what an operator may have removed, and continues the run if it is stuck.
-  virtual void continue_run() = 0;
+  /// With `undoes`, it is cancelled, and fails where it would be stuck again.
+  virtual void continue_run(bool undoes) = 0;
+  /// Whether a cancellation continues this stuck run.
+  [[nodiscard]] virtual bool can_undo() const = 0;
+  /// The steps that a repair may repeat if they have failed.
+  [[nodiscard]] virtual std::vector<step_number> steps_to_repair() = 0;
+  /// A paused run could not use a permit, so it withdraws its requests, and later asks again.
+  virtual void set_paused(bool is_paused) = 0;
+  /// Whether a step stays pending in a terminated run, because its code still uses a permit.
+  [[nodiscard]] virtual bool outlasts_termination(step_number /*number*/) { return false; }
   /// Repeats the steps whose failure has ended the run. Returns false if there are none.
   virtual bool repeat_failed_steps() = 0;
   /// When the function next needs the run's timer.
@@ -79,10 +91,14 @@ class run_engine {
   void fail(std::string why);
   /// A failed run may continue.
   encoded_outcome retry();
+  /// Removes the steps that would run if a cancellation repeated them. The others get no attempt,
+  /// and their waits throw the cancellation, so that the function can compensate.
+  void keep_stopped_effects(std::vector<step_number>& steps);
   /// Returns false if the run is stuck instead.
   bool restart(std::string_view input, bool keeps_cancellation);
   /// Ends all pending steps, and those of its children.
   void terminate_steps();
+  void terminate_step(step_number number);
   /// Visits the pending steps, a batch in each command, so that none takes long.
   void review_steps(step_number from = 1);
   /// Makes a dead letter of a failure that the function has ended without reading.
@@ -98,6 +114,12 @@ class run_engine {
   void begin_journal(std::string_view input);
   void finish();
   encoded_outcome erase();
+  void stop_remaining_steps();
+  encoded_outcome wake_finished();
+  [[nodiscard]] std::int64_t retention_end_ms() const;
+  /// Whether a finished run is still needed, to run a step or to report its failure.
+  [[nodiscard]] bool has_pending_work();
+  [[nodiscard]] bool has_signals_to_report();
   [[nodiscard]] std::optional<std::int64_t> next_wake_ms();
 
   std::string_view type_;

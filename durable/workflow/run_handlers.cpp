@@ -77,7 +77,7 @@ encoded_outcome handle_steps(const run_call& call) {
 
 std::string summarize_run(const run_call& call, run_summary& summary) {
   run_store store(call);
-  summary = summary_of(call.state, store.journal);
+  summary = summary_of(call.state, store.journal, cpp_run(store).steps_to_repeat());
   return std::string(store.journal.result());
 }
 

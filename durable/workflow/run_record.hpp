@@ -31,7 +31,7 @@ enum class record_kind : std::uint8_t {
   end,
   termination,
   options,
-  // Only in a worker's run, except for near_limit.
+  // Only in a worker's run, except for ready, resume and near_limit.
   attempt,
   failure,
   deliver,
@@ -53,6 +53,18 @@ inline constexpr std::uint32_t keeps_place = 16;
 inline constexpr std::uint32_t new_key = 32;
 inline constexpr std::uint32_t relative = 64;   ///< a sleep's `ms` counts from the commit
 inline constexpr std::uint32_t at_limit = 128;  ///< a C++ run's step has failed at the limit
+// From level 5.
+/// Of a rejection: an earlier attempt has an unknown outcome, so the step needs its undo step.
+inline constexpr std::uint32_t may_have_run = 256;
+inline constexpr std::uint32_t at_most_once = 512;  ///< of a C++ effect's failure
+/// Of an attempt: its worker reports when the code has returned, even if the run is terminated.
+inline constexpr std::uint32_t holds_permit = 1024;
+/// Of a stuck `end`: a cancellation can undo the run. Of a `resume`: it is that cancellation.
+inline constexpr std::uint32_t undoes = 2048;
+/// Of `start` in a turn, and never stored: the worker may send the members of level 5.
+inline constexpr std::uint32_t level_5 = 4096;
+/// Of an `end`: the function has caught the errors of its steps, and then thrown another.
+inline constexpr std::uint32_t caught = 8192;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);
@@ -64,7 +76,7 @@ struct run_record {
   std::uint32_t flags = 0;
   std::int64_t time_ms = 0;
   step_number step = 0;
-  std::uint8_t how = 0;  ///< a step_kind, step_state or run_ending
+  std::uint8_t how = 0;  ///< a step_kind, step_state or run_ending, or a failure's cause
   /// A step's ID or its limit's maximum, a signal or notice that is taken, the size of a result
   /// that is stored elsewhere, or an event's attempt.
   std::uint64_t number = 0;
@@ -73,7 +85,7 @@ struct run_record {
   std::string_view type{};
   std::string_view key{};  ///< of a receiver, a child or a limit
   std::string_view value{};
-  std::string_view check{};  ///< a hash of a step's arguments
+  std::string_view check{};  ///< a hash of a step's arguments, or the step_set of an `end`
 
   [[nodiscard]] bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
 };

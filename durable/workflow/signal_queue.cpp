@@ -41,6 +41,10 @@ void append_signal(journal& to, const context_backend& backend, std::string_view
       {.kind = record_kind::signal, .time_ms = backend.now_ms(), .name = name, .value = payload});
 }
 
+void report_signal(context_backend& backend, std::string_view name, std::string_view payload) {
+  backend.add_dead_message(name, payload, std::string(unread_signal_reason));
+}
+
 raft::unexpected<error> too_many_signals(std::string why) {
   return raft::unexpected(error{error_code::too_large, std::move(why), {}});
 }
@@ -101,6 +105,27 @@ std::vector<std::string_view> admit_waiting_signals(journal& to, context_backend
   }
   std::erase_if(all, [](const waiting_signals& queue) { return queue.first == queue.next; });
   return names;
+}
+
+void report_queued_signals(journal& of, context_backend& backend) {
+  for (const auto& one : of.signals()) {
+    if (!one.is_taken) report_signal(backend, one.name, of.payload_of(one));
+  }
+}
+
+void report_waiting_signals(journal& of, context_backend& backend) {
+  auto& all = of.header().waiting;
+  std::size_t bytes = 0;
+  for (auto left = queued_signals_max; left > 0 && !all.empty() && bytes < queued_signal_bytes_max;
+       --left) {
+    auto& queue = all.back();
+    const auto payload = first_waiting(backend, queue);
+    report_signal(backend, queue.name, payload);
+    backend.erase_row(waiting_signals_table, waiting_signal_key(queue, queue.first++));
+    queue.bytes -= waiting_signal_overhead_bytes + payload.size();
+    bytes += payload.size();
+    if (queue.first == queue.next) all.pop_back();
+  }
 }
 
 }  // namespace troupe::durable

@@ -19,6 +19,10 @@ inline constexpr std::size_t queued_signals_max = 1000;
 inline constexpr std::size_t queued_signal_bytes_max = std::size_t{512} << 10U;
 inline constexpr std::size_t waiting_signal_bytes_max = std::size_t{64} << 20U;
 
+/// Of such a dead letter. The explorers allow it, because their plans send signals at any time.
+inline constexpr std::string_view unread_signal_reason =
+    "the workflow has ended without reading the signal";
+
 /// Returns whether it is in the journal now. A client's signal never waits. Error: too_large.
 raft::expected<bool, error> add_signal(journal& to, context_backend& backend, std::string_view name,
                                        std::string_view payload);
@@ -26,5 +30,10 @@ raft::expected<bool, error> add_signal(journal& to, context_backend& backend, st
 bool has_signals_to_admit(const journal& to, const context_backend& backend);
 /// Returns the names of those that it has moved into the journal.
 std::vector<std::string_view> admit_waiting_signals(journal& to, context_backend& backend);
+
+/// Makes dead letters of a finished run's queued signals. They stay in the journal, for `retry`.
+void report_queued_signals(journal& of, context_backend& backend);
+/// Likewise for a batch of those that wait, which it removes.
+void report_waiting_signals(journal& of, context_backend& backend);
 
 }  // namespace troupe::durable

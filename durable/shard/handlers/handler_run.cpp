@@ -387,6 +387,13 @@ void handler_run::add_dead_letter(std::string_view name, std::string why) {
                            .reason = as_final({error_code::refused, std::move(why), {}})});
 }
 
+void handler_run::add_dead_message(std::string_view name, std::string_view message,
+                                   std::string why) {
+  add_dead_letter(name, std::move(why));
+  dead_letters_.back().kind = work_kind::message;
+  dead_letters_.back().payload = message;
+}
+
 std::optional<std::string> handler_run::get_row(std::string_view table,
                                                 std::string_view key) const {
   return rows_.get(table, key);

@@ -123,6 +123,7 @@ class handler_run final : public live_backend {
   void cancel_effect(std::uint64_t id) override;
   void publish(std::string event) override;
   void add_dead_letter(std::string_view name, std::string why) override;
+  void add_dead_message(std::string_view name, std::string_view message, std::string why) override;
   void destroy() override { is_destroyed_ = true; }
   void check_table(std::string_view table, const row_type& type, bool is_write) override {
     tables_.check(record_.tables_id, table, type, is_write);

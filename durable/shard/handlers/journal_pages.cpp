@@ -127,9 +127,10 @@ class journal_pager {
         if (count == journal_page_records_max || page.records.size() >= journal_page_bytes_max) {
           return false;
         }
-        const auto record = read_record(in);
+        auto record = read_record(in);
         if (!in.ok()) fail_as_damaged(in.error().what);
         at.offset = static_cast<std::uint32_t>(records.size() - in.bytes_left());
+        if (cursor_.records == 0 && backend_.has_level_5()) record.flags |= record_flag::level_5;
         ++cursor_.records;
         if (record.kind == record_kind::end) continue;
         add_to_page(page.records, cursor_.records, record);

@@ -218,13 +218,16 @@ found_turns read_run_turns(const run_scope& scope, const turn_search& search) {
   const std::string no_caller;
   for (std::size_t bytes = 0; out.searched < search.runs.size() && bytes < found_run_bytes_max;) {
     const auto& wanted = search.runs[out.searched++];
+    bool is_paused = false;
     if (scope.shard.status.backlogs.paused(pause_reason::by_operator).count > 0) {
       const auto own = find_backlog(scope.view, wanted.run);
-      if (own && own->pause == pause_reason::by_operator) continue;
+      is_paused = own && own->pause == pause_reason::by_operator;
     }
     handler_run backend(scope, wanted.run, no_caller, 0);
     try {
-      auto next = loaded_run(wanted.run, backend.state(), backend).engine.read_turn(wanted.absent);
+      loaded_run run(wanted.run, backend.state(), backend);
+      if (is_paused && !run.engine.has_permits_to_return()) continue;
+      auto next = run.engine.read_turn(wanted.absent);
       if (!next) continue;
       if (scope.mode.has_level_5) {
         next->read.state =

@@ -6,6 +6,7 @@
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "durable/workflow/journal_rows.hpp"
+#include "durable/workflow/signal_queue.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
@@ -158,7 +159,7 @@ void app_monitor::observe_row(const committed_entry& entry, const std::string& k
   } else if (kind == row_kind::dead_letter && value) {
     const auto letter = decode_row<work_item>(*value);
     const auto why = address_text(letter.actor) + ": " + letter.reason.message;
-    if (options_.allow_dead_letters) {
+    if (options_.allow_dead_letters || letter.reason.message == unread_signal_reason) {
       return events_.add_note("dead letter: " + letter.name + " of " + why);
     }
     fail({"leaves a dead letter of " + letter.actor.type + '.' + letter.name, why});

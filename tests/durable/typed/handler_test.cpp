@@ -19,6 +19,7 @@ class recording_backend final : public context_backend {
   bool has_level_4() const override { return false; }
   bool has_level_5() const override { return false; }
   void add_dead_letter(std::string_view, std::string) override {}
+  void add_dead_message(std::string_view, std::string_view, std::string) override {}
   std::uint64_t random() override { return 4; }
   // tests/durable/shard/ covers these with a real shard.
   const schema& active_schema() const override { throw std::logic_error("not recorded"); }

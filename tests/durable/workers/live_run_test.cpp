@@ -277,8 +277,8 @@ TEST_CASE("a signal that the worker drops becomes a dead letter") {
   CHECK(s.dead_letters().at(0).reason.message == "text is empty");
 }
 
-TEST_CASE("resume repeats an uncertain effect unless the function has acted on it") {
-  live_shard s;
+TEST_CASE("at level 4, resume repeats an uncertain effect unless the function has acted on it") {
+  live_shard s(codec::group_level::level_4);
   const auto peeks = GENERATE(true, false);
   s.start("a", started_effect(1));
   s.append("a", result_record(1, "uncertain") + ',' +

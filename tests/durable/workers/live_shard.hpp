@@ -24,6 +24,8 @@ class live_shard : public worker_shard {
                       shard_limits limits = {},
                       codec::group_level first_level = codec::newest_group_level)
       : worker_shard(std::move(first), index, limits, first_level) {}
+  explicit live_shard(codec::group_level first_level)
+      : worker_shard(registered(live_app()), 0, {}, first_level) {}
 
   call_reply send(const std::string& key, const std::string& name,
                   const json& params = json::object()) {

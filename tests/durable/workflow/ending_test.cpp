@@ -16,7 +16,7 @@ namespace {
 
 struct stopping_cluster : scripted_cluster {
   explicit stopping_cluster(script body)
-      : scripted_cluster(std::move(body), scripted_app<stopping>(), at_level(4)) {}
+      : scripted_cluster(std::move(body), scripted_app<stopping>(), at_level(GENERATE(4, 5))) {}
 };
 
 step<std::string> undoable(workflow& w, const std::string& text) {

@@ -336,6 +336,10 @@ TEST_CASE("a finished run is deleted after the retention, and its results miss t
   c.sim.run_for(2s);
   CHECK(c.status().phase == "completed");
   c.sim.run_for(2s);
+  if (shard_at_level::level == feature_level::level_5) {  // it stays for its effect
+    CHECK(c.status().phase == "completed");
+    CHECK(c.control(durable::actor_action::erase).empty());
+  }
   CHECK(c.status().phase.empty());
 
   c.send(job{"new", 1});

@@ -116,15 +116,15 @@ inline testing::simulation_options at_level(int level, int nodes = 3) {
           }};
 }
 
-/// Repeats the test, because each level has its own form of the journal.
-inline testing::simulation_options at_both_levels() {
-  return at_level(GENERATE(3, 4));
+/// Repeats the test, because each level has its own form of the journal, or its own rules.
+inline testing::simulation_options at_each_level() {
+  return at_level(GENERATE(3, 4, 5));
 }
 
 /// The echo of "declined" is rejected, and that of "permanent" throws a permanent_error.
 struct scripted_cluster {
   explicit scripted_cluster(script body, const app& tested = scripted_app(),
-                            const testing::simulation_options& options = at_both_levels())
+                            const testing::simulation_options& options = at_each_level())
       : sim(tested, options) {
     scripted::body = std::move(body);
     sim.stub<echo>([this](const echo& e, const attempt&) -> outcome<std::string> {

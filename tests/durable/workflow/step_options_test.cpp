@@ -35,7 +35,8 @@ std::string limited_echo(workflow& w, const job& input) {
 
 struct limited_cluster : scripted_cluster {
   explicit limited_cluster(script body = limited_echo, int count = 4)
-      : scripted_cluster(std::move(body), limited_app(count), at_level(4)), shards(count) {}
+      : scripted_cluster(std::move(body), limited_app(count), at_level(GENERATE(4, 5))),
+        shards(count) {}
 
   void start(const std::string& text, int tenant = 0) {
     REQUIRE(sim.call(sim.ref<scripted>(text), job{text, tenant}));
@@ -200,7 +201,10 @@ TEST_CASE("a permit starts no step of a terminated run whose steps end in severa
   s.call(start);
   s.apply(durable::tick_command{});
   REQUIRE(s.effects().size() == 1);
+  const auto first = s.effects().front();
   s.apply(durable::control_command{durable::actor_action::terminate_run, start.actor});
+  CHECK(s.effects().front().id == first.id);  // it keeps its permit until its attempt returns
+  s.apply(durable::effect_done_command{.id = first.id, .key = first.effect_key});
   s.apply(durable::deliver_command{});
   for (const auto& effect : s.effects()) CHECK(effect.name == "troupe_stop_retries");
   CHECK(s.effects().size() == 1);
@@ -219,6 +223,18 @@ TEST_CASE("a child whose start has lost its response to a purge still reports it
   c.order(actor_action::resume, "r");
   c.send(workflow::resume{});
   CHECK(c.end() == "completed: done");
+}
+
+TEST_CASE("from level 5, a paused run does not block a limit") {
+  limited_cluster c;
+  c.down = {"a", "b"};
+  for (const char* text : {"a", "b", "paused", "next"}) c.start(text);
+  c.order(durable::actor_action::pause, "paused");
+  c.down.erase("a");
+  c.sim.run_for(1s);
+  CHECK(c.echoes() == (shard_at_level::level == feature_level::level_5 ? "a b next " : "a b "));
+  c.order(durable::actor_action::resume, "paused");
+  CHECK(c.end("paused") == "completed: paused");
 }
 
 TEST_CASE("a limit that cannot work makes the run stuck, and says why") {

@@ -1,0 +1,122 @@
+// The parts of live_run that continue a stuck or failed run.
+#include <algorithm>
+#include <utility>
+
+#include "codec/checksum.hpp"
+#include "durable/protocol_fields.hpp"
+#include "durable/workflow/live_run.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+/// By one command. Another `resume` repeats the rest.
+constexpr std::size_t repeated_steps_max = 2000;
+constexpr std::size_t repeated_bytes_max = std::size_t{4} << 20U;
+/// A run's error may have only the start of a long one.
+constexpr std::size_t quoted_error_bytes = 256;
+
+}  // namespace
+
+void live_run::note_named_steps(const run_record& end) {
+  if (!backend_.has_level_5()) return;
+  auto named = decode_fields<step_set>(end.check);
+  live_.resumed_error = 0;
+  live_.are_steps_caught = end.has(record_flag::caught);
+  live_.can_undo = end.has(record_flag::undoes);
+  live_.has_named_steps = named.has_value();
+  live_.named_steps = named ? *std::move(named) : step_set();
+}
+
+bool live_run::are_caught(const std::vector<step_number>& numbers) {
+  if (!backend_.has_level_5()) return false;
+  if (live_.has_named_steps) return live_.are_steps_caught;
+  // The SDKs of level 4 name no steps, but copy the error of one that has stopped the run.
+  return std::ranges::none_of(numbers, [&](step_number number) {
+    const auto quote = journal_.payload_of(number).substr(0, quoted_error_bytes);
+    return !quote.empty() && state_.error.find(quote) != std::string::npos;
+  });
+}
+
+/// Only a step on whose failure the function has not acted can get another result.
+std::vector<step_number> live_run::steps_to_repair() {
+  if (live_.has_named_steps) {
+    auto named = live_.named_steps.first(repeated_steps_max);
+    std::erase_if(named, [&](step_number number) {
+      return !live_.unanswered.contains(number) && !live_.undelivered.contains(number);
+    });
+    return named;
+  }
+  auto numbers = live_.unanswered.first(repeated_steps_max);
+  if (numbers.empty() && state_.phase == run_phase::failed) return {};
+  for (const auto number : live_.undelivered.first(repeated_steps_max)) numbers.push_back(number);
+  if (live_.unanswered.empty() && are_caught(numbers)) return {};
+  return numbers;
+}
+
+bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_retry) {
+  std::size_t bytes = 0;
+  bool has_repeated = false;
+  for (const auto number : numbers) {
+    const auto& step = journal_.step(number);
+    if (!step.is_repeatable(is_retry) || bytes > repeated_bytes_max) continue;
+    if (step.request.kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
+    live_.unanswered.erase(number);
+    live_.undelivered.erase(number);
+    tell({.kind = record_kind::repeat,
+          .flags = step.state == step_state::failed ? record_flag::new_key : 0,
+          .step = number});
+    dispatch(number);
+    has_repeated = true;
+  }
+  return has_repeated;
+}
+
+void live_run::continue_run(bool undoes) {
+  if (state_.phase != run_phase::stuck) return review_steps();
+  auto numbers = steps_to_repair();
+  if (are_caught(numbers)) {
+    if (!undoes && !numbers.empty()) live_.resumed_error = codec::checksum64(state_.error);
+    numbers.clear();
+  }
+  if (undoes) keep_stopped_effects(numbers);
+  set_phase(run_phase::running);
+  review_steps();
+  if (state_.version != backend_.version()) {
+    live_.earlier_version = std::exchange(state_.version, backend_.version());
+  }
+  live_.needs_own_version = false;
+  repeat_steps(numbers, false);
+  tell({.kind = record_kind::resume, .flags = undoes ? record_flag::undoes : 0});
+  change_.has_progress = true;
+}
+
+void live_run::replay_again() {
+  tell({.kind = record_kind::resume});
+  if (live_.running.empty()) remove_owner();
+}
+
+/// A function that catches a step's error and then throws may have a bug, or may mean to stop for
+/// that step. Only a replay shows which: after a fix it gets further, and otherwise it needs
+/// another result.
+bool live_run::repeat_caught_steps(std::string_view why) {
+  const auto resumed = std::exchange(live_.resumed_error, 0);
+  const auto stored = as_final({error_code::refused, std::string(why), {}}).message;
+  if (resumed == 0 || resumed != codec::checksum64(stored) ||
+      !repeat_steps(steps_to_repair(), false)) {
+    return false;
+  }
+  replay_again();
+  return true;
+}
+
+bool live_run::repeat_failed_steps() {
+  const auto numbers = steps_to_repair();
+  journal_.header().parent.id = next_parent_id_;
+  set_phase(run_phase::running);
+  if (!repeat_steps(numbers, true)) return false;
+  replay_again();
+  return true;
+}
+
+}  // namespace troupe::durable

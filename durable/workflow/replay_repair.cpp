@@ -1,0 +1,99 @@
+// The parts of a replay that find what has stopped a run, and continue it after a repair.
+#include <algorithm>
+#include <tuple>
+
+#include "durable/workflow/replay.hpp"
+#include "troupe/workflow.hpp"
+
+namespace troupe::durable {
+
+std::string replay::error_of(step_number number) const {
+  const auto& recorded = journal_.step(number);
+  std::string text(journal_.payload_of(number));
+  if (recorded.state != step_state::uncertain) return text;
+  return describe_step(number, recorded.request) + " has an unknown outcome: " + text;
+}
+
+/// These exceptions are copied freely and consist of their text, so that identifies them.
+void replay::note_escaped(const std::exception& error) {
+  const bool is_uncertain = dynamic_cast<const step_uncertain*>(&error) != nullptr;
+  is_uncertain_ = is_uncertain_ || is_uncertain;
+  if (is_uncertain || dynamic_cast<const step_failed*>(&error) != nullptr) {
+    for (step_number number = 1; number <= uses_.size(); ++number) {
+      const bool has_thrown = uses_[number - 1].thrown_at != 0;
+      if (has_thrown && error_of(number) == error.what()) escaped_.insert(number);
+    }
+  }
+  const auto* const outer = dynamic_cast<const std::nested_exception*>(&error);
+  if (outer == nullptr || !outer->nested_ptr()) return;
+  try {
+    outer->rethrow_nested();
+  } catch (const std::exception& cause) {
+    note_escaped(cause);
+  } catch (...) {
+    return;  // no step has thrown it
+  }
+}
+
+/// A step that started after the exception may depend on it, so it must be thrown again.
+bool replay::has_stopped_run(step_number number, bool is_retry) const {
+  if (uses_[number - 1].thrown_at != uses_.size()) return false;
+  const auto& recorded = journal_.step(number);
+  if (!store_.backend.has_level_5()) {
+    return is_retry || recorded.state == step_state::uncertain || recorded.has(record_flag::threw);
+  }
+  if (!recorded.is_repeatable(is_retry)) return false;
+  if (escaped_.empty()) return !recorded.has(record_flag::at_most_once);
+  return escaped_.contains(number);
+}
+
+/// The code may have given up on an earlier step at any wait, and compensated in a later step.
+std::vector<step_number> replay::steps_to_repair(bool is_retry) const {
+  std::vector<step_number> steps;
+  bool has_cause = false;
+  for (step_number number = 1; number <= uses_.size(); ++number) {
+    const auto& recorded = journal_.step(number);
+    const auto& use = uses_[number - 1];
+    const bool is_cause = has_stopped_run(number, is_retry);
+    has_cause = has_cause || is_cause;
+    const bool may_join = !store_.backend.has_level_5() ||
+                          (use.thrown_at == 0 && recorded.state != step_state::completed &&
+                           !recorded.has(record_flag::at_most_once));
+    const bool is_cancelled = recorded.state == step_state::failed && store_.is_stopping() &&
+                              !use.is_shielded && !recorded.has(record_flag::threw);
+    if (!is_cancelled && (is_cause || (may_join && use.progress == uses_.back().progress))) {
+      steps.push_back(number);
+    }
+  }
+  if (!has_cause) steps.clear();
+  return steps;
+}
+
+bool replay::repeat_steps(const std::vector<step_number>& steps, bool is_retry) {
+  bool has_repeated = false;
+  for (const auto number : steps) {
+    const bool has_room = journal_.form() != journal_form::single_field || journal_.has_room(0);
+    if (!has_room || !journal_.step(number).is_repeatable(is_retry)) continue;
+    store_.repeat_step(number, uses_[number - 1].is_returned);
+    has_repeated = true;
+  }
+  return has_repeated;
+}
+
+bool replay::must_undo() const {
+  return std::ranges::any_of(journal_.totals().resumes, [&](const resume_point& point) {
+    return point.undoes && uses_.size() >= point.steps;
+  });
+}
+
+/// A time that the function had read before it was stuck stays the same.
+std::int64_t replay::now_ms() {
+  const std::tuple here(uses_.size(), progress_, time_reads_++);
+  for (const auto& point : journal_.totals().resumes) {
+    if (here < std::tuple(point.steps, point.progress, point.time_reads)) continue;
+    now_ms_ = std::max(now_ms_, point.time_ms);
+  }
+  return now_ms_;
+}
+
+}  // namespace troupe::durable

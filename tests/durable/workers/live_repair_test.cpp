@@ -1,0 +1,133 @@
+// What feature level 5 changes about repairing and ending a live run, and about its permits.
+#include <catch2/catch.hpp>
+
+#include "tests/durable/workers/live_shard.hpp"
+
+namespace troupe::durable::worker_test {
+namespace {
+
+using codec::group_level;
+
+const std::string limited_step = step_record(1, "effect", R"(,"limit":{"name":"db","max":1})");
+
+/// Its function has read that both of its steps are uncertain.
+void make_stuck(live_shard& s, const std::string& members) {
+  s.start("a", step_record(1, "effect") + ',' + step_record(2, "effect"));
+  s.append("a", result_record(1, "uncertain", "reset") + ',' + deliver_record(1) + ',' +
+                    result_record(2, "uncertain", "reset") + ',' + deliver_record(2) +
+                    R"(,{"kind":"end","phase":"stuck",)" + members + '}');
+}
+
+json repeated_steps(const live_shard& s) {
+  auto steps = json::array();
+  const auto next = s.turn("a");
+  for (const auto& record : next.at("run").at("records")) {
+    if (record.at("kind") == "repeat") steps.push_back(record.at("step"));
+  }
+  return steps;
+}
+
+void control_run(live_shard& s, actor_action action, const std::string& key = "a") {
+  REQUIRE(s.apply(control_command{action, {"Flow", key}}).success);
+  s.advance(0);
+}
+
+}  // namespace
+
+TEST_CASE("resume repeats the steps that the end names, and the status lists them") {
+  live_shard s;
+  make_stuck(s, R"("error":"x","steps":[2,7])");
+  const auto listed = s.status_of("a")["waiting_for"];
+  REQUIRE(listed.size() == 1);
+  CHECK(listed[0]["number"] == 2);
+  s.send("a", "resume");
+  CHECK(repeated_steps(s) == json::array({2}));
+}
+
+TEST_CASE("caught steps are repeated only if the resumed function is stuck with the same error") {
+  const bool is_named = GENERATE(true, false);
+  live_shard s(is_named ? group_level::level_5 : group_level::level_4);
+  make_stuck(s, is_named ? R"("error":"bug","steps":[1,2],"caught":true)" : R"("error":"bug")");
+  s.level = group_level::level_5;
+  for (const auto* const phase : {"stuck", "running"}) {
+    s.send("a", "resume");
+    CHECK(repeated_steps(s).empty());
+    s.append("a", end_record("stuck"));
+    CHECK(s.status_of("a")["phase"] == phase);
+  }
+  CHECK(repeated_steps(s) == json::array({1, 2}));
+}
+
+TEST_CASE("cancel continues a stuck run only if its worker can undo it") {
+  const bool can_undo = GENERATE(true, false);
+  live_shard s;
+  make_stuck(s, can_undo ? R"("steps":[],"can_undo":true)" : R"("steps":[])");
+  s.send("a", "cancel");
+  REQUIRE(s.status_of("a")["phase"] == (can_undo ? "running" : "stuck"));
+  if (can_undo) CHECK(s.turn("a")["run"]["records"].back()["undoes"] == true);
+}
+
+TEST_CASE("from level 5, a finished run reports its unread signals, and stays for its effects") {
+  const bool is_new = GENERATE(true, false);
+  live_shard s(is_new ? group_level::level_5 : group_level::level_4);
+  s.send("a", "start");
+  CHECK(s.turn("a")["run"]["records"][0].contains("level") == is_new);
+  s.send("a", "go", {{"text", "late"}});
+  s.append("a", limited_step + ',' + end_record("completed"));
+  s.advance(90'000'000);
+  CHECK(s.status_of("a")["phase"] == (is_new ? "completed" : ""));
+  REQUIRE(s.dead_letters().size() == (is_new ? 1 : 0));
+  if (!is_new) return;
+  CHECK(s.dead_letters()[0].payload == flow_call(*s.app, "a", "go", {{"text", "late"}}).message);
+  s.append("a", attempt_record(1) + ',' + result_record(1));
+  s.advance(0);
+  CHECK(s.status_of("a")["phase"] == "");
+}
+
+TEST_CASE("signals that wait behind a full queue are reported too") {
+  live_shard s;
+  s.start("a", step_record(1, "sleep", R"(,"after_ms":5)"));
+  s.send("b", "start");
+  const auto send = R"(,"type":"Flow","key":"a","params":{"text":")" + std::string(300'000, 'x');
+  s.append("b", step_record(1, "send", send + "\"}") + ',' + step_record(2, "send", send + "\"}"));
+  s.advance(5);
+  s.append("a", end_record("completed"));
+  s.advance(0);
+  CHECK(s.status().dead_letters.count == 2);
+}
+
+TEST_CASE("a run that is ended by force keeps a permit until its code returns or is lost") {
+  const auto action = GENERATE(actor_action::terminate_run, actor_action::erase);
+  const std::string how = GENERATE("returns", "taken over", "no worker");
+  CAPTURE(action, how);
+  live_shard s;
+  for (const auto* const key : {"a", "b"}) s.start(key, limited_step);
+  s.append("a", R"({"kind":"attempt","step":1,"timeout_ms":60000,"holds_permit":true})");
+  control_run(s, action);
+  CHECK(s.news("a") == "terminate");
+  s.append("a", "");
+  CHECK(s.news("b") == "(no turn)");
+  if (action == actor_action::erase) CHECK(s.send("a", "start").failure.code != error_code::ok);
+  if (how == "returns") s.append("a", result_record(1));
+  if (how == "taken over") s.finish_run(flow_turn(s, "a", "w"), {{"release", true}}, "w2");
+  s.advance(how == "no worker" ? 66'000 : 0);
+  CHECK(s.news("b").ends_with("ready"));
+  CHECK(s.news("a") == "(no turn)");
+  CHECK(s.status_of("a")["phase"] == (action == actor_action::erase ? "" : "failed"));
+}
+
+TEST_CASE("a paused run gives up its permit or its place, and asks again afterwards") {
+  const bool is_running = GENERATE(true, false);
+  live_shard s;
+  for (const auto* const key : {"a", "b", "c"}) s.start(key, limited_step);
+  if (is_running) s.append("a", attempt_record(1));
+  for (const auto* const key : {"b", "a"}) control_run(s, actor_action::pause, key);
+  if (is_running) s.append("a", result_record(1));
+  CHECK(s.news("a") == "(no turn)");
+  CHECK(s.news("c") == "ready");
+  control_run(s, actor_action::resume, "b");
+  s.append("c", attempt_record(1) + ',' + result_record(1));
+  CHECK(s.news("b") == "ready");
+}
+
+}  // namespace troupe::durable::worker_test
