@@ -11,7 +11,6 @@ from pathlib import Path
 import programs
 import rules
 from history import History
-from known_faults import known_fault
 from rules import Violation
 from stages import Stage
 
@@ -53,18 +52,14 @@ class Search:
         return path
 
     def findings(self, histories: list[History]) -> dict[str, Violation]:
-        """One violation of each kind, by a title that names its fault if that is known."""
-        found = [(each, violation) for each in histories for violation in rules.check(each)]
-        found = found or [(each, violation) for each in histories[1:]
+        """The first violation of each kind."""
+        found = [violation for each in histories for violation in rules.check(each)]
+        found = found or [violation for each in histories[1:]
                           for violation in rules.compare(histories[0], each)]
-        return {f"known: {name}" if (name := known_fault(*each)) else each[1].what: each[1]
-                for each in reversed(found)}
+        return {each.what: each for each in reversed(found)}
 
     def run(self, program: dict, plan: Path | None) -> list[History]:
         return [stage.explore(program, plan) for stage in self.stages]
-
-    def is_failure(self, title: str) -> bool:
-        return self.options.strict or not title.startswith("known: ")
 
     def try_seeds(self) -> bool:
         seeds = defaultdict(list)
@@ -73,13 +68,13 @@ class Search:
             plan = self.empty_plan(seed) if self.compares else None
             for title in self.findings(self.run(program, plan)):
                 seeds[title].append(seed)
-                if self.is_failure(title) and not self.options.list:
+                if not self.options.list:
                     print(f"seed {seed}: {title}; shrinking", flush=True)
                     self.repeat(self.shrink(program, title))
                     return False
         for title, found in sorted(seeds.items()):
             print(f"{title}: seeds", *found[:10], *["…"] * (len(found) > 10))
-        failed = {seed for title in filter(self.is_failure, seeds) for seed in seeds[title]}
+        failed = {seed for found in seeds.values() for seed in found}
         print(f"{len(self.options.seeds)} seeds, {len(failed)} failed")
         return not failed
 
@@ -106,9 +101,8 @@ class Search:
         for violation in found.values():
             print(f"{violation.what}:", *filter(None, violation[1:]))
         print("To repeat it:", shlex.join([
-            "./test", "generated", "--language", *self.options.language,
-            *["--strict"] * self.options.strict, "--repeat", str(path)]))
-        return not any(map(self.is_failure, found))
+            "./test", "generated", "--language", *self.options.language, "--repeat", str(path)]))
+        return not found
 
 
 def seed_range(text: str) -> range:
@@ -123,7 +117,6 @@ def main() -> int:
     add = parser.add_argument
     add("--language", nargs="+", choices=STAGES, required=True, help="several are compared")
     add("--seeds", type=seed_range, default="1..10", metavar="A..B", help="default: 1..10")
-    add("--strict", action="store_true", help="also fail for the known faults")
     add("--list", action="store_true", help="list the failures of all seeds, and shrink none")
     add("--repeat", type=Path, metavar="FILE", help="run a saved program with its plan")
     add("--directory", type=Path, default=BUILD / "generated", help="for saved programs and plans")

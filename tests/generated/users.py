@@ -126,9 +126,7 @@ class Users:
         statuses = self.history.statuses[run]
         if statuses[-1]["phase"] == "stuck":
             looks = statuses.count(statuses[-1])
-            if looks == 3 and not statuses[-1]["cancel_requested"]:
-                return ["cancel", "resume"]
-            return ["resume"] * (looks < 3)
+            return ["resume"] * (looks < 3) + ["cancel"] * (looks == 3)
         return ["signal"] * ("signal" in waits_of(statuses[-1]))
 
     def payload(self) -> dict:

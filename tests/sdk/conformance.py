@@ -586,6 +586,10 @@ SCENARIOS = {
         "Limited", "a=hold", "logged a, lose_permit, delete_limit, send resume", "completed", "ab",
         "a b"),
     "a_permit_is_passed_on": Scenario("Limited", "", "", "completed", "ab", "a b"),
+    "a_step_that_is_rejected_after_an_exception_is_undone": Scenario(
+        "Saga", "a=throw", "failing, order a=reject", "failed", "declined", "a undo_a", False),
+    "a_cancellation_undoes_a_stuck_run": Scenario(
+        "Buggy", "", "reaches stuck, send cancel", "failed", CANCELLED, "a undo_a"),
     "a_bug_in_a_called_handler_makes_the_run_stuck_and_undoes_nothing": Scenario(
         "Buggy", "", "", "stuck", "boom", "a"),
 }
@@ -649,6 +653,12 @@ class ScenarioCase(Case):
 
     def logged(self, name):
         wait_until(lambda: any(line[2:] == [name] for line in self.log()), f"{name} has begun")
+
+    def failing(self):
+        wait_until(lambda: len(self.log()) > 1, "a second attempt has begun")
+
+    def reaches(self, phase):
+        self.run_.reaches(phase)
 
     def steps(self, count):
         wait_until(lambda: self.run_.call("status")["steps"] >= int(count), f"step {count} starts")

@@ -1,6 +1,8 @@
 """What the new owner of a live run does with a given journal. No node is involved."""
 
+import asyncio
 import json
+import pathlib
 from unittest.mock import Mock
 
 import pytest
@@ -9,14 +11,15 @@ import troupe
 from troupe._live.run import LiveRun, RunTurn
 
 
-def continued(flow, history, now_ms=1):
+def continued(flow, history, now_ms=1, level=4):
     """Confirms each append and runs its attempts. Returns the appended records."""
     app = troupe.App("a")
     workflow = app.workflow(flow)
     app.schema()
     host = Mock(clock=lambda: 0, was_paused=lambda _: False, is_draining=lambda _: False)
+    start = {"kind": "start", "input": {}, "level": level}
     journal = [{"number": number, "time_ms": 1, **record}
-               for number, record in enumerate([{"kind": "start", "input": {}}, *history], 1)]
+               for number, record in enumerate([start, *history], 1)]
     run, appends = None, []
     while all(appends):
         page = {"owner": "o", "appends": len(appends), "position": "p", "seed": "s", "version": 1,
@@ -82,3 +85,79 @@ def test_a_handler_s_bug_fails_the_run_once_resume_cannot_repeat_the_call(alerts
                                *ended(1, "failed", error="a bug", threw=True)])
     assert [each["name"] for each in records if each["kind"] == "step"] == names
     assert records[-1]["phase"] == phase
+
+
+RETRY_CASES = pathlib.Path(__file__).parents[3] / "tests/sdk/retry_cases.json"
+
+
+@pytest.mark.parametrize("case", json.loads(RETRY_CASES.read_text()), ids=lambda case: case["name"])
+def test_what_follows_an_attempt_is_the_same_in_all_sdks(case):
+    def act() -> None:
+        raise troupe.Reject("no") if case["attempt"] == "reject" else OSError()
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.run("a", act, retries=case.get("retries"), at_most_once="once" in case).undo(int)
+
+    history = [effect(1, "a")]
+    for cause in case["earlier"]:
+        failure = about(1, "failure", cause=cause, error="the attempt timed out", retry_ms=0)
+        history += [about(1, "attempt"), *[failure, about(1, "ready")] * (cause != "crash")]
+    records = continued(flow, history, level=case.get("level", 5))
+    end = next(each for each in records if each["kind"] != "attempt")
+    is_undone = any(each.get("name") == "undo a" for each in records)
+    assert ("undone" if is_undone else end.get("state", end["kind"])) == case["expected"]
+
+
+@pytest.mark.parametrize("is_once, is_cause, steps", [
+    (True, True, [1, 2]), (True, False, []), (False, False, [1, 2])])
+def test_a_stuck_run_names_at_most_once_steps_only_if_their_errors_escape(is_once, is_cause, steps):
+    async def flow(w: troupe.Workflow) -> None:
+        first = w.run("a", int, at_most_once=is_once)
+        w.run("b", int)
+        w.run("c", int, at_most_once=True)
+        try:
+            await first
+        except troupe.StepUncertain as error:
+            raise KeyError from error if is_cause else None
+
+    history = [*map(effect, [1, 2, 3], "abc"), *ended(1, "uncertain", error="reset")]
+    end = continued(flow, history, level=5)[-1]
+    assert (end["steps"], end["caught"]) == (steps, not is_once)
+
+
+@pytest.mark.parametrize("level, hours", [(4, 0), (5, 6)])
+def test_the_time_catches_up_where_a_resumed_function_was_stuck(level, hours):
+    async def flow(w: troupe.Workflow) -> int:
+        began = w.now
+        assert is_fixed
+        return (w.now - began).seconds // 3600
+
+    is_fixed = False
+    history = [*continued(flow, [], level=level), {"kind": "resume", "time_ms": 6 * HOUR_MS + 1}]
+    is_fixed = True
+    for _ in range(2):  # The second is a replay.
+        history += continued(flow, history, level=level)
+        assert history[-1]["value"] == hours
+
+
+@pytest.mark.parametrize("rest", ["bug", "branch", "step", "return"])
+def test_a_run_that_was_cancelled_while_stuck_only_undoes(rest):
+    async def flow(w: troupe.Workflow) -> None:
+        async def branch() -> None:
+            raise KeyError
+
+        await w.run("a", int).undo(int)
+        assert rest != "bug"
+        if rest == "branch":
+            asyncio.create_task(branch())
+            await asyncio.Event().wait()
+        if rest == "step":
+            w.run("b", int)
+
+    history = [{"kind": "options", "text": '{"cancellation":"stop"}'}, effect(1, "a"),
+               *ended(1, "completed", text="1"), {"kind": "cancel"},
+               {"kind": "resume", "undoes": True}]
+    for _ in range(2):  # The second is a replay.
+        history += continued(flow, history, level=5)
+        assert [each["name"] for each in history if each["kind"] == "step"] == ["a", "undo a"]
+        assert history[-1]["error"] == "the run was cancelled"

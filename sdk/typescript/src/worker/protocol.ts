@@ -49,7 +49,13 @@ export interface RunRecord {
   threw?: boolean;
   new_key?: boolean;
   retry_ms?: number;
+  level?: number;
+  cause?: FailureCause;
+  may_have_run?: boolean;
+  undoes?: boolean;
 }
+
+export type FailureCause = "error" | "timeout" | "lost" | "not_begun";
 
 export interface RunTurn {
   id: string;

@@ -1,6 +1,7 @@
 // The owner's side of the protocol for live runs, with turns that a real node rarely sends.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setImmediate as immediate } from "node:timers/promises";
 import { App, Reject, workflow, type WorkflowContext } from "troupe";
@@ -62,8 +63,8 @@ class Owner {
   }
 
   /** Confirms each append. Returns the records. */
-  async toEnd(history: Fields[] = []): Promise<Fields[]> {
-    const records = (await this.turn(0, [START, ...history]))?.records ?? [];
+  async toEnd(history: Fields[] = [], level = 4): Promise<Fields[]> {
+    const records = (await this.turn(0, [{ ...START, level }, ...history]))?.records ?? [];
     for (let appends = 1; records.at(-1)?.kind !== "end"; appends++) {
       records.push(...(await this.turn(appends))!.records!);
     }
@@ -356,4 +357,100 @@ test("a handler's bug fails the run once resume cannot repeat the call", async (
     assert.deepEqual(records.flatMap(({ name, phase }) => name ?? phase ?? []),
       alerts ? ["alert", "undo book", "failed"] : ["stuck"]);
   }
+});
+
+interface RetryCase {
+  name: string;
+  retries?: number;
+  once?: boolean;
+  level?: number;
+  earlier: string[];
+  attempt: string;
+  expected: string;
+}
+
+test("what follows an attempt is the same in all SDKs", async () => {
+  const url = new URL("../../../../../tests/sdk/retry_cases.json", import.meta.url);
+  for (const one of JSON.parse(readFileSync(url, "utf8")) as RetryCase[]) {
+    const act = () => Promise.reject(one.attempt === "reject" ? new Reject("no") : new Error());
+    const options = { retries: one.retries, atMostOnce: one.once };
+    const owner = new Owner(async (w) => w.run("a", act, options).undo(() => 1));
+    const history: Fields[] = [{ ...START, level: one.level ?? 5 }, effect(1, "a")];
+    for (const cause of one.earlier) {
+      history.push({ kind: "attempt", step: 1 });
+      const failure = { kind: "failure", step: 1, cause, error: "attempt 1 timed out" };
+      if (cause !== "crash") history.push(failure, { kind: "ready", step: 1 });
+    }
+    let records = (await owner.turn(0, history))!.records!;
+    if (records[0]?.kind === "attempt") records = (await owner.turn(1))!.records!;
+    const isUndone = records.some(({ name }) => name === "undo a");
+    const outcome = isUndone ? "undone" : records[0]?.state ?? records[0]?.kind;
+    assert.equal(outcome, one.expected, one.name);
+  }
+});
+
+test("a stuck run names atMostOnce steps only if their errors escape", async () => {
+  const cases = [[true, true, [1, 2]], [true, false, []], [false, false, [1, 2]]] as const;
+  for (const [atMostOnce, isCause, steps] of cases) {
+    const records = await new Owner(async (w) => {
+      const first = w.run("a", () => 1, { atMostOnce });
+      void w.run("b", () => 1);
+      void w.run("c", () => 1, { atMostOnce: true });
+      await first.catch((cause) => Promise.reject(new Error("bug", isCause ? { cause } : {})));
+    }).toEnd([
+      effect(1, "a"), effect(2, "b"), effect(3, "c"),
+      { kind: "result", step: 1, state: "uncertain" },
+    ], 5);
+    assert.deepEqual(records.at(-1)?.steps, steps);
+  }
+});
+
+test("from level 5, the time catches up where a resumed function was stuck", async () => {
+  for (const level of [4, 5]) {
+    let isFixed = false;
+    const body: Body = (w) => {
+      const began = w.now.getTime();
+      assert.ok(isFixed);
+      return Promise.resolve(w.now.getTime() - began);
+    };
+    const history = [...await new Owner(body).toEnd([], level), { kind: "resume", time_ms: 61 }];
+    isFixed = true;
+    for (let replays = 0; replays < 2; replays++) {
+      const records = await new Owner(body).toEnd(history, level);
+      assert.equal(records.at(-1)?.value, level === 5 ? 60 : 0);
+      history.push(...records);
+    }
+  }
+});
+
+test("a run that was cancelled while stuck only undoes", async () => {
+  for (const rest of ["bug", "hang", "step", "return"]) {
+    const body: Body = async (w) => {
+      await w.run("a", () => 1).undo(() => 1);
+      assert.notEqual(rest, "bug");
+      if (rest === "hang") await new Promise(() => {});
+      if (rest === "step") void w.run("b", () => 1);
+    };
+    const history: Fields[] = [
+      { kind: "options", text: '{"cancellation":"stop"}' }, effect(1, "a"), ...done(1),
+      { kind: "cancel" }, { kind: "resume", undoes: true },
+    ];
+    for (let replays = 0; replays < 2; replays++) {
+      history.push(...await new Owner(body).toEnd(history, 5));
+      assert.deepEqual(history.flatMap(({ name }) => name ?? []), ["a", "undo a"]);
+      assert.equal(history.at(-1)?.error, "the run was cancelled");
+    }
+  }
+});
+
+test("the owner of a terminated run keeps a permit until its action returns", async () => {
+  let finish = (): void => assert.fail();
+  const act = () => new Promise<void>((resolve) => (finish = resolve));
+  const owner = new Owner(async (w) => w.run("a", act, { limit: { name: "db", max: 1 } }));
+  await owner.turn(0, [{ ...START, level: 5 }]);
+  await owner.turn(1, [{ kind: "ready", step: 1 }]);
+  await owner.turn(2);
+  assert.deepEqual(await owner.turn(2, [{ kind: "terminate" }]), { position: "p", records: [] });
+  finish();
+  assert.equal((await owner.turn(3))?.release, true);
 });

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import contextvars
 import random
+import threading
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from datetime import timedelta
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
 _RESULT_BYTES_MAX = 1 << 20
 _EVENT_BYTES_MAX = 1 << 16
 _TIMEOUTS_MAX = 5
+# After its timeout, code with a permit has this long to return. One that hangs must not keep it.
+GRACE_MS = 600_000
 _PAUSED = "its worker was paused for longer than its lease"
 
 
@@ -78,6 +81,11 @@ class Execution(Link):
         self.is_async = iscoroutinefunction(plan.effect.function)
         self.is_over = False  # Its outcome no longer counts.
         self.has_run_code = False
+        self.has_permit = bool(entry.record.get("limit"))
+        self.is_overdue = False  # It is over, but keeps its permit until its code returns.
+        self._is_in_code = False
+        self._held: Callable[[Journal], None] | None = None  # Its outcome, until then.
+        self._lock = threading.Lock()  # For the last three.
         self._is_interrupted = False
         self.task: asyncio.Task[None] | None = None
         self._variables: contextvars.Context | None = None
@@ -118,11 +126,13 @@ class Execution(Link):
         try:
             value = variables.run(self._call)
         except BaseException as error:
+            self.leave_code()
             self._failed(error)
             return True
         if isawaitable(value):
             self._pending, self._variables = value, variables
             return False
+        self.leave_code()
         self._returned(value)
         return True
 
@@ -136,8 +146,10 @@ class Execution(Link):
         try:
             value = await await_through(self._resume, self._pending or self._call())
         except BaseException as error:  # Also a CancelledError of its own.
+            self.leave_code()
             self._failed(error)
         else:
+            self.leave_code()
             self._returned(value)
 
     def _resume(self, resume: Any, given: Any) -> Any:
@@ -152,6 +164,15 @@ class Execution(Link):
         """In place of `run_async`. Python would warn about a coroutine that is never awaited."""
         if iscoroutine(self._pending):
             self._pending.close()
+        self.leave_code()
+
+    def leave_code(self) -> None:
+        """Its code has returned, or has had its time to."""
+        with self._lock:
+            held, self._held = self._held, None
+            self._is_in_code = self.is_overdue = False
+        if held:
+            self.run.report(self, held)
 
     def _may_run(self) -> bool:
         if not self.is_over and self.run.may_be_lost:
@@ -175,7 +196,7 @@ class Execution(Link):
         return self.is_over
 
     def _call(self) -> Any:
-        self.has_run_code = True
+        self.has_run_code = self._is_in_code = True
         plan = self.plan
         function, args = plan.scopes.snapshot(plan.effect.function, plan.effect.args)
         if self._is_inspected():
@@ -235,7 +256,7 @@ class Execution(Link):
         age = timedelta(milliseconds=self.run.now_ms() - entry.began_ms - entry.queued_for_ms)
         is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
         if is_ordinary and effect.has_retry(self.number, age):
-            self._retry(describe(error),
+            self._retry("error", describe(error),
                         error.after if isinstance(error, Retry) else effect.delay(self.number))
         else:
             self._end("uncertain", error=describe(error))
@@ -247,11 +268,15 @@ class Execution(Link):
         if self.plan.effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
             self._end("uncertain", error=error)
         else:
-            self._retry(error, timedelta(0))
+            self._retry("timeout", error, timedelta(0))
+        self.abort()
+
+    def terminate(self) -> None:
+        self._end("uncertain", error="the run was terminated")
         self.abort()
 
     def give_back(self, cause: str) -> None:
-        self._retry(f"{NOT_BEGUN}, because {cause}", timedelta(0))
+        self._retry("not_begun", f"{NOT_BEGUN}, because {cause}", timedelta(0))
 
     def _end(self, state: str, **members: str) -> None:
         self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))
@@ -262,20 +287,28 @@ class Execution(Link):
         def record(journal: Journal) -> None:
             if described:
                 journal.set_options(step=self.entry.number, rejection=described)
-            journal.end(self.entry, "failed", self.run.now_ms(), error=message)
+            has_earlier = self.number > 1 or self.entry.ran_before
+            journal.end(self.entry, "failed", self.run.now_ms(), error=message,
+                        **journal.from_level_5(may_have_run=has_earlier))
 
         self._report(record)
 
-    def _retry(self, error: str, pause: timedelta) -> None:
+    def _retry(self, cause: str, error: str, pause: timedelta) -> None:
         def record(journal: Journal) -> None:
-            if self.entry.is_stopped and not error.startswith(NOT_BEGUN):
+            if self.entry.is_stopped and cause != "not_begun":
                 journal.end(self.entry, "uncertain", self.run.now_ms(), error=error)
             else:
-                journal.fail(self.entry, error, self.run.now_ms(), milliseconds(pause))
+                journal.fail(self.entry, cause, error, self.run.now_ms(), milliseconds(pause))
 
         self._report(record)
 
     def _report(self, record: Callable[[Journal], None]) -> None:
-        if not self.is_over:
+        """Recording the outcome returns the permit."""
+        with self._lock:
+            if self.is_over:
+                return
             self.is_over = True
-            self.run.report(self, record)
+            if self.has_permit and self._is_in_code:
+                self._held, self.is_overdue = record, True
+                return
+        self.run.report(self, record)

@@ -22,7 +22,7 @@ from .._steps import Command, Effect, Step
 from .._values import VOID, Codec, Mismatch
 from .._workflow import Workflow
 from .._workflow_types import WorkflowType
-from . import endings, escapes, records, suspicions, undo, validation
+from . import endings, escapes, records, repairs, suspicions, undo, validation
 from .arrivals import Arrivals
 from .captures import Captures, check_of_arguments
 from .effects import Execution, Plan
@@ -75,6 +75,13 @@ class Function:
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
         self._has_raised_cancelled = False
         self._cancelled_errors = 0
+        self.failures = repairs.Failures()
+        self._repair: Record = {}  # Further members of a stuck or failed `end`.
+        self._deliveries = 0
+        self._time_reads = 0  # Since the last step or delivery.
+        self._must_undo = False  # A `resume` has brought a cancellation.
+        self._may_stick = True
+        self._is_undoing = False
 
     # The run calls these.
 
@@ -84,6 +91,7 @@ class Function:
             journal.set_options(cancellation="stop")
         self._stops = journal.options.get("cancellation") == "stop"
         if self._read_input():
+            journal.record_resume(self._stops)
             self._spawn(self._main())
         self.catch_up()
 
@@ -92,7 +100,9 @@ class Function:
         journal = self._journal
         while journal.deliveries and not self.end:
             delivery = journal.deliveries.popleft()
-            if "is_void" not in delivery:
+            if "is_void" in delivery:
+                self._deliveries += 1
+            else:
                 self._deliver(delivery, delivery.get("taken"))
         self._is_repeating = False
         if self._steps < journal.recorded_steps:
@@ -107,6 +117,9 @@ class Function:
         if arrival is None:
             if not self._arrivals.watched:
                 self._stick(f"{ONLY_STEPS}; no step can end this wait{self._loop.place()}")
+                if not self.end:  # It is undone instead.
+                    self._run()
+                    return True
             return False
         _, step, record = arrival
         delivery: Record = {"kind": "deliver"}
@@ -149,6 +162,8 @@ class Function:
 
     def _deliver(self, delivery: Record, taken: Record | None) -> None:
         self._time_ms = delivery["time_ms"]
+        self._deliveries += 1
+        self._time_reads = 0
         if "step" in delivery:
             entry = self._journal.entries.get(delivery["step"])
             if entry is None or entry.step is None:
@@ -200,6 +215,7 @@ class Function:
             loop.unwind()
             if not self.end:  # It has not obeyed the cancellation.
                 self._loop = RunLoop(self)
+                self._held.clear()
                 self._spawn(self._conclude(records.failure(CANCELLED)))
 
     def _check_branch(self, task: Task) -> None:
@@ -246,8 +262,9 @@ class Function:
                 return
             errors = endings.leaves(error)
             if bugs := [each for each in errors if not endings.fails_run(each, self._steps)]:
-                self.crash(bugs[0])
+                self.crash(bugs[0], error)
                 return
+            self.blame(error, is_retry=True)
             self._has_raised_cancelled |= isinstance(errors[0], RunCancelled)
             end = records.failure(str(errors[0]) or describe(errors[0]))
         if self._is_open():
@@ -276,6 +293,9 @@ class Function:
                 await asyncio.wait(others)
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
+            self._pass_resume_points()
+            if self._must_undo and end["phase"] == "completed" and not self._has_raised_cancelled:
+                end = records.failure(CANCELLED)
             undoes = end["phase"] == "failed" or self._has_raised_cancelled
             if undoes or self.checks_unused_undos:
                 self.suspect(self.undo_variables.missed_change())
@@ -284,6 +304,7 @@ class Function:
                     self.suspect(f"a step is tested but never awaited{place}; {AWAIT_IT}, or "
                                  "compare it with `is`")
             if undoes and self._undos and self._is_open():
+                self._is_undoing = True
                 with self._loop.shielded():
                     end = await undo.run_all(self, self._undos, end)
         except BaseException as error:
@@ -308,9 +329,25 @@ class Function:
         """Whatever the function does after the first decision is ignored."""
         if self.end is None:
             self.end = end
+            if end.get("phase") in ("stuck", "failed"):
+                end |= self._journal.from_level_5(**{"steps": [], **self._repair})
         self._loop.is_open = False
 
+    def blame(self, error: BaseException, is_retry: bool = False) -> None:
+        """For the exception that stops the run."""
+        unread = () if self._is_undoing else self._journal.entries.values()
+        self._repair = self.failures.describe(error, unread, is_retry)
+
     def _stick(self, problem: str) -> None:
+        if self.end is None and self._is_undone_instead():
+            self._loop.is_open = False  # `_run` goes on as for any function that does not stop.
+            self._repair.clear()
+            self._unread.clear()
+            return
+        can_undo = self._stops or self._repair.get("can_undo", False)
+        self._repair["can_undo"] = can_undo and not self._is_undoing
+        if self._time_reads and self._journal.has_level_5:
+            self._journal.set_options(time_reads=self._time_reads)
         self._decide({"kind": "end", "phase": "stuck", "error": bounded(problem)})
 
     def stick(self, problem: str, place: str = "") -> None:
@@ -326,8 +363,9 @@ class Function:
         self.stick(problem)
         raise Ended
 
-    def crash(self, error: BaseException) -> None:
+    def crash(self, error: BaseException, group: BaseException | None = None) -> None:
         if self._is_open():
+            self.blame(group or error)
             self.cause = error
             if self._handled and self._handled[0] is error:
                 self._journal.set_options(bug=[describe(error), self._handled[1], self._steps])
@@ -339,13 +377,34 @@ class Function:
     def _diverge(self, difference: str) -> None:
         self.has_diverged = True
         if not self.is_stuck:
-            self.end = None
+            self.end, self._repair = None, {}
             advice = "it must be deterministic, and test w.version before it changes a step"
             bug, first, last = self._journal.options.get("bug", ("", 0, 0))
             if first <= self._steps + 1 <= last:
                 advice = (f"that step was started to handle {bug}, and may have undone earlier "
                           "steps; keep it in the code for this run, or terminate the run")
             self._stick(f"the code differs from the journal: {difference}; {advice}")
+
+    # Resuming.
+
+    def _pass_resume_points(self) -> None:
+        """A resumed function continues in the middle of its code, where no delivery can tell it
+        of a cancellation."""
+        for point in self._journal.resume_points:
+            if (self._deliveries, self._steps) < point[:2]:
+                return
+            if point.undoes:
+                self._must_undo, self._may_stick = True, False
+            if point.stops and not self._is_cancelled and not self._is_undoing:
+                self._must_undo = True
+                self._stop()
+
+    def _is_undone_instead(self) -> bool:
+        """Whether the run was cancelled while it was stuck here, or earlier."""
+        if self.has_diverged or self._is_undoing:
+            return False
+        self._pass_resume_points()
+        return not self._may_stick
 
     # Cancellation.
 
@@ -356,6 +415,8 @@ class Function:
         next(iter(self._interruptible)).set_exception(Cancelled(CANCELLED))
 
     def _stop(self) -> None:
+        if self._is_cancelled:
+            return
         self._is_cancelled = True
         for entry in list(self._journal.entries.values()):
             step = entry.step
@@ -376,7 +437,14 @@ class Function:
         entry.is_stopped = True
         self._journal.changed.append(entry)
 
+    def stop_waiting_for_permits(self) -> None:
+        for entry in self._journal.entries.values():
+            if entry.step is not None and entry.record.get("limit"):
+                entry.must_not_begin = True
+                self._journal.changed.append(entry)
+
     def _is_refused(self) -> bool:
+        self._pass_resume_points()
         return self._is_cancelled and not is_shielded.get()
 
     def _refuse_if_cancelled(self) -> None:
@@ -455,6 +523,7 @@ class Function:
         finally:
             for step in steps:
                 step._races -= is_race
+                step._steps_at_last_wait = self._steps
                 self._arrivals.unwatch(step, wake)
 
     def _allow_interruption(self, future: "asyncio.Future[Any]") -> None:
@@ -520,7 +589,9 @@ class Function:
             journal.write(record)
             kept = {name: record[name] for name in (*_IDENTITY, "step", "limit") if name in record}
             entry = journal.entries[number] = Entry(kept, self._clock())
-        self._steps = number
+        self._steps, self._time_reads = number, 0
+        self._repair.clear()
+        self.failures.note_step(number, self._deliveries)
         step = entry.step = LiveStep(self, entry, result)
         step._is_shielded = is_shielded.get()
         if record["do"] == "send":
@@ -529,7 +600,8 @@ class Function:
 
     def check_child(self, error: BaseException, parent: Task) -> None:
         bug = endings.bug_in(error)
-        if (bug is not None and self._steps >= self._journal.recorded_steps
+        is_new = self._steps >= self._journal.recorded_steps
+        if (bug is not None and (is_new or self._is_undone_instead())
                 and escapes.will_escape_group(error, parent, Function._main.__code__)):
             self.crash(bug)
 
@@ -538,7 +610,7 @@ class Function:
         bug = endings.bug_in(error)
         if bug is None:
             return
-        is_new = number > self._journal.recorded_steps
+        is_new = number > self._journal.recorded_steps or self._is_undone_instead()
         if is_new and escapes.will_escape(error, Function._main.__code__):
             self.crash(bug)
             raise Ended
@@ -573,8 +645,10 @@ class Function:
                 code = (function.__code__.co_code if isinstance(function, types.FunctionType)
                         else b"")
                 self._capture(record, self._scopes.variables(function), code)
-        return self.start_effect(record, effect.result(is_strict=True),
+        step = self.start_effect(record, effect.result(is_strict=True),
                                  lambda: self.plan(record, effect))
+        step._is_at_most_once = bool(effect.at_most_once)
+        return step
 
     def plan(self, record: Record, effect: Effect) -> Plan:
         if mismatch := effect.mismatch():
@@ -582,7 +656,7 @@ class Function:
                            f"fit: {mismatch}")
         result = effect.result(is_strict=True)
         effect.function, effect.args = self._scopes.snapshot(effect.function, effect.args)
-        return Plan(effect, result, self._scopes, self._time_ms)
+        return Plan(effect, result, self._scopes, self._now_ms())
 
     def start_effect(self, record: Record, result: Codec,
                      make_plan: Callable[[], Plan]) -> LiveStep[Any]:
@@ -624,8 +698,18 @@ class Function:
         yield from (frame for task in self._loop.tasks for frame, _ in task.frames())
 
     def now_ms(self) -> int:
-        execution = _current_execution()
-        return execution.plan.now_ms if execution else self._time_ms
+        if execution := _current_execution():
+            return execution.plan.now_ms
+        now_ms = self._now_ms()
+        self._time_reads += 1
+        return now_ms
+
+    def _now_ms(self) -> int:
+        """A time that the function had read before it was stuck stays the same."""
+        for point in reversed(self._journal.resume_points):
+            if (self._deliveries, self._steps, self._time_reads) >= point[:3]:
+                return max(self._time_ms, point.time_ms)
+        return self._time_ms
 
     def generator(self) -> random.Random:
         if execution := _current_execution():

@@ -1,7 +1,7 @@
 """What a live run knows from its records, and the records that it has not had confirmed yet."""
 
 from collections import defaultdict, deque
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from pydantic_core import from_json, to_json
 
@@ -10,9 +10,20 @@ if TYPE_CHECKING:
     from .steps import LiveStep
 
 Record = dict[str, Any]
-# These start the errors of `failure` records, so a new owner can count them.
+# Below level 5 a `failure` has no `cause`, and the start of its error stands for it.
 TIMED_OUT = "the attempt timed out"
 NOT_BEGUN = "the attempt did not begin"
+
+
+class ResumePoint(NamedTuple):
+    """The first three fields are the place at which the function was stuck."""
+
+    deliveries: int
+    steps: int
+    time_reads: int  # Since its last step or delivery.
+    time_ms: int
+    stops: bool  # The run had been cancelled under the rule "stop".
+    undoes: bool  # It was cancelled while it was stuck.
 
 
 class Entry:
@@ -20,7 +31,8 @@ class Entry:
 
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
-                 "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms")
+                 "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms",
+                 "must_not_begin")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -33,6 +45,7 @@ class Entry:
         self.ran_before = False  # Before a `repeat`, and with the same key.
         self.new_keys = 0
         self.is_stopped = False  # It gets no further attempt.
+        self.must_not_begin = False  # It gets no first one.
         self.begin(time_ms)
 
     def begin(self, time_ms: int) -> None:
@@ -72,9 +85,22 @@ def is_deadline(step: Record) -> bool:
     return bool(step["do"] == "sleep" and step["name"] == "deadline")
 
 
+def _cause_of(failure: Record) -> str:
+    if "cause" in failure:
+        return str(failure["cause"])
+    if failure["error"].startswith(NOT_BEGUN):
+        return "not_begun"
+    return "timeout" if failure["error"].startswith(TIMED_OUT) else "error"
+
+
 class Journal:
     def __init__(self, history: list[Record]) -> None:
         self.start = history[0]
+        self.has_level_5: bool = self.start.get("level", 4) >= 5
+        self.is_cancel_requested = self.is_undo_requested = False
+        self.resume_points: list[ResumePoint] = []
+        self.last_resume: Record | None = None  # Until a function has continued after it.
+        self.time_reads = 0  # Of a stuck function, since its last step or delivery.
         self.options: dict[str, Any] = {}
         self.validated: dict[int, Any] = {}  # Signals that validation has changed, by number.
         self.entries: dict[int, Entry] = {}  # Until their delivery.
@@ -94,6 +120,8 @@ class Journal:
         if record["number"] <= self._last:
             return
         number = self._last = record["number"]
+        if record["kind"] in ("step", "deliver"):
+            self.last_resume, self.time_reads = None, 0
         match record["kind"]:
             case "signal":
                 record["position"] = self._arrive()
@@ -101,6 +129,10 @@ class Journal:
             case "cancel" | "near_limit" | "resume":
                 record["position"] = self._arrive()
                 self.notices[number] = record
+                self.is_cancel_requested |= record["kind"] == "cancel"
+                self.is_undo_requested |= bool(record.get("undoes"))
+                if record["kind"] == "resume":
+                    self.last_resume = record
             case "options":
                 self.is_new = False
                 self._note_options(from_json(record["text"]))
@@ -136,11 +168,11 @@ class Journal:
         elif kind == "failure":
             entry.is_ready = entry.is_lost = False
             entry.queued_at_ms = record["time_ms"] + record["retry_ms"]
-            if record["error"].startswith(NOT_BEGUN):
+            if (cause := _cause_of(record)) == "not_begun":
                 entry.attempts -= 1
             else:
                 entry.error = record["error"]
-                entry.timeouts += entry.error.startswith(TIMED_OUT)
+                entry.timeouts += cause == "timeout"
         elif kind == "wait":
             entry.is_ready, entry.queued_at_ms = False, record["time_ms"]
         elif kind == "ready":
@@ -153,6 +185,11 @@ class Journal:
     def _note_options(self, options: dict[str, Any]) -> None:
         if "signal" in options:
             self.validated[options["signal"]] = options["value"]
+        elif "resumed" in options:
+            self.resume_points.append(ResumePoint(*options["resumed"]))
+            self.last_resume = None
+        elif "time_reads" in options:
+            self.time_reads = options["time_reads"]
         elif "rejection" in options:
             if (entry := self.entries.get(options["step"])) and not entry.result:
                 entry.rejection = options["rejection"]
@@ -162,6 +199,13 @@ class Journal:
     def set_options(self, **options: Any) -> None:
         self._note_options(options)
         self.write({"kind": "options", "text": to_json(options).decode()})
+
+    def record_resume(self, has_stop_rule: bool) -> None:
+        """Before a replay. A journal that went on without this record replays as it always has."""
+        if (resume := self.last_resume) and self.has_level_5:
+            self.set_options(resumed=list(ResumePoint(
+                len(self.deliveries), self.recorded_steps, self.time_reads, resume["time_ms"],
+                has_stop_rule and self.is_cancel_requested, self.is_undo_requested)))
 
     def take(self, number: int) -> Record | None:
         """Removes a signal or notice from those that await delivery."""
@@ -173,16 +217,21 @@ class Journal:
     def write(self, record: Record) -> None:
         self.unconfirmed.append(record)
 
-    def end(self, entry: Entry, state: str, time_ms: int, **members: str) -> None:
+    def from_level_5(self, **members: Any) -> Record:
+        """An earlier level rejects these members of a record."""
+        return members if self.has_level_5 else {}
+
+    def end(self, entry: Entry, state: str, time_ms: int, **members: Any) -> None:
         """Records a step's result."""
         record = {"kind": "result", "step": entry.number, "state": state, **members}
         self.write(record)
         entry.result, entry.position = {**record, "time_ms": time_ms}, self._arrive()
         self.changed.append(entry)
 
-    def fail(self, entry: Entry, error: str, time_ms: int, retry_ms: int) -> None:
+    def fail(self, entry: Entry, cause: str, error: str, time_ms: int, retry_ms: int) -> None:
         """Records the end of an attempt that is followed by another."""
-        record = {"kind": "failure", "step": entry.number, "error": error, "retry_ms": retry_ms}
+        record = {"kind": "failure", "step": entry.number, "error": error, "retry_ms": retry_ms,
+                  **self.from_level_5(cause=cause)}
         self.write(record)
         self._update(entry, {**record, "time_ms": time_ms})
 

@@ -15,7 +15,7 @@ from pydantic_core import to_json
 from .._errors import describe, log
 from .._values import milliseconds
 from .._workflow_types import WorkflowType
-from .effects import Execution, final_error
+from .effects import GRACE_MS, Execution, final_error
 from .function import Function
 from .journal import Entry, Journal, Record
 
@@ -237,7 +237,7 @@ class LiveRun:
         self._must_finish = bool(records or run.get("more"))
         if self._journal is None:
             self._history += records
-            if self._host.is_draining(self):
+            if self._host.is_draining(self) or any(each["kind"] == "terminate" for each in records):
                 self.is_leaving = True
             elif not run.get("more"):
                 self._replay(run)
@@ -246,7 +246,17 @@ class LiveRun:
             if record["kind"] in ("resume", "repeat"):  # Only a replay can repair the function.
                 self.is_leaving = True
                 self._drop_function()
+            elif record["kind"] == "terminate":
+                self._terminate()
             self._journal.read(record)
+
+    def _terminate(self) -> None:
+        """The engine waits for the attempts that have permits."""
+        self.is_leaving = True
+        self._drop_function()
+        self._recorded.clear()
+        for execution in list(self.executions):
+            execution.terminate()
 
     def _confirm(self) -> None:
         if self._append and self._journal:
@@ -348,6 +358,9 @@ class LiveRun:
             pass
         elif entry.is_stopped and not entry.may_have_run:
             journal.end(entry, "abandoned", self.now_ms())
+        elif entry.must_not_begin and not entry.may_have_run:
+            journal.end(entry, "failed", self.now_ms(),
+                        error="its run was undone while it waited for a permit")
         elif error := final_error(entry, plan, self.now_ms()):
             journal.end(entry, "uncertain", self.now_ms(), error=error)
         elif entry.is_ready:
@@ -369,7 +382,11 @@ class LiveRun:
             entry.execution, entry.is_lost, entry.rejection = execution, False, None
             self.executions[execution] = None
             self._recorded.append(execution)
-            journal.write({"kind": "attempt", "step": entry.number, "timeout_ms": timeout_ms})
+            record = {"kind": "attempt", "step": entry.number, "timeout_ms": timeout_ms}
+            if execution.has_permit:
+                record |= journal.from_level_5(holds_permit=True)
+                record["timeout_ms"] = timeout_ms + GRACE_MS
+            journal.write(record)
             started.append(entry)
         for entry in started:
             del self._runnable[entry]

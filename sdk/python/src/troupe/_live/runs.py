@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from .._errors import log
 from .._workflow_types import WorkflowType
-from .effects import Execution
+from .effects import GRACE_MS, Execution
 from .run import LiveRun, RunTurn
 
 if TYPE_CHECKING:
@@ -288,13 +288,18 @@ class LiveRuns:
         now = self.clock()
         following = now + _CHECK_SECONDS_MAX
         for execution in list(self.executions):
-            if execution.deadline is None or execution.is_over:
+            if execution.deadline is None or execution.is_over and not execution.is_overdue:
                 continue
-            if execution.deadline <= now:
+            due = execution.deadline + execution.is_overdue * GRACE_MS / 1000
+            if due > now:
+                following = min(following, due)
+                continue
+            if execution.is_overdue:
+                log.warning("%s has not returned, and no longer counts for its limit", execution)
+                execution.leave_code()
+            elif not execution.is_over:
                 execution.time_out()
-                self.schedule(execution.run)
-            else:
-                following = min(following, execution.deadline)
+            self.schedule(execution.run)
         self._check_at = following
         self._check = self._worker.loop.call_later(max(following - now, _CHECK_SECONDS_MIN),
                                                    self._check_timeouts)

@@ -34,6 +34,8 @@ class LiveStep(Step[T]):
         self._is_delivered = False  # The function may also see how it has ended.
         self._races = 0  # The watchers that need not see that.
         self._steps_at_delivery = 0
+        self._steps_at_last_wait = 0
+        self._is_at_most_once = False
         self._is_cancelled = False  # The run was cancelled before the delivery.
         self._has_raised = False
         self._has_won = False  # A race.
@@ -92,6 +94,16 @@ class LiveStep(Step[T]):
     def _state(self) -> str:
         return str(self._entry.result["state"]) if self._entry.result else "abandoned"
 
+    @property
+    def _needs_undo(self) -> bool:
+        result = self._entry.result or {}
+        return self._state not in ("failed", "abandoned") or bool(result.get("may_have_run"))
+
+    def _is_repeatable(self, is_retry: bool) -> bool:
+        if self._state == "failed":
+            return is_retry or bool((self._entry.result or {}).get("threw"))
+        return self._state == "uncertain" and self._entry.record["do"] == "effect"
+
     def _ends_with_cancellation(self) -> bool:
         return self._is_cancelled and self._is_delivered and (
             self._entry.record["do"] in ("sleep", "signal")
@@ -132,6 +144,11 @@ class LiveStep(Step[T]):
         self._was_awaited = self._was_read = True
         if self._ends_with_cancellation():
             return RunCancelled(CANCELLED)
+        if (error := self._error()) is not None:
+            self._function.failures.note_error(error, self)
+        return error
+
+    def _error(self) -> Exception | None:
         result = self._entry.result or {}
         if self._state == "uncertain":
             return StepUncertain(f"{self} has an unknown outcome: {result['error']}")

@@ -65,14 +65,19 @@ async def run_all(function: "Function", undos: list[Undo], end: Record) -> Recor
     """Returns the run's end, with the errors of rejected undo steps."""
     for step, _ in undos:
         function.end_retries(step._entry)
+    has_begun = False
     for step, start in reversed(undos):
         await function.wait([step])
-        if step._state in ("failed", "abandoned"):
+        if not step._needs_undo:
             continue
+        if not has_begun:
+            has_begun = True
+            function.stop_waiting_for_permits()
         undo = await function.wait([start()])
         error = undo.exception()
         if isinstance(error, StepFailed) and error._bug_at_step is None:
             end = records.failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
+            function.blame(error, is_retry=True)
         elif error:
             raise error
     return end

@@ -168,7 +168,7 @@ class _Attempt(Execution):
             if self.plan.effect.at_most_once:
                 self._end("uncertain", error="its result was lost, and the step has at_most_once")
             else:
-                self._retry("its result was lost", timedelta(0))
+                self._retry("lost", "its result was lost", timedelta(0))
         else:
             self._log(text, outcome)
             report()

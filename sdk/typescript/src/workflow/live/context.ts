@@ -21,7 +21,7 @@ export class LiveContext {
   }
 
   get now(): Date {
-    return new Date((currentAttempt() ?? this.#execution).nowMs);
+    return new Date(currentAttempt()?.nowMs ?? this.#execution.readTime());
   }
 
   get shouldRestart(): boolean {

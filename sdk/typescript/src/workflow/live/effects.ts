@@ -18,6 +18,7 @@ import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
 import { describe } from "../../worker/location.js";
+import type { FailureCause } from "../../worker/protocol.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
 import {
   hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, RESULT_BYTES_MAX, type StepEnd,
@@ -28,6 +29,7 @@ import { Execution, type RunView } from "./execution.js";
 import type { Entry } from "./journal.js";
 import { lostChange, watchChanges } from "./lost-changes.js";
 import { rejectionOf } from "./rejection.js";
+import { repairOf } from "./repairs.js";
 import type { Action, Effect, LiveStep } from "./step.js";
 
 /** A step that has an effect and a record. */
@@ -37,9 +39,13 @@ interface Running {
   controller?: AbortController;
   cancelTimer?: () => void;
   span?: Span;
+  /** It has been aborted, but keeps its permit. This records its end once its action returns. */
+  overdue?: () => void;
 }
 
 const TIMEOUTS_MAX = 5;
+/** An aborted action with a permit has this long to return. One that hangs must not keep it. */
+const GRACE_MS = 600_000;
 /** Comparing an action's variables costs about as much as this many replays of its step. */
 const REPLAYS_BEFORE_COMPARING = 20;
 /** Per slice, because comparing holds the event loop. */
@@ -130,8 +136,10 @@ export class Effects {
       this.#granted.push(step);
       this.#attempts.set(step, {});
       this.#count(1);
-      records.push(
-        `{"kind":"attempt","step":${step.entry.number},"timeout_ms":${this.#timeoutOf(step)}}`);
+      const { number, isLimited } = step.entry;
+      const timeoutMs = this.#timeoutOf(step) + (isLimited ? GRACE_MS : 0);
+      const holds = isLimited && this.#run.journal.hasLevel5 ? ',"holds_permit":true' : "";
+      records.push(`{"kind":"attempt","step":${number},"timeout_ms":${timeoutMs}${holds}}`);
     }
   }
 
@@ -166,6 +174,36 @@ export class Effects {
     this.#sought.clear();
     this.#confirmed = [];
     this.#dropFollower();
+  }
+
+  /** The engine waits for the attempts that have permits. */
+  terminate(): void {
+    const text = "the run was terminated or deleted";
+    for (const [step, running] of this.#attempts) {
+      this.#abandon(step, running, text, () => this.#end(step, { state: "uncertain", text }));
+    }
+    this.#sought.clear();
+    this.#granted = [];
+    this.#confirmed = [];
+  }
+
+  /** Aborts an attempt. Recording its end returns its permit, so that waits for its action. */
+  #abandon(step: EffectStep, running: Running, reason: string, record: () => void): void {
+    if (running.overdue) return;
+    const finish = (): void => {
+      if (!this.#close(step, running, reason)) return;
+      record();
+      this.#run.wake();
+    };
+    if (!step.entry.isLimited || !running.cancelTimer) return finish();
+    running.overdue = finish;
+    running.cancelTimer();
+    running.cancelTimer = this.#clock.after(GRACE_MS, () => {
+      this.#run.log.warn(
+        `troupe: ${this.#labelOf(step)} has not returned, and no longer counts for its limit`);
+      finish();
+    });
+    abort(running, reason);
   }
 
   #isUnchanged({ isAwaitedAtOnce, plan, execution }: EffectStep): boolean {
@@ -235,6 +273,9 @@ export class Effects {
       return { state: "uncertain", text: `attempt ${attempts} was lost with its worker` };
     }
     if (isOver) return { state: lastError ? "uncertain" : "abandoned", text: lastError };
+    if (step.mustNotBegin && attempts === 0 && !step.entry.ranBefore) {
+      return { state: "failed", text: "its run was undone while it waited for a permit" };
+    }
     // An effect may wait for its first permit for any time.
     const mayHaveRun = attempts > 0 || !step.entry.isLimited;
     if (mayHaveRun && this.#run.clockMs() - startedMs > retryPeriodMs + LATE_MS) {
@@ -285,6 +326,7 @@ export class Effects {
     };
     const findChange = watchChanges(this.#run, effect, action, () => step.label);
     const conclude = (record: () => void): void => {
+      if (running.overdue) return running.overdue();
       const close = (lost?: string): void => {
         if (!this.#close(step, running)) return;
         record();
@@ -338,7 +380,8 @@ export class Effects {
         return (running.controller ??= new AbortController()).signal;
       },
       publish: (value) => {
-        if (this.#attempts.get(step) === running) this.#publish(step, number, value);
+        const isRunning = this.#attempts.get(step) === running && !running.overdue;
+        if (isRunning) this.#publish(step, number, value);
       },
       undoneKey: undone?.kind === "effect" ? this.#keyOf(undone) : "",
       result: hasResult ? step.execution.decode(undone) : undefined,
@@ -383,7 +426,7 @@ export class Effects {
     const isFinal = attempts > retries || ageMs >= retryPeriodMs;
     const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
     const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
-    if (this.#retry(step, text, isFinal, pauseMs) && !(error instanceof Retry)) {
+    if (this.#retry(step, "error", text, isFinal, pauseMs) && !(error instanceof Retry)) {
       this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
     }
   }
@@ -391,7 +434,7 @@ export class Effects {
   /** For a mistake in an action. The step is uncertain, so that `resume` repeats it. */
   #stick(step: EffectStep, text: string): void {
     this.#end(step, { state: "uncertain", text: shorten(text) });
-    step.execution.stick(`${step.label} has failed: ${text}`);
+    step.execution.stick(`${step.label} has failed: ${text}`, repairOf([step]));
     this.#run.wake();
   }
 
@@ -399,21 +442,23 @@ export class Effects {
     const { attempts, timeouts } = step.entry;
     const text = `attempt ${attempts} timed out after ${this.#timeoutOf(step)} ms`;
     running.span?.end("timeout");
-    if (!this.#close(step, running, text)) return;
+    if (this.#attempts.get(step) !== running) return;
     const { atMostOnce, retries } = step.plan.effect.options;
     const advice = retries === 0 && atMostOnce === undefined
       ? "; retries counts only exceptions, so set atMostOnce if it must not be repeated" : "";
     this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}${advice}`);
     const isFinal = atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
-    this.#retry(step, text, isFinal, 0);
+    this.#abandon(step, running, text, () => this.#retry(step, "timeout", text, isFinal, 0));
   }
 
   /** Returns false if it has ended the step instead. */
-  #retry(step: EffectStep, text: string, isFinal: boolean, pauseMs: number): boolean {
+  #retry(
+    step: EffectStep, cause: FailureCause, text: string, isFinal: boolean, pauseMs: number,
+  ): boolean {
     const ends = isFinal || step.isGivenUp || this.#isCancelled(step);
     const retryMs = Math.ceil(Math.min(pauseMs, 24 * HOUR_MS));
     if (ends) this.#end(step, { state: "uncertain", text });
-    else this.#run.journal.fail(step.entry, text, this.#run.clockMs(), retryMs);
+    else this.#run.journal.fail(step.entry, cause, text, this.#run.clockMs(), retryMs);
     this.#run.wake();
     return !ends;
   }

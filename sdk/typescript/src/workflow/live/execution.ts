@@ -21,12 +21,15 @@ import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode }
 import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
-import { describeRequest, type Delivery, type Journal, type Notice } from "./journal.js";
+import {
+  describeRequest, type Delivery, type Journal, type Notice, type Place,
+} from "./journal.js";
 import { LateVariables } from "./late-variables.js";
 import { reportLeftovers, suspect } from "./leftovers.js";
 import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
 import { restoreRejection } from "./rejection.js";
+import { Failures, hasReached, type Repair } from "./repairs.js";
 import { SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Action, type Effect, type Plan } from "./step.js";
 import { Undoing } from "./undoing.js";
@@ -36,6 +39,7 @@ export interface Ending {
   kind: "completed" | "failed" | "stuck" | "restart";
   /** The result, the error or the next input. */
   text: string;
+  repair?: Repair;
 }
 
 /** The run, as its executions see it. */
@@ -91,6 +95,10 @@ function failsRun(error: unknown): error is Error {
   return !call || call.execution.steps.length > call.stepsAtDelivery;
 }
 
+function cancelledEnding(): Ending {
+  return { kind: "failed", text: new RunCancelled().message };
+}
+
 function isFromStep(error: unknown): error is Error {
   return error instanceof Reject || error instanceof RunCancelled || error instanceof StepUncertain;
 }
@@ -105,7 +113,6 @@ export class Execution {
   readonly steps: LiveStep[] = [];
   /** Of the run, after any undo steps. */
   ending: Ending | undefined;
-  nowMs: number;
   shouldRestart = false;
   /** Changes whenever the function is known to have run further. */
   moves = 0;
@@ -121,6 +128,7 @@ export class Execution {
   };
   readonly #takers = new SignalTakers(this.races, this.#waits, this.#suspect);
   readonly #undoing = new Undoing(this);
+  readonly #failures = new Failures(this.steps);
   /** Only without a `finder`. */
   readonly #lateVariables: LateVariables | undefined;
   readonly #scope: RunScope;
@@ -133,6 +141,12 @@ export class Execution {
   readonly #inFlight = new Set<LiveStep>();
   /** The index of the next delivery in the journal. */
   #position = 0;
+  /** That of the last delivery. */
+  #timeMs: number;
+  /** Since the last step or delivery. */
+  #timeReads = 0;
+  /** A `resume` has brought a cancellation. */
+  #mustUndo = false;
   #hasBegun = false;
   #isInSlice = false;
   /** None of the function's branches runs any more. */
@@ -152,7 +166,7 @@ export class Execution {
   constructor(readonly run: RunView, finder?: Finder) {
     this.#finder = finder;
     if (!finder) this.#lateVariables = new LateVariables(this);
-    this.nowMs = run.journal.startedMs;
+    this.#timeMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
     this.#scope = {
       rejected: (reason, promise) => this.#noteRejection(reason, promise),
@@ -164,6 +178,22 @@ export class Execution {
   /** How often it has thrown RunCancelled. */
   get cancellations(): number {
     return this.#cancellations;
+  }
+
+  /** A time that the function had read before it was stuck stays the same. */
+  get nowMs(): number {
+    let timeMs = this.#timeMs;
+    for (const point of this.run.journal.resumePoints) {
+      if (this.#hasReached(point, this.#timeReads)) timeMs = Math.max(timeMs, point.timeMs);
+    }
+    return timeMs;
+  }
+
+  /** For its `end`, if it is stuck or has failed. */
+  get repair(): Repair {
+    const { repair = { steps: [] } } = this.ending ?? {};
+    const canUndo = this.run.journal.cancellation === "stop" || repair.can_undo === true;
+    return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
   }
 
   get isReplica(): boolean {
@@ -184,6 +214,7 @@ export class Execution {
     this.#abandonLosers();
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
+      if (this.#waits.all.size === 0) this.#undoInstead();
       const ending = this.#isOver && this.#inFlight.size === 0 && this.#undoing.proceed();
       this.ending ??= ending || undefined;
       if (this.ending) break;
@@ -216,15 +247,30 @@ export class Execution {
     if (step.kind === "effect" && !this.#finder) this.run.review(step);
   }
 
+  stopWaitingForPermits(): void {
+    for (const step of this.steps) {
+      if (!step.entry?.isLimited || !this.mayAttempt(step)) continue;
+      step.mustNotBegin = true;
+      this.run.review(step);
+    }
+  }
+
   /** A bug outweighs any other ending. */
-  stick(text: string): void {
-    if (this.ending?.kind !== "stuck") this.ending = { kind: "stuck", text };
+  stick(text: string, repair?: Repair): void {
+    if (this.ending?.kind !== "stuck") this.ending = { kind: "stuck", text, repair };
     this.#isOver = true;
   }
 
   /** Ignores whatever the function still does. */
   drop(): void {
     this.stick("the run is no longer live");
+  }
+
+  /** For the function. */
+  readTime(): number {
+    const { nowMs } = this;
+    this.#timeReads++;
+    return nowMs;
   }
 
   random(): number {
@@ -254,6 +300,7 @@ export class Execution {
   /** For the function. */
   start(plan: Plan, isShielded = currentScope()?.isShielded ?? false): LiveStep {
     const mayAct = this.#mayAct();
+    if (mayAct) this.#passResumePoints();
     const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
     if (mayAct && !isDeadline) this.moves++;
     if (mayAct && (isShielded || !this.#isStopping)) {
@@ -288,6 +335,8 @@ export class Execution {
       return new LiveStep(this, plan, isShielded);
     }
     const step = new LiveStep(this, plan, isShielded, entry);
+    this.#failures.noteStep(this.#position);
+    this.#timeReads = 0;
     this.steps.push(step);
     if (effect && this.mayAttempt(step)) this.run.review(step);
     else if (effect) this.openEffects.delete(effect.index);
@@ -330,6 +379,7 @@ export class Execution {
 
   restart(input: string): void {
     if (!this.#mayAct()) return;
+    this.#passResumePoints();
     if (this.#isStopping && !currentScope()?.isShielded) this.throwCancelled();
     else this.#finish({ kind: "restart", text: input });
   }
@@ -346,6 +396,7 @@ export class Execution {
       if (unreadable) throw new InvalidValue(unreadable);
       return step.plan.decode(text);
     } catch (error) {
+      if (this.#undoInstead()) return never();
       this.stick(`the result of ${step.label} cannot be read: ` +
         describe(error, this.run.code.location));
       return never();
@@ -373,6 +424,7 @@ export class Execution {
       }
       return false;
     }
+    if (!this.#finder) journal.recordResume();
     driver.current = this;
     this.#isInSlice = true;
     // No run sees what another has put into an AsyncLocalStorage with `enterWith`.
@@ -402,20 +454,49 @@ export class Execution {
     } catch (thrown) {
       if (!this.#mayAct()) return;
       const error = causeOf(thrown);
-      if (failsRun(error)) this.#finish({ kind: "failed", text: error.message });
-      else if (isFromStep(error)) this.stick(error.message);
-      else this.#stickAtBug(describe(error, location));
+      const repair = this.#failures.describe(thrown, failsRun(error));
+      if (failsRun(error)) return this.#finish({ kind: "failed", text: error.message, repair });
+      if (this.#undoInstead()) return;
+      const { journal } = this.run;
+      const timeReads = this.#timeReads;
+      if (timeReads > 0 && journal.hasLevel5 && !this.#finder) journal.fix({ timeReads });
+      if (isFromStep(error)) this.stick(error.message, repair);
+      else this.#stickAtBug(describe(error, location), repair);
     }
   }
 
-  #stickAtBug(text: string): void {
+  #hasReached(place: Place, timeReads = Infinity): boolean {
+    return hasReached({ deliveries: this.#position, steps: this.steps.length, timeReads }, place);
+  }
+
+  /**
+   * A resumed function continues in the middle of a slice, where no delivery can tell it of a
+   * cancellation.
+   */
+  #passResumePoints(): void {
+    for (const point of this.run.journal.resumePoints) {
+      if (!this.#hasReached(point)) return;
+      this.#mustUndo ||= point.undoes || (point.stops && !this.#isStopping);
+      if (point.stops) this.#stop();
+    }
+  }
+
+  /** For a function that cannot go on. Returns false unless it was cancelled while it was stuck. */
+  #undoInstead(): boolean {
+    const undoes = !this.#isOver &&
+      this.run.journal.resumePoints.some((point) => point.undoes && this.#hasReached(point));
+    if (undoes) this.#finish(cancelledEnding());
+    return undoes;
+  }
+
+  #stickAtBug(text: string, repair: Repair): void {
     const { journal } = this.run;
     const steps = this.steps.length;
     const isNew = !this.#finder && steps === journal.steps.length;
     if (isNew && steps > (journal.bug?.steps ?? 0)) {
       journal.fix({ bug: { text: shorten(text), steps } });
     }
-    this.stick(text);
+    this.stick(text, repair);
   }
 
   /** The language does not show that a step starts while an exception is on its way out. */
@@ -438,6 +519,9 @@ export class Execution {
   }
 
   #finish(ending: Ending): void {
+    this.#passResumePoints();
+    const ignoresCancellation = ending.kind === "completed" && this.#cancellations === 0;
+    if (this.#mustUndo && ignoresCancellation) return this.#finish(cancelledEnding());
     const [uncaught] = this.#uncaught.values();
     // A failure or cancellation may have kept the function from its `catch`.
     this.#hasFailed = ending.kind === "failed";
@@ -480,7 +564,7 @@ export class Execution {
       watchHandlers(promise, () => this.#uncaught.delete(promise));
       this.#uncaught.set(promise, text);
       log.warn(`troupe: ${label} has yet to await a branch that threw ${text}`);
-    } else {
+    } else if (!this.run.journal.isUndoRequested) {
       const advice = this.#isOver ? "" : "a branch threw before it was awaited (if that is " +
         "expected, throw a Reject or your own class of Error): ";
       this.stick(advice + describe(error, this.run.code.location));
@@ -560,12 +644,13 @@ export class Execution {
     const { state, text, threw } = step.entry?.outcome ?? {};
     if (state === "completed") return this.decode(step);
     if (state !== "failed") {
-      throw new StepUncertain(`${step.label} has an unknown outcome: ${text}`);
+      const error = new StepUncertain(`${step.label} has an unknown outcome: ${text}`);
+      throw this.#failures.noteError(error, step);
     }
     const error = new StepFailed(text);
     if (step.entry) restoreRejection(error, step.entry, this.#suspect);
     if (threw) bugs.set(error, step);
-    throw error;
+    throw this.#failures.noteError(error, step);
   }
 
   #abandon({ entry }: LiveStep): void {
@@ -592,7 +677,7 @@ export class Execution {
   /** Returns false if the function has had too many, and is stopped instead. */
   #countCancellation(): boolean {
     if (this.#cancellations++ < CANCELLATIONS_MAX) return true;
-    this.#finish({ kind: "failed", text: new RunCancelled().message });
+    this.#finish(cancelledEnding());
     return false;
   }
 
@@ -683,7 +768,8 @@ export class Execution {
     const step = number === undefined ? undefined : this.steps[number - 1];
     this.#takers.noteDelivery(notice, step);
     if (isVoid) return false;
-    this.nowMs = timeMs;
+    this.#timeMs = timeMs;
+    this.#timeReads = 0;
     const isNew = !isRecorded || this.#isLastAfterResume();
     if (number === undefined) {
       this.shouldRestart ||= notice?.kind === "near_limit";

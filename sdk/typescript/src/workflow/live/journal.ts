@@ -4,7 +4,7 @@
 
 import { messageOf } from "../../errors.js";
 import { shorten, writeJson } from "../../values/json.js";
-import type { RunRecord } from "../../worker/protocol.js";
+import type { FailureCause, RunRecord } from "../../worker/protocol.js";
 import type { StepEnd } from "../code.js";
 import type { Cancellation } from "../context.js";
 import type { Rejection } from "./rejection.js";
@@ -24,6 +24,8 @@ export interface Stored {
 export interface Outcome extends Arrival, Stored, StepEnd {
   /** The called handler had a bug. */
   threw?: boolean;
+  /** It was rejected after an attempt with an unknown outcome. */
+  mayHaveRun?: boolean;
 }
 
 /** An arrival that is no step's result. */
@@ -59,6 +61,8 @@ export class Entry {
   isReady: boolean;
   attempts = 0;
   timeouts = 0;
+  /** Before a `repeat`, and with the same key. */
+  ranBefore = false;
   /** The start of its last wait for a permit. */
   queuedAtMs = 0;
   /** All such waits since `startedMs`. */
@@ -99,6 +103,25 @@ interface Options {
   rejection?: Rejection;
   step?: number;
   bug?: Bug;
+  resumed?: ResumePoint;
+  timeReads?: number;
+}
+
+/** How far a function has come. */
+export interface Place {
+  deliveries: number;
+  steps: number;
+  /** Since its last step or delivery. */
+  timeReads: number;
+}
+
+/** Where a function was stuck, and what had happened when it was resumed. */
+export interface ResumePoint extends Place {
+  timeMs: number;
+  /** The run had been cancelled under the rule "stop". */
+  stops: boolean;
+  /** It was cancelled while it was stuck. */
+  undoes: boolean;
 }
 
 /** An exception that has left the function, and the number of steps by then. */
@@ -107,7 +130,7 @@ interface Bug {
   steps: number;
 }
 
-/** A later owner recognizes timeouts by their error. */
+/** Below level 5 a `failure` has no `cause`, and its error stands for it. */
 const TIMED_OUT = /^attempt \d+ timed out/;
 const RECORDS_MAX = 1000;
 /** Proxies often accept 1 MiB. */
@@ -136,6 +159,9 @@ export class Journal {
   /** No worker has written to it. */
   isFresh = true;
   isCancelRequested = false;
+  isUndoRequested = false;
+  hasLevel5 = false;
+  readonly resumePoints: ResumePoint[] = [];
   bug: Bug | undefined;
   readonly steps: Entry[] = [];
   readonly deliveries: Delivery[] = [];
@@ -147,6 +173,9 @@ export class Journal {
   readonly #queues = new Map<string, Notice[]>();
   #unsent: string[] = [];
   #arrivals = 0;
+  /** Of the last `resume`, until a function has continued after it. */
+  #resumedMs: number | undefined;
+  #timeReads = 0;
 
   get hasUnsent(): boolean {
     return this.#unsent.length > 0;
@@ -162,10 +191,14 @@ export class Journal {
   /** Takes a record from a turn. Returns the step that it has changed. */
   read(record: RunRecord): Entry | undefined {
     const { kind, number, time_ms: timeMs } = record;
+    if (kind === "step" || kind === "deliver") [this.#resumedMs, this.#timeReads] = [undefined, 0];
+    if (kind === "resume") this.#resumedMs = timeMs;
+    if (record.undoes) this.isUndoRequested = true;
     switch (kind) {
       case "start":
         this.input = stored(record.input ?? {}, record.unreadable);
         this.startedMs = timeMs;
+        this.hasLevel5 = (record.level ?? 4) >= 5;
         this.bytes += this.input.text.length;
         return undefined;
       case "signal":
@@ -207,16 +240,36 @@ export class Journal {
   /** Does nothing if the step has ended. */
   end(entry: Entry, { state, text }: StepEnd, timeMs: number): void {
     if (entry.outcome) return;
-    entry.outcome = { state, text, order: ++this.#arrivals, timeMs };
+    const hasEarlier = entry.attempts > 1 || entry.ranBefore;
+    const mayHaveRun = this.hasLevel5 && state === "failed" && hasEarlier;
+    entry.outcome = { state, text, order: ++this.#arrivals, timeMs, mayHaveRun };
     this.bytes += text.length;
     const member = state === "completed" ? "text" : "error";
-    const rest = text && `,"${member}":${JSON.stringify(text)}`;
+    let rest = text && `,"${member}":${JSON.stringify(text)}`;
+    if (mayHaveRun) rest += ',"may_have_run":true';
     this.#write(`{"kind":"result","step":${entry.number},"state":"${state}"${rest}}`);
   }
 
-  fail(entry: Entry, error: string, timeMs: number, retryMs: number): void {
-    this.#noteFailure(entry, error, timeMs + retryMs);
-    this.#write(JSON.stringify({ kind: "failure", step: entry.number, error, retry_ms: retryMs }));
+  fail(entry: Entry, cause: FailureCause, error: string, timeMs: number, retryMs: number): void {
+    this.#noteFailure(entry, cause, error, timeMs + retryMs);
+    this.#write(JSON.stringify({
+      kind: "failure", step: entry.number, error, retry_ms: retryMs,
+      cause: this.hasLevel5 ? cause : undefined,
+    }));
+  }
+
+  /** Before a replay. A journal that went on without this record replays as it always has. */
+  recordResume(): void {
+    if (this.#resumedMs === undefined || !this.hasLevel5) return;
+    const resumed = {
+      deliveries: this.deliveries.length,
+      steps: this.steps.length,
+      timeReads: this.#timeReads,
+      timeMs: this.#resumedMs,
+      stops: this.isCancelRequested && this.cancellation === "stop",
+      undoes: this.isUndoRequested,
+    };
+    this.fix({ resumed });
   }
 
   /** `error` is the reason for dropping a signal. */
@@ -285,7 +338,13 @@ export class Journal {
   }
 
   #readOptions(json: string): void {
-    const { cancellation, record, text, rejection, step = 0, bug } = JSON.parse(json) as Options;
+    const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } =
+      JSON.parse(json) as Options;
+    if (resumed) {
+      this.resumePoints.push(resumed);
+      this.#resumedMs = undefined;
+    }
+    this.#timeReads = timeReads ?? this.#timeReads;
     this.bug = bug ?? this.bug;
     const entry = this.steps[step - 1];
     if (entry) entry.rejection = rejection;
@@ -305,11 +364,12 @@ export class Journal {
     if (entry && notice) entry.outcome = { ...notice, state: "completed" };
   }
 
-  #noteFailure(entry: Entry, error: string, dueMs: number): void {
+  #noteFailure(entry: Entry, cause: FailureCause, error: string, dueMs: number): void {
     entry.queuedAtMs = dueMs;
     entry.isReady = entry.hasLostAttempt = false;
-    entry.lastError = error;
-    if (TIMED_OUT.test(error)) entry.timeouts++;
+    if (cause === "not_begun") entry.attempts--;
+    else entry.lastError = error;
+    if (cause === "timeout") entry.timeouts++;
   }
 
   #readAbout(entry: Entry, record: RunRecord): void {
@@ -320,13 +380,15 @@ export class Journal {
         const { text } = record;
         value = text === undefined ? stored(record.value, record.unreadable) : { text };
       }
-      entry.outcome = { ...value, state, order: ++this.#arrivals, timeMs, threw: record.threw };
+      const { threw, may_have_run: mayHaveRun } = record;
+      entry.outcome = { ...value, state, order: ++this.#arrivals, timeMs, threw, mayHaveRun };
       this.bytes += value.text.length;
     } else if (kind === "attempt") {
       entry.attempts++;
       entry.hasLostAttempt = true;
     } else if (kind === "failure") {
-      this.#noteFailure(entry, error, timeMs + (record.retry_ms ?? 0));
+      const cause = record.cause ?? (TIMED_OUT.test(error) ? "timeout" : "error");
+      this.#noteFailure(entry, cause, error, timeMs + (record.retry_ms ?? 0));
     } else if (kind === "wait") {
       entry.isReady = false;
       entry.queuedAtMs = timeMs;
@@ -338,6 +400,7 @@ export class Journal {
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
       entry.outcome = entry.delivery = entry.rejection = entry.thrownClass = undefined;
+      entry.ranBefore = (entry.ranBefore || entry.attempts > 0) && !record.new_key;
       entry.attempts = entry.timeouts = entry.queuedForMs = 0;
       entry.hasLostAttempt = false;
       entry.isReady = !entry.isLimited;

@@ -9,6 +9,7 @@ import type { Job } from "./driver.js";
 import { Effects } from "./effects.js";
 import { Execution, type Ending, type RunView } from "./execution.js";
 import { Journal } from "./journal.js";
+import type { Repair } from "./repairs.js";
 import type { LiveStep } from "./step.js";
 
 export interface RunHost {
@@ -22,10 +23,10 @@ export interface RunHost {
   checkLease(): void;
 }
 
-function endRecord({ kind, text }: Ending): string {
+function endRecord({ kind, text }: Ending, repair?: Repair): string {
   if (kind === "restart") return `{"kind":"restart","input":${text}}`;
   if (kind === "completed") return `{"kind":"end","phase":"completed","value":${text}}`;
-  return JSON.stringify({ kind: "end", phase: kind, error: shorten(text) });
+  return JSON.stringify({ kind: "end", phase: kind, error: shorten(text), ...repair });
 }
 
 /** The parts of a run that take memory. */
@@ -91,7 +92,8 @@ export class LiveRun implements Job {
   /** What the turn that it holds asks for. */
   #owes: "nothing" | "an append" | "the last append" = "nothing";
   #isDriven = false;
-  #isResumed = false;
+  /** The run was resumed or terminated, so this execution must not go on. */
+  #isOutdated = false;
   #isEndSent = false;
   #isStuckLogged = false;
 
@@ -177,7 +179,7 @@ export class LiveRun implements Job {
   next(): boolean {
     for (let contents; (contents = this.#contents)?.execution;) {
       const { effects, execution, journal } = contents;
-      if (effects.next() || (!this.#isResumed && execution.next())) return true;
+      if (effects.next() || (!this.#isOutdated && execution.next())) return true;
       if (execution.hasDiverged && this.#earlier) {
         this.#replayEarlier(contents, this.#earlier);
         continue;
@@ -186,7 +188,7 @@ export class LiveRun implements Job {
       if (execution.hasDiverged) journal.discardUnsent();
       if (execution.hasDiverged) break;
       if (effects.reviewAll()) continue;
-      if (!this.#isResumed && this.code.probe?.review(execution)) return true;
+      if (!this.#isOutdated && this.code.probe?.review(execution)) return true;
       break;
     }
     this.#logIfStuck();
@@ -207,10 +209,10 @@ export class LiveRun implements Job {
     const { journal, effects, execution } = contents;
     const records = journal.takeUnsent();
     if (this.#mayAttempt) effects.grant(Math.min(capacity, journal.roomAfter(records)), records);
-    const ending = journal.hasUnsent || this.#isResumed ? undefined : execution?.ending;
+    const ending = journal.hasUnsent || this.#isOutdated ? undefined : execution?.ending;
     if (ending && !this.#isEndSent && !(ending.kind === "restart" && effects.hasPending)) {
       this.#isEndSent = true;
-      records.push(endRecord(ending));
+      records.push(endRecord(ending, journal.hasLevel5 ? execution?.repair : undefined));
     }
     const isIdle = !journal.hasUnsent && !effects.hasAttempts;
     const releases = this.mustRelease && isIdle;
@@ -251,8 +253,12 @@ export class LiveRun implements Job {
     if (record.number <= this.#lastRecord) return;
     this.#lastRecord = record.number;
     this.#earlier?.records.push(record);
+    if (record.kind === "terminate") {
+      this.#isOutdated = this.mustRelease = true;
+      return effects.terminate();
+    }
     if (execution && (record.kind === "resume" || record.kind === "repeat")) {
-      this.#isResumed = this.mustRelease = true;
+      this.#isOutdated = this.mustRelease = true;
       return;
     }
     const step = execution?.steps[(record.step ?? 0) - 1];

@@ -51,6 +51,8 @@ export class LiveStep extends Contender implements Step<unknown> {
   isCancelled = false;
   /** An effect that gets no further attempt. */
   isGivenUp = false;
+  /** An effect that gets no first one. */
+  mustNotBegin = false;
   /** A signal that has lost a race. If it is awaited again, `successor` takes its place. */
   isAbandoned = false;
   successor: LiveStep | undefined;

@@ -1,0 +1,86 @@
+// Names the steps that a repair repeats ("Resuming" in docs/specification/workflows.md).
+
+import { StepUncertain } from "../../errors.js";
+import type { Place } from "./journal.js";
+import type { LiveStep } from "./step.js";
+
+/** Members of a stuck or failed `end`. */
+export interface Repair {
+  steps: number[];
+  caught?: boolean;
+  can_undo?: boolean;
+}
+
+const NAMED_STEPS_MAX = 2000;
+
+export function repairOf(steps: readonly LiveStep[]): Repair {
+  return { steps: steps.slice(0, NAMED_STEPS_MAX).flatMap(({ entry }) => entry?.number ?? []) };
+}
+
+export function hasReached(here: Place, place: Place): boolean {
+  return (here.deliveries - place.deliveries || here.steps - place.steps ||
+    here.timeReads - place.timeReads) >= 0;
+}
+
+/** The error, those that it aggregates, and their causes. */
+function causesOf(error: unknown): unknown[] {
+  const all = new Set([error]);
+  for (const one of all) {
+    if (one instanceof Error) all.add(one.cause);
+    if (one instanceof AggregateError) for (const part of one.errors) all.add(part);
+  }
+  return [...all];
+}
+
+function isAtMostOnce({ plan }: LiveStep): boolean {
+  return plan.effect?.options.atMostOnce === true;
+}
+
+function isRepeatable({ entry, kind }: LiveStep, isRetry: boolean): boolean {
+  const { state, threw = false } = entry?.outcome ?? {};
+  return state === "failed" ? isRetry || threw : state === "uncertain" && kind === "effect";
+}
+
+/**
+ * The errors that steps have thrown since the last step started. The function has not acted on
+ * them, so those steps can get another result.
+ */
+export class Failures {
+  readonly #steps: readonly LiveStep[];
+  readonly #thrown = new Map<unknown, LiveStep>();
+  /** The index of the first of the last steps that started without a delivery between them. */
+  #firstOfBatch = 0;
+  #deliveries = 0;
+
+  constructor(steps: readonly LiveStep[]) {
+    this.#steps = steps;
+  }
+
+  /** Before it is added to the steps. */
+  noteStep(deliveries: number): void {
+    if (this.#thrown.size > 0) this.#thrown.clear();
+    if (deliveries !== this.#deliveries) this.#firstOfBatch = this.#steps.length;
+    this.#deliveries = deliveries;
+  }
+
+  noteError(error: Error, step: LiveStep): Error {
+    if (step.stepsAtDelivery === this.#steps.length) this.#thrown.set(error, step);
+    return error;
+  }
+
+  /** For the error that has left the function. */
+  describe(error: unknown, isRetry: boolean): Repair {
+    const causes = causesOf(error);
+    const escaped = causes.flatMap((one) => this.#thrown.get(one) ?? []);
+    const isUncertain = causes.some((one) => one instanceof StepUncertain);
+    const caught = escaped.length > 0 || isUncertain
+      ? [] : [...this.#thrown.values()].filter((step) => !isAtMostOnce(step));
+    const steps = [...escaped, ...caught].filter((step) => isRepeatable(step, isRetry));
+    if (steps.length === 0) return { steps: [], can_undo: isUncertain };
+    // The function may have given up on any other step, and compensated for it.
+    const unread = this.#steps.filter((step, index) =>
+      step.deliveredAs === 0 && step.entry?.outcome?.state !== "completed" &&
+      !isAtMostOnce(step) && (index >= this.#firstOfBatch || step.waits.size > 0));
+    return { ...repairOf([...steps, ...unread]), caught: caught.length > 0 };
+  }
+}
