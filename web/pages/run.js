@@ -53,7 +53,7 @@ const summaryOf = (status, now) => [
     h(
       "p",
       { class: "bar waits" },
-      h("b", {}, t("run.waitingFor")),
+      h("b", {}, status.phase === "running" ? t("run.waitingFor") : t("run.repeats")),
       status.waiting_for.map((/** @type {any} */ step) =>
         h("span", {}, stepName(step), " ", h("span", { class: "dim" }, date(step.due_ms))),
       ),

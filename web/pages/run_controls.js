@@ -81,7 +81,8 @@ export function runControls(run, status, workflow, refresh) {
     { class: "bar" },
     isStuck && button(t("actor.resume"), () => askToResume(run).then(refresh), { quiet: false }),
     workflow.signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited }),
-    !status.cancel_requested && button(t("run.cancel"), () => askToCancel(run).then(refresh)),
+    (isStuck || !status.cancel_requested) &&
+      button(t("run.cancel"), () => askToCancel(run).then(refresh)),
     operations,
   );
 }

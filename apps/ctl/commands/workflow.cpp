@@ -173,6 +173,11 @@ void print_run(const json& run) {
   }
   if (run.at("error") != "") std::cout << "error: " << printable(cell(run.at("error"))) << '\n';
   for (const auto& step : run.at("waiting_for")) {
+    if (run.at("phase") != "running") {
+      std::cout << (run.at("phase") == "stuck" ? "resume" : "retry") << " repeats: step "
+                << step.at("number") << " (" << step_cell(step) << ")\n";
+      continue;
+    }
     std::cout << "waiting for: " << step_cell(step)
               << (step.at("due_ms").is_null() ? "" : " until " + utc_cell(step.at("due_ms")))
               << '\n';
