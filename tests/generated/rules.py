@@ -1,4 +1,4 @@
-"""The checker: what a history must satisfy. Independent of the engine and of its known faults."""
+"""The checker: what a history must satisfy. Independent of the engine."""
 
 import json
 from collections.abc import Iterator

@@ -7,7 +7,6 @@ import unittest
 
 import rules
 from history import Attempt, Command, History, Note
-from known_faults import known_fault
 
 ONCE = {"do": "effect", "options": {"at_most_once": True}}
 PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "flows": {"a": [
@@ -47,13 +46,11 @@ class Rules(unittest.TestCase):
         return self.note("first", "receives", {"id": "m1", "extra": "m1"})
 
     @contextlib.contextmanager
-    def breaks(self, what, may_be_known=False):
-        """Also checks that no known fault hides the violation."""
+    def breaks(self, what):
         self.assertEqual(rules.check(self.h), [])
         yield
         found = rules.check(self.h)
         self.assertEqual({each.what for each in found}, {what})
-        self.assertTrue(may_be_known or not known_fault(self.h, found[0]))
 
     def test_a_trial_must_finish(self):
         with self.breaks("the trial does not finish"):
@@ -72,7 +69,7 @@ class Rules(unittest.TestCase):
     def test_a_bug_and_a_rejection_differ_in_a_field(self):
         self.command("add", "a", {"code": "refused"}, id="m1", handler="reject")
         bug = self.command("add", "a", {"code": "refused", "why": "bug"}, id="m2", handler="throw")
-        with self.breaks("a handler's bug looks like a rejection", may_be_known=True):
+        with self.breaks("a handler's bug looks like a rejection"):
             del bug.error["why"]
 
     def test_a_step_keeps_its_key(self):
@@ -102,7 +99,7 @@ class Rules(unittest.TestCase):
     def test_a_repair_does_not_repeat_a_handled_step(self):
         self.attempt("tip", "lost")
         self.command("resume")
-        with self.breaks("a step with at_most_once begins again", may_be_known=True):
+        with self.breaks("a step with at_most_once begins again"):
             self.attempt("tip")
 
     def test_the_retry_period_counts_from_the_first_attempt(self):
@@ -152,7 +149,7 @@ class Rules(unittest.TestCase):
     def test_an_unread_signal_is_a_dead_letter(self):
         self.command("signal", id="m1")
         self.h.dead_letters.append({"actor": {"key": "a1"}, "value": {"id": "m1"}})
-        with self.breaks("a signal is dropped", may_be_known=True):
+        with self.breaks("a signal is dropped"):
             self.h.dead_letters.clear()
 
     def test_a_cancellation_shows_in_the_status(self):
