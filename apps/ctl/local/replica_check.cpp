@@ -25,7 +25,9 @@ std::string compare_group(const session& s, const node_status& holder, const std
       }
       obstacle = "one of them is behind or out of service";
     } else {
-      obstacle = (answer ? failure_of(request, *answer) : answer.error()).message;
+      const auto failed = answer ? failure_of(request, *answer) : answer.error();
+      obstacle = failed.message;
+      if (failed.exit_code == exit_refused) break;
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
