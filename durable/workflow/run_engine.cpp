@@ -376,7 +376,10 @@ std::optional<std::int64_t> run_engine::next_wake_ms() {
 
 encoded_outcome run_engine::save() {
   before_saving();
-  if (const auto wake_ms = next_wake_ms(); wake_ms != timer_ms_) set_timer(wake_ms);
+  const auto wake_ms = next_wake_ms();
+  // A run that has outlasted its retention has no timer, even if that has been extended since.
+  const bool may_lack_timer = backend_.has_level_5() && run_phase::is_final(state_.phase);
+  if (wake_ms != timer_ms_ || (wake_ms && may_lack_timer)) set_timer(wake_ms);
   replaced_field_ = std::exchange(state_.journal, raft::bytes(journal_.save()));
   return unchanged();
 }

@@ -130,4 +130,20 @@ TEST_CASE("a paused run gives up its permit or its place, and asks again afterwa
   CHECK(s.news("b") == "ready");
 }
 
+TEST_CASE("a run that has outlasted its retention is deleted after a longer one") {
+  live_shard s;
+  s.start("a", step_record(1, "effect") + ',' + end_record("completed"));
+  s.advance(90'000'000);
+  auto longer = live_app(2);
+  longer["workflow_retention_ms"] = 100'000'000;
+  s.app = registered(longer);
+  const activation_request by{"ann", "", true, ""};
+  REQUIRE(s.apply(declare_command{s.app->encoded_schema, {}, by}).success);
+  s.append("a", attempt_record(1) + ',' + result_record(1));
+  s.advance(0);
+  CHECK(s.status_of("a")["phase"] == "completed");
+  s.advance(20'000'000);
+  CHECK(s.status_of("a")["phase"] == "");
+}
+
 }  // namespace troupe::durable::worker_test
