@@ -84,6 +84,7 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
       become_stuck(std::move(result.text));
       return prepare_repair(pass, result.has_diverged);
     case end::restarted:
+      if (backend_.has_level_5()) report_failures(pass.unread_steps());
       return begin_again(result.text, store_.is_stopping() || !pass.has_thrown_cancelled());
     case end::failed:
       fail(std::move(result.text));
@@ -205,8 +206,18 @@ step_number cpp_run::find_pending(std::uint64_t id) {
   return 0;
 }
 
+bool cpp_run::has_step(std::uint64_t id) {
+  for (auto number = journal_.totals().steps; number > 0; --number) {
+    if (journal_.step(number).id == id) return true;
+  }
+  return false;
+}
+
 encoded_outcome cpp_run::respond(const handler_input& response) {
   const auto number = find_pending(response.request_id);
+  if (response.failure.code != error_code::ok && !has_step(response.request_id)) {
+    report_late_failure(response.failure.message);
+  }
   if (number == 0) return unchanged();
   const auto kind = journal_.step(number).request.kind;
   const auto code = response.failure.code;
@@ -313,6 +324,7 @@ encoded_outcome cpp_run::take_permit(const child_message& grant) {
 encoded_outcome cpp_run::end_child(const child_message& ended) {
   if (ended.parent_type == limit_type) return take_permit(ended);
   const auto number = find_pending(ended.id);
+  if (ended.is_failed && !has_step(ended.id)) report_late_failure(ended.payload.view());
   if (number == 0) return unchanged();
   return end_step(number, ended.is_failed ? step_state::failed : step_state::completed,
                   ended.payload.view());

@@ -56,6 +56,7 @@ class cpp_run final : public run_engine {
   void report_failures(const std::vector<step_number>& unread);
   void conclude(const replay& pass, pass_result result);
   void ask_pending_children();
+  [[nodiscard]] bool has_step(std::uint64_t id);
   /// After a pass that has ended stuck or failed.
   void prepare_repair(const replay& pass, bool has_diverged);
   /// Appends a record without text from level 5, unless the journal is full.

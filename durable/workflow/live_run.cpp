@@ -282,6 +282,9 @@ encoded_outcome live_run::handle_note(const work_item& item) {
 
 encoded_outcome live_run::respond(const work_item& response) {
   const auto number = pending_step_of(response.tag);
+  if (response.failure.code != error_code::ok && !response.tag.starts_with(tag_of(0))) {
+    report_late_failure(response.failure.message);
+  }
   if (number == 0) return unchanged();
   const auto kind = journal_.step(number).request.kind;
   if (kind != step_kind::call && kind != step_kind::child) return unchanged();

@@ -168,6 +168,7 @@ class live_run final : public run_engine {
   void append(const run_append& sent, std::uint32_t worker_version);
   void append_record(run_record record, std::uint32_t worker_version);
   void note_returned_attempt(const run_record& record);
+  void report_undelivered();
   void start_step(run_record record);
   void check_step(const run_record& record) const;
   [[nodiscard]] std::string reason_to_fail(const run_record& step);

@@ -475,6 +475,10 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
     complete(record.value);
   }
   if (is_unfinished()) return review_steps();
+  report_undelivered();
+}
+
+void live_run::report_undelivered() {
   const auto unread = live_.undelivered.first(SIZE_MAX);
   if (!unread.empty()) report_unread(unread.front(), unread.size() - 1);
 }
@@ -508,6 +512,7 @@ void live_run::begin_again(std::string_view input) {
                  "the run has restarted with a pending effect");
   }
   for (const auto number : pending) stop_step(number);
+  if (backend_.has_level_5()) report_undelivered();
   restart(input, !live_.is_cancellation_delivered);
   proceed(record_kind::start, {});
   change_.has_progress = true;

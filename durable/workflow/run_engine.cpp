@@ -337,6 +337,12 @@ void run_engine::report_unread(step_number number, std::size_t others) {
   backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(number)));
 }
 
+void run_engine::report_late_failure(std::string_view why) {
+  if (!backend_.has_level_5() || state_.phase.empty() || journal_.totals().is_terminated) return;
+  backend_.add_dead_letter(
+      "run", "a step has failed after the workflow had started again: " + std::string(why));
+}
+
 // ---- saving ------------------------------------------------------------------------------------
 
 std::int64_t run_engine::retention_end_ms() const {

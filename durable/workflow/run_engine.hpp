@@ -101,6 +101,8 @@ class run_engine {
   void terminate_step(step_number number);
   /// Visits the pending steps, a batch in each command, so that none takes long.
   void review_steps(step_number from = 1);
+  /// Makes a dead letter of a failure whose step was in an earlier journal. From level 5.
+  void report_late_failure(std::string_view why);
   /// Makes a dead letter of a failure that the function has ended without reading.
   void report_unread(step_number number, std::size_t others = 0);
   encoded_outcome save();

@@ -146,4 +146,17 @@ TEST_CASE("a run that has outlasted its retention is deleted after a longer one"
   CHECK(s.status_of("a")["phase"] == "");
 }
 
+TEST_CASE("from level 5, a worker's restart reports an unread failure, also a later one") {
+  const bool is_new = GENERATE(true, false);
+  const bool is_late = GENERATE(true, false);
+  live_shard s(is_new ? group_level::level_5 : group_level::level_4);
+  // The call is rejected, because that run does not exist.
+  const auto records =
+      is_late ? step_record(1, "call", R"(,"type":"Flow","key":"none","params":{"text":""})")
+              : step_record(1, "effect") + ',' + result_record(1, "uncertain", "reset");
+  s.start("a", records + R"(,{"kind":"restart","input":{}})");
+  s.advance(0);
+  CHECK(s.dead_letters().size() == (is_new ? 1 : 0));
+}
+
 }  // namespace troupe::durable::worker_test

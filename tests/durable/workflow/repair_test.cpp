@@ -105,4 +105,21 @@ TEST_CASE("a step that waits for a permit outlasts the retention, but not the st
   CHECK(c.status().phase.empty());
 }
 
+TEST_CASE("from level 5, restart reports an unread failure, also a later one") {
+  const int level = GENERATE(4, 5);
+  const bool is_late = GENERATE(true, false);
+  const auto body = [&](workflow& w, const job& input) -> std::string {
+    if (input.count == 0) {
+      static_cast<void>(w.effect(echo{"declined"}));
+      if (!is_late) w.sleep(1s).get();
+      w.restart(job{"", 1});
+    }
+    return "done";
+  };
+  scripted_cluster c(body, scripted_app(), at_level(level, 1));
+  CHECK(c.start_and_end() == "completed: done");
+  c.sim.run_for(1s);
+  CHECK(c.sim.pending().dead_letters == (level == 5 ? 1U : 0U));
+}
+
 }  // namespace troupe::workflow_test
