@@ -132,7 +132,11 @@ void effect_schedule::listed(std::uint64_t from, const result& outcome) {
   unlisted_id_ = page->next;
   has_more_ = page->has_more;
   for (const auto& item : page->items) {
-    if (item.name == retry_stop_name) stop_retries(stopped_id_in(item.payload));
+    if (item.name == retry_stop_name && item.payload.ends_with(only_if_queued)) {
+      stopped_if_queued_.push_back(stopped_id_in(item.payload));
+    } else if (item.name == retry_stop_name) {
+      stop_retries(stopped_id_in(item.payload));
+    }
     auto& type = type_named(item.name);
     if (type.active.contains(item.id)) continue;
     type.waiting.add(item.id, codec::checksum64(item.actor.type, item.actor.key));
@@ -150,6 +154,15 @@ void effect_schedule::stop_retries(std::uint64_t id) {
     if (!is_waiting) continue;
     type.waiting.remove(id);
     type.waiting.add_retry(id, 0);
+  }
+}
+
+/// Runs after the free places are taken, so an effect that a run starts just before it fails, such
+/// as an alert, still begins.
+void effect_schedule::stop_queued_effects() {
+  for (const auto id : std::exchange(stopped_if_queued_, {})) {
+    const auto is_active = [&](const auto& type) { return type.second.active.contains(id); };
+    if (!histories_.contains(id) && std::ranges::none_of(types_, is_active)) stop_retries(id);
   }
 }
 
@@ -243,6 +256,7 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
     }
     out.wake_ms = std::min(out.wake_ms, type.waiting.next_retry_ms(now_ms));
   }
+  stop_queued_effects();
   if (is_listing_ || !listing_pause_.is_over(now_ms, out.wake_ms)) return;
   is_listing_ = needs_listing(status);
   if (is_listing_) {
@@ -312,7 +326,8 @@ void effect_schedule::start(const effect_options& options, active_effect& effect
 bool effect_schedule::settle_stop(effect_type& type, std::uint64_t id, active_effect& stop,
                                   std::uint64_t now_ms) {
   stop.at = active_effect::stage::ending;
-  if (!histories_.contains(stopped_id_in(std::exchange(stop.next, {}).request))) return true;
+  const auto past = histories_.find(stopped_id_in(std::exchange(stop.next, {}).request));
+  if (past == histories_.end() || !past->second.is_stopped) return true;
   type.waiting.add_retry(id, now_ms + ms_in(type.options.retry_delay_min));
   return false;
 }

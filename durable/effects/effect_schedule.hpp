@@ -112,6 +112,7 @@ class effect_schedule {
   void start(const effect_options& options, active_effect& effect, std::uint64_t now_ms,
              driver_output& out);
   void stop_retries(std::uint64_t id);
+  void stop_queued_effects();
   /// These two return false if the effect now waits for a retry.
   [[nodiscard]] bool settle_stop(effect_type& type, std::uint64_t id, active_effect& stop,
                                  std::uint64_t now_ms);
@@ -128,9 +129,10 @@ class effect_schedule {
   std::map<std::string, effect_type> types_;
   std::map<std::uint64_t, history> histories_;  ///< after an attempt, a claim or a stop
   std::map<std::uint64_t, in_flight> requests_;
+  std::vector<std::uint64_t> stopped_if_queued_;  ///< from a page until the next take_output()
 
   std::uint64_t first_own_id_ = 0;  ///< an earlier leader may have attempted the effects below it
-  std::uint64_t unlisted_id_ = 1;  ///< every pending effect below it is queued or active
+  std::uint64_t unlisted_id_ = 1;   ///< every pending effect below it is queued or active
   bool is_listing_ = false;
   bool has_more_ = false;  ///< after the last page
   request_pause listing_pause_;

@@ -10,5 +10,8 @@
 namespace troupe::durable {
 
 inline constexpr std::string_view retry_stop_name = "troupe_stop_retries";
+/// From level 5, this may follow the ID. The stop then applies only to an effect whose first
+/// attempt must wait for its type's `concurrency`.
+inline constexpr std::string_view only_if_queued = " queued";
 
 }  // namespace troupe::durable

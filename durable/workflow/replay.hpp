@@ -89,7 +89,7 @@ class replay {
   /// What this pass has done with a step.
   struct step_use {
     std::uint64_t progress = 0;  ///< when it started
-    bool is_returned = false;  ///< by a wait
+    bool is_returned = false;    ///< by a wait
     bool is_shielded = false;
     /// How many steps had started when it first threw; 0 if it has not.
     std::size_t thrown_at = 0;
@@ -161,13 +161,13 @@ class replay {
   void see_cancellation();
   [[noreturn]] void throw_cancellation();
   pass_result undo_steps(pass_result ended);
-  void stop_waiting_for_permits();
+  void stop_waiting_effects();
 
   run_store& store_;
   journal& journal_;
   const std::size_t recorded_steps_;
   const int uncaught_exceptions_;
-  std::vector<step_use> uses_;  ///< one for each step that this pass has started or repeated
+  std::vector<step_use> uses_;   ///< one for each step that this pass has started or repeated
   std::vector<held_step> held_;  ///< the last ones of uses_
   std::optional<pass_result> result_;
   std::int64_t now_ms_;

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "durable/effects/retry_stop.hpp"
 #include "durable/workflow/replay.hpp"
 #include "troupe/workflow.hpp"
 
@@ -77,10 +78,16 @@ void replay::throw_cancellation() {
 // ---- undo steps --------------------------------------------------------------------------------
 
 /// No forward step may begin once undoing has.
-void replay::stop_waiting_for_permits() {
+void replay::stop_waiting_effects() {
   if (uses_.size() < recorded_steps_ || !store_.backend.has_level_5()) return;
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
-    if (journal_.step(number).awaits_permit()) store_.stop_retries(number);
+    const auto& step = journal_.step(number);
+    if (step.awaits_permit()) {
+      store_.stop_retries(number);
+    } else if (step.request.kind == step_kind::effect) {
+      store_.backend.effect({.name = std::string(retry_stop_name)},
+                            std::to_string(step.id).append(only_if_queued));
+    }
   }
 }
 
@@ -96,6 +103,7 @@ pass_result replay::undo_steps(pass_result ended) {
       store_.stop_retries(undo.undone);
     }
   }
+  bool has_begun = false;
   for (const auto& undo : undos_ | std::views::reverse) {
     const auto& undone = journal_.step(undo.undone);
     if (!does_work(undone.request.kind) && !uses_[undo.undone - 1].is_returned) continue;
@@ -105,7 +113,7 @@ pass_result replay::undo_steps(pass_result ended) {
     const bool is_rejected =
         undone.state == step_state::failed && !undone.has(record_flag::may_have_run);
     if (is_rejected || undone.has_never_run()) continue;
-    stop_waiting_for_permits();
+    if (!std::exchange(has_begun, true)) stop_waiting_effects();
     const auto number = start([&] { return repeat_or_start(undo.request); });
     wait(std::array{number});
     try {

@@ -284,7 +284,8 @@ std::uint64_t plan_run::next_attempt_ms(const work_item& effect) const {
   }
   // A stop of retries stays pending as long as its effect.
   const auto is_stopped_by_it = [&](const auto& other) {
-    return effect.name == retry_stop_name && effect.payload == std::to_string(other.second.id);
+    return effect.name == retry_stop_name &&
+           effect.payload.substr(0, effect.payload.find(' ')) == std::to_string(other.second.id);
   };
   // Otherwise it is the delayed one, or waits for that one's thread.
   const bool may_be_held_up =

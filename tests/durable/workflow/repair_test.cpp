@@ -122,4 +122,21 @@ TEST_CASE("from level 5, restart reports an unread failure, also a later one") {
   CHECK(c.sim.pending().dead_letters == (level == 5 ? 1U : 0U));
 }
 
+TEST_CASE("from level 5, undoing stops an effect that waits for its type's concurrency") {
+  const int level = GENERATE(4, 5);
+  const auto serial = app("jobs").workflows<scripted>().effect<echo>(
+      [](const echo&, const attempt&) { return std::string(); }, {.concurrency = 1});
+  const auto body = [](workflow& w, const job&) -> std::string {
+    w.effect(echo{"a"}).undo(echo{"-a"}).get();
+    w.sleep(1s).get();
+    for (const char* text : {"b", "c"}) static_cast<void>(w.effect(echo{text}));
+    throw step_failed("no");
+  };
+  scripted_cluster c(body, serial, at_level(level, 1));
+  CHECK(c.start_and_end() == "failed: no");
+  c.sim.run_for(5s);
+  CHECK(c.echoes() == (level == 5 ? "a b -a " : "a b c -a "));
+  CHECK(c.sim.pending().dead_letters == (level == 5 ? 1U : 0U));
+}
+
 }  // namespace troupe::workflow_test
