@@ -47,11 +47,14 @@ class WorkflowCommandsTest(unittest.TestCase):
         return [finding["kind"] for finding in verdict["findings"]]
 
     def test_a_stuck_run_is_a_finding_until_it_is_resumed(self):
+        wait_until(lambda: all(group["level"] >= 5 for node in self.cluster.nodes
+                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
         self.workflow("start", "a/1", json.dumps({"item": "lamp", "fault": "timeout"}))
         self.wait_shown("a/1", "waiting for: signal approve")
         self.assertIn("sent signal approve; shipment/a/1 is ",
                       self.workflow("signal", "a/1", "approve", '{"by":"ann"}'))
         self.wait_shown("a/1", "phase: stuck")
+        self.assertIn("resume repeats: step 5 (effect dispatch)\n", self.workflow("show", "a/1"))
         self.assertEqual(self.keys("--phase", "stuck"), ["a/1"])
         self.assertIn("step 5 (effect dispatch)", self.workflow("list", "--prefix", "a/"))
         wait_until(lambda: "workflow_stuck" in self.findings(), "the finding")
