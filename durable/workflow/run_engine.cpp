@@ -350,12 +350,19 @@ std::int64_t run_engine::retention_end_ms() const {
          static_cast<std::int64_t>(backend_.active_schema().workflow_retention_ms);
 }
 
+/// Each command asks this after the retention, so it lists the steps only until it finds one.
 bool run_engine::has_pending_work() {
-  return backend_.has_level_5() &&
-         std::ranges::any_of(journal_.totals().pending.first(SIZE_MAX), [&](step_number number) {
-           const auto kind = journal_.step(number).request.kind;
-           return kind == step_kind::effect || kind == step_kind::call;
-         });
+  if (!backend_.has_level_5()) return false;
+  constexpr std::size_t batch_steps = 256;
+  const auto& pending = journal_.totals().pending;
+  for (auto batch = pending.first(batch_steps); !batch.empty();
+       batch = pending.first(batch_steps, batch.back() + 1)) {
+    for (const auto number : batch) {
+      const auto kind = journal_.step(number).request.kind;
+      if (kind == step_kind::effect || kind == step_kind::call) return true;
+    }
+  }
+  return false;
 }
 
 /// Reporting removes them, so it waits for as long as `retry` may need them.
