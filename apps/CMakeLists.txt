@@ -25,12 +25,5 @@ endforeach()
 
 add_executable(trouped trouped_main.cpp)
 target_link_libraries(trouped PRIVATE troupe::server)
-# The loader reads all relocations at start, and they stay resident: 440 KiB unless packed.
-# Some versions of mold accept the flag, but write a program that glibc does not load.
-include(CheckLinkerFlag)
-check_linker_flag(CXX "LINKER:--fatal-warnings,-z,pack-relative-relocs" TROUPE_PACKS_RELOCATIONS)
-if(TROUPE_PACKS_RELOCATIONS AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "mold")
-  target_link_options(trouped PRIVATE "LINKER:-z,pack-relative-relocs")
-endif()
 
 add_subdirectory(simulator)

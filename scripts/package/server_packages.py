@@ -1,7 +1,7 @@
 """Repacks the Debian package's programs as a wheel and an npm package, with their libraries.
 
 server_packages.py DEB OUTPUT needs the tools of requirements.txt on the PATH, and the Debian
-packages that DEB depends on. Both results contain the same files:
+packages that DEB was built with. Both results contain the same files:
 
     bin/                   the programs, which load their libraries from ../lib
     lib/                   the shared libraries that the manylinux standard does not guarantee
@@ -21,6 +21,9 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = ("trouped", "troupectl", "troupe-simulator")
 NPM_PROCESSORS = {"x86_64": "x64", "aarch64": "arm64"}
+# A build on Debian 12 must run on Ubuntu 22.04. Others are tagged with whatever they need.
+ON_DEBIAN_12 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm"
+PLATFORM = f"manylinux_2_35_{platform.machine()}" if ON_DEBIAN_12 else "auto"
 SUMMARY = "The Troupe server trouped and its command-line client troupectl"
 COMMON_LICENCE = re.compile(r"/usr/share/common-licenses/[\w.+-]*\w")
 NOTICE = """Troupe is licensed under Apache 2.0; see LICENSE. This package also contains code of the
@@ -28,7 +31,8 @@ Debian packages below. Each has its licence in the file of its name, and common-
 texts that these files refer to. Their source code is at https://snapshot.debian.org/.
 
 The libraries in lib/ are linked dynamically, and you may replace them. Only their names and
-library search paths were changed.
+library search paths were changed. If this folder has arc4random.c, libcrypt was linked from that
+file and Debian's libcrypt.a.
 
 """
 
@@ -65,11 +69,30 @@ def write_wheel(root: pathlib.Path, version: str, tree: pathlib.Path) -> None:
         + "".join(f"{name} = troupe_server:{name.replace('-', '_')}\n" for name in PROGRAMS))
 
 
+def link_libcrypt(folder: pathlib.Path) -> None:
+    """Debian's libcrypt, without its one call that needs glibc 2.36.
+
+    The packages cannot use the system's instead: manylinux does not guarantee a libcrypt.so.1.
+    """
+    exports = folder / "libcrypt.map"
+    exports.write_text("XCRYPT_2.0 { global: crypt*; local: *; };\n")
+    run("gcc", "-O2", "-fPIC", "-shared", "-s", "-o", folder / "libcrypt.so.1",
+        HERE / "arc4random.c", "-Wl,--whole-archive,-l:libcrypt.a,--no-whole-archive",
+        f"-Wl,-soname,libcrypt.so.1,--version-script,{exports},-z,defs,-z,now")
+
+
 def add_libraries(tree: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
     """Returns another unpacked wheel, tagged with the oldest systems that can run it."""
     run("wheel", "pack", tree, "--dest-dir", work)
-    run("auditwheel", "repair", "--lib-sdir", "/lib", "--zip-compression-level", "0",
-        "--wheel-dir", work / "repaired", only(work, "*.whl"))
+    if ON_DEBIAN_12:
+        link_libcrypt(work)
+    try:
+        run("env", f"AUDITWHEEL_LD_LIBRARY_PATH={work}", "auditwheel", "repair", "--plat", PLATFORM,
+            "--lib-sdir", "/lib", "--zip-compression-level", "0",
+            "--wheel-dir", work / "repaired", only(work, "*.whl"))
+    except subprocess.CalledProcessError:
+        sys.exit(f"cannot pack the server for the platform {PLATFORM}. If symbols are too recent, "
+                 "`objdump -p` shows the versions that each program and library needs.")
     run("wheel", "unpack", only(work / "repaired", "*.whl"), "--dest", work / "unpacked")
     return only(work / "unpacked", "*")
 
@@ -86,6 +109,8 @@ def write_licences(root: pathlib.Path, libraries: pathlib.Path, folder: pathlib.
     packages |= {debian_package_of(path) for path in libraries.iterdir() if path.is_file()}
     (folder / "common-licenses").mkdir(parents=True)
     shutil.copy(documents / "LICENSE", folder)
+    if ON_DEBIAN_12:
+        shutil.copy(HERE / "arc4random.c", folder)
     for package in packages:
         text = pathlib.Path("/usr/share/doc", package, "copyright").read_text(encoding="utf-8")
         (folder / package).write_text(text, encoding="utf-8")

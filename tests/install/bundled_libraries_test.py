@@ -1,4 +1,4 @@
-"""The libraries in the server's wheel find their files on a system that is not Debian.
+"""The libraries in the server's wheel work on a system that is not Debian.
 
 server_packages_test.sh runs this, with TROUPED and TROUPECTL naming the wheel's programs.
 """
@@ -12,9 +12,10 @@ import unittest
 import urllib.parse
 
 import tls_files
+from accounts_test import AUTH, ask, log_in
 from cluster import LOOPBACK, Cluster
 from programs import program
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, wait_until
 
 # Debian's certificates are hidden, and those in $2 are at $1 instead.
 OTHER_DISTRIBUTION = """
@@ -58,6 +59,16 @@ class PluginTest(unittest.TestCase):
         self.assertIn(b"caching_sha2_password", login)
         self.assertNotIn("libmariadb3/plugin",
                          pathlib.Path(f"/proc/{node.process.pid}/maps").read_text())
+
+
+class PasswordTest(unittest.TestCase):
+    def test_only_the_right_password_signs_in(self) -> None:
+        cluster = self.enterContext(Cluster(1, AUTH))
+        cluster.start()
+        node = cluster.nodes[0]
+        ask(node, "POST", "/nacos/v1/auth/users/admin", "password=secret")
+        wait_until(lambda: log_in(node, "nacos", "secret"), "the administrator signs in")
+        self.assertIsNone(log_in(node, "nacos", "wrong"))
 
 
 class AuthorityTest(unittest.TestCase):
