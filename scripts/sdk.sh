@@ -39,7 +39,9 @@ install_npm_packages() { cd "$1" && npm ci --ignore-scripts --no-audit --no-fund
 
 python_install() {
   local install=("$SDK_BIN/pip" install --quiet --no-index --find-links build/sdk/wheels)
-  python3 tests/sdk/wheels.py && "${install[@]}" -r tests/sdk/requirements.txt ./sdk/python
+  # An older environment has the SDK's files under its former name.
+  python3 tests/sdk/wheels.py && "$SDK_BIN/pip" uninstall --quiet --yes troupe &&
+    "${install[@]}" -r tests/sdk/requirements.txt ./sdk/python
 }
 
 # ./test lint runs flake8 on the SDK.

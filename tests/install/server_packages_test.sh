@@ -48,7 +48,7 @@ JS
 }
 
 install_sdks() {
-  write_project && python3 -m venv "$VENV" && pip_install "$PACKAGES"/troupe-*.whl &&
+  write_project && python3 -m venv "$VENV" && pip_install "$PACKAGES"/troupe_sdk-*.whl &&
     npm_install "$PROJECT" "$PACKAGES"/troupe-[0-9]*.tgz zod
 }
 
@@ -171,9 +171,16 @@ check "npm: the server brings their licences" has_licences "$IN_PROJECT/licenses
 check "npm: the SDK installs from a git URL" installs_from_git
 
 check "the server's packages name the systems that they run on" names_its_systems "$IN_PROJECT"
+if grep -qx VERSION_CODENAME=bookworm "$OS_RELEASE"; then
+  check "the server needs at most glibc 2.35" ls "$PACKAGES"/troupe_server-*manylinux_2_35_*.whl
+  check "packaging rejects a server that needs a later glibc" \
+    env PATH="$TROUPE_ROOT/build/package-tools/bin:$PATH" PYTHONPATH=scripts/package \
+    python3 tests/install/oldest_glibc_test.py
+fi
 BUNDLED=(env TROUPED="$IN_VENV/bin/trouped" TROUPECTL="$IN_VENV/bin/troupectl"
   PYTHONPATH=tests/process python3 tests/install/bundled_libraries_test.py)
 check "a MySQL health check loads the bundled plugins" "${BUNDLED[@]}" PluginTest
+check "the bundled libcrypt checks passwords" "${BUNDLED[@]}" PasswordTest
 NAME="the bundled OpenSSL finds the CAs of other distributions"
 if unshare --map-root-user --mount true 2>/dev/null; then
   check "$NAME" "${BUNDLED[@]}" AuthorityTest
