@@ -52,7 +52,7 @@ python_packaging() { run_unittest python3 tests/sdk/install_test.py; }
 python_agent() { run_pytest examples/agent; }
 python_bank() { "$SDK_BIN/python" tests/sdk/bank_test.py; }
 python_operations() { run_unittest "$SDK_BIN/python" tests/sdk/operations_test.py; }
-python_upgrade() { python3 tests/sdk/upgrade_test.py python; }
+python_upgrade() { "$SDK_BIN/python" tests/sdk/upgrade_test.py python; }
 
 python_conformance() {
   run_unittest python3 tests/sdk/conformance.py -- \

@@ -9,7 +9,7 @@ const Ledger = actor("ledger", {
 const Trip = workflow("trip", { signals: { go: z.object({ ok: z.boolean() }) } });
 
 const act = (run, step) => ({ key, number }) => {
-  process.stdout.write(`${run} ${step} ${key}\n`);
+  process.stdout.write(`attempt ${run} ${step} ${key}\n`);
   if (step === "charge" && number === 1) throw new Error("no response");
 };
 

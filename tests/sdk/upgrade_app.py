@@ -28,7 +28,7 @@ class Go:
 
 def act(run: str, step: str) -> None:
     attempt = troupe.attempt()
-    os.write(1, f"{run} {step} {attempt.key}\n".encode())
+    os.write(1, f"attempt {run} {step} {attempt.key}\n".encode())
     if step == "charge" and attempt.number == 1:
         raise ConnectionError("no response")
 

@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -144,8 +145,8 @@ class UpgradeTest(unittest.TestCase):
 
     def step_keys(self):
         keys = collections.defaultdict(set)
-        for line in (self.directory / "attempts").read_text().splitlines():
-            run, step, key = line.split()
+        output = (self.directory / "attempts").read_text()
+        for run, step, key in re.findall(r"attempt (\d+) (\w+) (\S+)\n", output):
             keys[int(run), step].add(key)
         return keys
 
