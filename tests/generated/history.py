@@ -44,6 +44,8 @@ class Command:
     replied: float = math.inf
     error: dict | None = None  # The fields that a program can read, without the message.
     action: dict = field(default_factory=dict)  # What the stage was asked to do.
+    value: object = None  # The response.
+    subject: dict = field(default_factory=dict)  # What the operator had read about its target.
 
     @property
     def may_be_applied(self) -> bool:
@@ -69,6 +71,8 @@ class History:
     attempts: list[Attempt] = field(default_factory=list)
     commands: list[Command] = field(default_factory=list)
     notes: list[Note] = field(default_factory=list)
+    handled: list[tuple[str, float]] = field(default_factory=list)  # Messages' IDs, with the time.
+    listed_letters: list[dict] = field(default_factory=list)  # Those seen before the end.
     crashes: list[float] = field(default_factory=list)  # Also pauses and partitions.
     waiting: list[tuple[str, float]] = field(default_factory=list)  # Runs seen awaiting an effect.
     errors: list[str] = field(default_factory=list)  # These have ended the trial early.
@@ -118,6 +122,15 @@ class History:
         return [each for each in self.commands if each.name in names and each.may_be_applied
                 and (not run or each.key in (run, run.partition(".")[0]))]
 
+    def purged(self, key: str) -> float:
+        """How many items an operator may have removed from the inbox of this actor or run."""
+        return sum(math.inf if each.error else each.value["count"]
+                   for each in self.sent("purge") if each.key == key)
+
+    def has_purged_a_run(self) -> bool:
+        """Permits are then lost until the operator resets the limit."""
+        return any(map(self.purged, self.statuses))
+
     def has_crash(self, first: float, last: float) -> bool:
         return any(first - RECOVERY_MS <= each <= last + RECOVERY_MS for each in self.crashes)
 
@@ -141,7 +154,8 @@ class History:
         return state["removed"] + [item["id"] for item in state["items"]]
 
     def letters(self, run: str) -> list[dict]:
-        return [each for each in self.dead_letters
+        """Also those that an operator has resolved."""
+        return [each for each in self.dead_letters + self.listed_letters
                 if run in ((each.get(role) or {}).get("key") for role in ("actor", "sender"))]
 
     def timeline(self) -> str:

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Set
 
 MINUTE_MS = 60_000
 SHORT_LIFE_MS, LONG_LIFE_MS = 1000, 365 * 86_400_000
+TIMER_MS = 2000
+LIMIT_KEYS = ["x", "y"]
 FLOWS = ["a", "b"]  # A client starts these. The other flows are children and restarts.
 
 # Each of these is also a feature, which a program may leave out.
@@ -15,13 +17,16 @@ ENDINGS = ["fail", "bug", "restart"]
 OPTIONS = {"retries": [0, 1, 2], "retry_delay_min": [200], "retry_delay_max": [1000],
            "retry_period": [2500], "timeout": [1000], "at_most_once": [True]}
 COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replace", "bad call",
-            "error page", "upgrade", "go back", "outage", "restore"]
-FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS,
-            "undo", "limit", "rethrow", "branches", "deadline", "no wait", "close race", "expiry"]
+            "error page", "upgrade", "go back", "outage", "start again", "timer", "cancel timer",
+            "cancel effect", "purge", "purge run", "retry letters", "drop letters"]
+REAL_COMMANDS = ["restore", "reshard", "rescue", "pause node", "pin"]  # They need real processes.
+FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
+            "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
+            "expiry"]
 # Most rules need one of these, so more programs have them.
 FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace"}
 # With these, a correct result depends on timing.
-TIMING = {*COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry"}
+TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry"}
 
 
 class Generator:
@@ -33,7 +38,9 @@ class Generator:
         self.features = allowed & {each for each in FEATURES
                                    if self.random.random() < (0.75 if each in FAVOURED else 0.5)}
         if "upgrade" not in self.features:
-            self.features -= {"go back", "if version 2"}
+            self.features -= {"go back", "if version 2", "pin"}
+        if self.features & {"delete", "expiry"}:  # The checker needs one run for each key.
+            self.features -= {"start again"}
         # In C++, each set of options needs a type, so a program has only these.
         self.option_sets = [{}, self.options(), self.options(), self.options()]
         self.flows: dict[str, list[dict]] = {}
@@ -53,6 +60,8 @@ class Generator:
         if self.features & TIMING:
             script += [f"{self.pick([*commands, 'wait', 'wait'])} {self.pick(FLOWS)}"
                        for _ in range(self.random.randrange(8))]
+        for name in self.among(REAL_COMMANDS):
+            script.insert(0 if name == "pin" else self.random.randint(3, len(script)), name + " a")
         script += ["go back a", "replace a"] * self.uses("go back", 0.3)
         return {"shards": self.pick([1, 1, 2]),
                 "cancellation": self.pick(["stop", "stop", "stop", "interrupt"]),
@@ -60,7 +69,7 @@ class Generator:
                 "keep_runs": self.uses("upgrade", 0.2),
                 "lifetimes_ms": [SHORT_LIFE_MS if self.uses("expiry", share) else LONG_LIFE_MS
                                  for share in (0.7, 0.2)],
-                "limit": self.pick([1, 1, 2]),
+                "limit": self.pick([1, 1, 2]), "timer_ms": TIMER_MS,
                 # The simulator cannot skip the hours of an outage during a plan.
                 "commands": [each for each in commands if each != "outage"],
                 "option_sets": self.option_sets, "script": script, "flows": self.flows}
@@ -110,6 +119,8 @@ class Generator:
         match made["do"]:
             case "effect":
                 made |= self.effect() | {"limited": self.uses("limit", 0.8)}
+                if made["limited"] and self.uses("limit key", 0.8):
+                    made["limit_key"] = self.pick(LIMIT_KEYS)
             case "call" | "send":
                 made["handler"] = self.pick(["ok", "ok", "reject", "throw"])
             case "sleep":
@@ -117,7 +128,8 @@ class Generator:
             case "child":
                 self.add_flow(made["id"], depth=0)
         if made["do"] in ("effect", "call") and self.uses("undo", 0.7):
-            made["undo"] = self.effect()
+            made["undo"] = ({"handler": self.pick(["ok", "ok", "reject"])}
+                            if self.uses("undo call") else self.effect())
         return made
 
     def effect(self) -> dict:
@@ -152,8 +164,8 @@ def simpler_blocks(block: list[dict]) -> Iterator[list[dict]]:
             replacements += [[each | {part: inner}] for inner in simpler_blocks(each.get(part, []))
                              if inner or part == "catch"]
         replacements += [[{name: value for name, value in each.items() if name != part}]
-                         for part in ("undo", "options", "replies", "limited", "within_ms")
-                         if each.get(part)]
+                         for part in ("undo", "options", "replies", "limited", "limit_key",
+                                      "within_ms") if each.get(part)]
         yield from (block[:at] + replacement + block[at + 1:] for replacement in replacements)
 
 
@@ -181,7 +193,7 @@ def describe(program: dict) -> str:
             if each.get("catch"):
                 yield from [indent + "catch", *lines(each["catch"], indent + "  ")]
 
-    text = [" ".join(members(program, "flows", "script", "commands", "option_sets")),
+    text = [" ".join(members(program, "flows", "script", "commands", "option_sets", "timer_ms")),
             "script: " + ", ".join(program["script"])]
     for name, block in program["flows"].items():
         text += [f"flow {name}", *lines(block, "  ")] if block else []

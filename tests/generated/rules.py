@@ -1,13 +1,16 @@
 """The checker: what a history must satisfy. Independent of the engine."""
 
 import json
+import math
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
-from history import History, waits_of
+from history import RECOVERY_MS, Command, History, waits_of
+from programs import TIMER_MS
 
 LATENCY_MS = 1000  # Without a crash, a commit reaches the workers within this time.
+CLOCK_ERROR_MS = 100  # Between cluster time and the time of a stage.
 IDLE_MS = 10_000  # Longer than any pause between the attempts of a generated step.
 RETRY_PERIOD_MS, TIMEOUT_MS, TIMEOUTS_MAX = 12 * 3_600_000, 60_000, 5
 
@@ -55,12 +58,117 @@ def calls_apply_once(h: History) -> Violations:
                             str(command.error))
 
 
+def possible_reasons(h: History, command: Command) -> set[str]:
+    """Those with which this call may be refused."""
+    key, handler = command.key, command.body.get("handler")
+    holds = {"rejected": handler == "reject", "handler_failed": handler == "throw",
+             "app_stopped": command.action.get("do") == "call during a restore",
+             "discarded": h.purged(key) or h.sent("delete", run=key),
+             "run_exists": command.name == "start again"}
+    if command.name in ("signal", "cancel", "resume"):
+        starts = [each for each in h.sent("start", run=key)
+                  if not each.error and each.replied <= command.sent]
+        holds["run_not_found"] = not starts or not h.phase(key)
+        holds["run_finished"] = key in h.statuses and (
+            (h.statuses[key][-1].get("ended_ms") or 0) <= command.replied + LATENCY_MS
+            or h.sent("retry", run=key))
+    return {reason for reason in holds if holds[reason]}
+
+
 def errors_show_their_cause(h: History) -> Violations:
-    rejections = [each.error for each in h.commands if each.body.get("handler") == "reject"
-                  and each.error and each.error["code"] == "refused"]
     for each in h.commands:
-        if each.body.get("handler") == "throw" and each.error in rejections:
-            yield Violation("a handler's bug looks like a rejection", each.key, each.body["id"])
+        if each.name not in ("add", "start", "start again", "signal", "cancel", "resume"):
+            continue
+        reasons, error = possible_reasons(h, each), each.error
+        if not error and reasons & {"rejected", "run_exists"}:
+            yield Violation("a call succeeds although it must fail", each.key, each.name)
+        if error and (error["code"] == "refused" or error.get("reason")) and (
+                error.get("reason") not in reasons):
+            yield Violation("an error has the wrong reason", each.key, each.name, str(error))
+
+
+def next_repair(h: History, run: str, time: float, besides: Command) -> float:
+    """When the first repair was sent that may take effect after this time."""
+    return min((each.sent for each in h.sent("resume", "retry", run=run) if each is not besides
+                and each.replied + RECOVERY_MS * bool(each.error) > time), default=math.inf)
+
+
+def begins_between(h: History, run: str, step: str, first: float, last: float) -> bool:
+    times = [each.began for each in h.attempts_of(run, step)]
+    times += [time for message, time in h.handled if message == f"{run} {step}"]
+    return any(first < time < last and not h.has_crash(time, time) for time in times)
+
+
+def repairs_are_announced(h: History) -> Violations:
+    for repair in h.sent("resume", "retry"):
+        for step in repair.subject.get("unnamed", []):
+            last = next_repair(h, repair.key, repair.subject["read"], repair)
+            if begins_between(h, repair.key, step, repair.sent, last):
+                yield Violation("a repair repeats a step that it has not named", repair.key, step)
+
+
+def cancelled_effects_end(h: History) -> Violations:
+    for each in h.sent("cancel effect"):
+        run, step = each.subject["value"]["run"], each.subject["value"]["step"]
+        last = next_repair(h, run, each.sent, each)
+        if not each.error and begins_between(h, run, step, each.replied + LATENCY_MS, last):
+            yield Violation("a cancelled effect begins again", run, step)
+
+
+def timers_fire(h: History) -> Violations:
+    cancels = {each.subject["id"]: each for each in h.sent("cancel timer")}
+    missing: list[str] = []
+    for each in [each for each in h.sent("add") if each.body.get("handler") == "later"]:
+        cart, timer = each.key, each.body["id"]
+        if any(message == timer and time < each.sent + TIMER_MS - CLOCK_ERROR_MS
+               for message, time in h.handled):
+            yield Violation("a timer fires early", cart, timer)
+        if timer in h.stored(cart):
+            if timer in cancels and not cancels[timer].error:
+                yield Violation("a cancelled timer fires", cart, timer)
+        elif not (each.error or timer in cancels or may_have_expired(h, each.sent)):
+            missing.append(cart)
+            if missing.count(cart) > h.purged(cart):
+                yield Violation("a timer is dropped", cart, timer)
+
+
+def letters_are_resolved(h: History) -> Violations:
+    """The operator has sent a command for each letter that it has listed."""
+    def message_of(letter: dict) -> str | None:
+        return (letter.get("value") or {}).get("id") if letter["can_retry"] else None
+
+    for letter in h.listed_letters:
+        key, message = letter["actor"]["key"], message_of(letter)
+        commands = [each for each in h.sent("retry letter", "drop letter")
+                    if each.subject["id"] == letter["id"]]
+        done = [each.name for each in commands if not each.error]
+        remains = any(each["id"] == letter["id"] for each in h.dead_letters)
+        if not remains and not commands:
+            yield Violation("a dead letter disappears", key)
+        if len(done) + remains > 1:
+            yield Violation("a resolved dead letter remains", key)
+        if "retry letter" in done and not letter["can_retry"]:
+            yield Violation("a dead letter is retried although it cannot be", key)
+        if not message or key != "ledger":
+            continue
+        if "drop letter" in done and message in h.stored(key):
+            yield Violation("a dropped message is applied", key, message)
+        fails_again = any(message_of(each) == message and each["id"] > letter["id"]
+                          for each in h.letters(key))
+        if "retry letter" in done and not (
+                message in h.stored(key) or fails_again or h.purged(key)):
+            yield Violation("a retried message is dropped", key, message)
+
+
+def versions_wait(h: History) -> Violations:
+    """With a pin, a worker of version 2 is connected before the upgrade."""
+    upgraded = min((each.sent for each in h.sent("upgrade")), default=math.inf)
+    early = {each.body["id"] for each in h.sent("add") if not each.error
+             and each.replied < upgraded and each.body.get("handler") != "later"}
+    for actor, state in h.actors.items():
+        for item in state["items"]:
+            if item["version"] == 2 and item["id"] in early:
+                yield Violation("a version runs before it is activated", actor, item["id"])
 
 
 def steps_have_one_key(h: History) -> Violations:
@@ -92,7 +200,10 @@ def at_most_once_holds(h: History) -> Violations:
 
 def steps_get_their_retries(h: History) -> Violations:
     """Neither a wait for a permit nor a change of the version is a reason to give up."""
+    cancelled = [each.subject["value"] for each in h.sent("cancel effect")]
     for note in h.noted("uncertain"):
+        if {"run": note.run, "step": note.step} in cancelled:
+            continue
         attempts, options = h.attempts_of(note.run, note.step), h.options(note.step)
         attempts = [each for each in attempts if each.began <= note.time]
         began = attempts[0].began if attempts else note.time
@@ -120,13 +231,23 @@ def runs_end(h: History) -> Violations:
 
 
 def steps_make_progress(h: History) -> Violations:
-    for run, time in h.waiting:
+    for run, time in [] if h.has_purged_a_run() else h.waiting:
         activity = [each.ended for each in h.attempts if each.began <= time]
         activity += [each.time for each in h.notes if each.time <= time]
         activity += [each.replied for each in h.sent("resume", "retry") if each.sent <= time]
         if max(activity, default=0) < time - IDLE_MS and not (
                 h.sent("pause", run=run) or h.sent("go back") or h.has_crash(time, time)):
             yield Violation("a step waits although the service is idle", run)
+
+
+def is_undone(h: History, run: str, undo: str) -> bool:
+    """Also if the undo step was rejected or purged, which the run's error reports."""
+    handler = h.statements[undo].get("handler")
+    if handler and h.purged("ledger"):
+        return True
+    if handler == "ok":
+        return f"{run} {undo}" in h.stored("ledger")
+    return any(each.reply != "error" for each in h.attempts_of(run, undo))
 
 
 def failed_runs_are_undone(h: History) -> Violations:
@@ -139,8 +260,8 @@ def failed_runs_are_undone(h: History) -> Violations:
         for step, statement in h.statements.items():
             is_applied = f"{run} {step}" in h.stored("ledger") or any(
                 each.is_applied for each in h.attempts_of(run, step))
-            if "undo" in statement and statement["flow"] not in forgotten and is_applied and all(
-                    each.reply == "error" for each in h.attempts_of(run, "undo " + step)):
+            if "undo" in statement and statement["flow"] not in forgotten and is_applied and (
+                    not is_undone(h, run, "undo " + step)):
                 yield Violation("a failed run leaves a step applied", run, step)
 
 
@@ -191,8 +312,10 @@ def steps_take_effect(h: History) -> Violations:
             if outcome == "ok" and not is_applied or (
                     outcome == "failed" and kind == "call" and is_applied):
                 yield Violation("a step reports the wrong outcome", run, step)
+            is_purged = kind == "send" and h.purged("ledger") or (
+                h.statements[step].get("limited") and h.has_purged_a_run())
             if outcome == "started" and not (
-                    is_applied or h.letters(run) or h.sent("cancel", run=run)):
+                    is_applied or is_purged or h.letters(run) or h.sent("cancel", run=run)):
                 yield Violation("a step is dropped", run, step)
 
 
@@ -201,7 +324,8 @@ def values_are_kept(h: History) -> Violations:
         key, unique = command.key, command.body["id"]
         exists = unique in h.stored(key) if command.name == "add" else (
             h.phase(key) or h.sent("delete", run=key))
-        if not (exists or command.error or may_have_expired(h, command.sent)):
+        is_timer = command.body.get("handler") == "later"
+        if not (exists or is_timer or command.error or may_have_expired(h, command.sent)):
             yield Violation("a stored value disappears", key, unique)
     for actor, state in h.actors.items():
         for item in state["items"]:
@@ -223,7 +347,9 @@ def time_follows_a_repair(h: History) -> Violations:
 def limits_hold(h: History) -> Violations:
     limited = [each for each in h.attempts if h.statements[each.step].get("limited")]
     for count, new in enumerate(limited):
-        running = [each for each in limited[:count] if each.ended > new.began]
+        key = h.statements[new.step].get("limit_key")
+        running = [each for each in limited[:count] if each.ended > new.began
+                   and h.statements[each.step].get("limit_key") == key]
         if len(running) >= h.program["limit"] and not h.has_crash(running[0].began, new.began):
             yield Violation("a limit is exceeded", new.run, new.step,
                             ", ".join(f"{each.run} {each.step}" for each in running))
@@ -232,7 +358,8 @@ def limits_hold(h: History) -> Violations:
 RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_once_holds,
          steps_get_their_retries, runs_end, failed_runs_are_undone, undoing_is_final,
          signals_arrive, cancellations_arrive, steps_take_effect, values_are_kept,
-         steps_make_progress, time_follows_a_repair, limits_hold]
+         steps_make_progress, time_follows_a_repair, limits_hold, repairs_are_announced,
+         cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait]
 
 
 def compare(one: History, other: History) -> Violations:

@@ -11,6 +11,8 @@ from history import Attempt, Command, History, Note
 ONCE = {"do": "effect", "options": {"at_most_once": True}}
 PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "flows": {"a": [
     {"id": "book", "do": "effect", "undo": {}},
+    {"id": "hold", "do": "effect", "undo": {"handler": "ok"}},
+    {"id": "text", "do": "effect", "limited": True, "limit_key": "x"},
     {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
     {"id": "pay", **ONCE},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]}]}}
@@ -45,6 +47,15 @@ class Rules(unittest.TestCase):
         self.command("signal", id="m1", extra="m1")
         return self.note("first", "receives", {"id": "m1", "extra": "m1"})
 
+    def store_in_ledger(self, *messages):
+        self.h.actors["ledger"] = {"items": [], "removed": list(messages)}
+
+    def resolve(self, name):
+        letter = {"id": 1, "actor": {"key": "ledger"}, "can_retry": True, "value": {"id": "a1 s1"}}
+        self.h.listed_letters.append(letter)
+        self.command(name).subject = letter
+        return letter
+
     @contextlib.contextmanager
     def breaks(self, what):
         self.assertEqual(rules.check(self.h), [])
@@ -64,13 +75,97 @@ class Rules(unittest.TestCase):
     def test_only_an_unknown_outcome_may_hide_an_applied_call(self):
         call = self.add({"code": "outcome_unknown"})
         with self.breaks("a rejected call is applied"):
-            call.error = {"code": "refused"}
+            call.error = {"code": "no_leader"}
 
-    def test_a_bug_and_a_rejection_differ_in_a_field(self):
-        self.command("add", "a", {"code": "refused"}, id="m1", handler="reject")
-        bug = self.command("add", "a", {"code": "refused", "why": "bug"}, id="m2", handler="throw")
-        with self.breaks("a handler's bug looks like a rejection"):
-            del bug.error["why"]
+    def test_a_bug_and_a_rejection_have_different_reasons(self):
+        error = {"code": "refused", "reason": "handler_failed"}
+        self.command("add", "a", error, id="m1", handler="throw")
+        with self.breaks("an error has the wrong reason"):
+            error["reason"] = "rejected"
+
+    def test_a_finished_run_is_not_reported_as_missing(self):
+        self.command("start", id="m1")
+        cancel = self.command("cancel", error={"code": "refused", "reason": "run_finished"})
+        with self.breaks("an error has the wrong reason"):
+            cancel.error["reason"] = "run_not_found"
+
+    def test_a_start_with_another_input_fails(self):
+        start = self.command("start again", error={"code": "refused", "reason": "run_exists"})
+        with self.breaks("a call succeeds although it must fail"):
+            start.error = None
+
+    def test_a_repair_repeats_only_the_named_steps(self):
+        self.command("resume").subject = {"read": 0, "unnamed": ["mail"]}
+        self.attempt("book")
+        with self.breaks("a repair repeats a step that it has not named"):
+            self.attempt("mail")
+
+    def test_a_cancelled_effect_gets_no_further_attempt(self):
+        self.attempt("book", "error")
+        self.command("cancel effect").subject = {"value": {"run": "a1", "step": "book"}}
+        with self.breaks("a cancelled effect begins again"):
+            self.attempt("book")
+
+    def test_a_timer_waits_for_its_time(self):
+        self.add().body["handler"] = "later"
+        with self.breaks("a timer fires early"):
+            self.h.handled.append(("m1", 1000))
+
+    def test_a_cancelled_timer_does_not_fire(self):
+        self.add().body["handler"] = "later"
+        with self.breaks("a cancelled timer fires"):
+            self.command("cancel timer").subject = {"id": "m1"}
+
+    def test_a_purge_removes_only_the_timers_that_it_counts(self):
+        self.command("add", "a", id="m1", handler="later")
+        self.command("purge", "a").value = {"count": 1}
+        with self.breaks("a timer is dropped"):
+            self.command("add", "a", id="m2", handler="later")
+
+    def test_a_dead_letter_stays_until_it_is_resolved(self):
+        self.resolve("drop letter")
+        with self.breaks("a dead letter disappears"):
+            self.h.commands.clear()
+
+    def test_a_dropped_letter_is_not_listed(self):
+        letter = self.resolve("drop letter")
+        with self.breaks("a resolved dead letter remains"):
+            self.h.dead_letters.append(letter)
+
+    def test_a_dropped_letter_is_not_applied(self):
+        self.resolve("drop letter")
+        with self.breaks("a dropped message is applied"):
+            self.store_in_ledger("a1 s1")
+
+    def test_a_retried_letter_is_applied_or_fails_again(self):
+        self.h.dead_letters.append(self.resolve("retry letter") | {"id": 2})
+        with self.breaks("a retried message is dropped"):
+            self.h.dead_letters.clear()
+
+    def test_a_letter_whose_sender_has_the_error_is_not_retried(self):
+        letter = self.resolve("retry letter")
+        self.store_in_ledger("a1 s1")
+        with self.breaks("a dead letter is retried although it cannot be"):
+            letter["can_retry"] = False
+
+    def test_a_pin_keeps_the_next_version_from_running(self):
+        self.add()
+        with self.breaks("a version runs before it is activated"):
+            self.items[0].update(version=2, extra="m1")
+
+    def test_an_undo_call_is_committed(self):
+        self.status["phase"] = "failed"
+        self.attempt("hold")
+        self.attempt("undo hold")
+        self.store_in_ledger("a1 undo hold")
+        with self.breaks("a failed run leaves a step applied"):
+            self.store_in_ledger()
+
+    def test_each_key_has_its_own_limit(self):
+        self.attempt("text", "slow").ended += 4000
+        self.attempt("mail")
+        with self.breaks("a limit is exceeded"):
+            self.attempt("text", run="a2")
 
     def test_a_step_keeps_its_key(self):
         self.attempt("book", "lost")

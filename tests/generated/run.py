@@ -17,14 +17,16 @@ from stages import Stage
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parents[1] / "build"
 CPP_STAGE = BUILD / "release/tests/generated/troupe_cpp_stage"
-SIMULATED = set(programs.FEATURES) - {"restore"}
+SIMULATED = set(programs.FEATURES) - set(programs.REAL_COMMANDS)
+WORKERS = SIMULATED - {"cancel effect"}  # Only a C++ app lists its effects.
 # The command of each stage, and the features that it can run.
 STAGES = {
-    "python": ([sys.executable, HERE / "python/stage.py"], SIMULATED),
-    "typescript": (["node", HERE / "typescript/stage.mjs"], SIMULATED),
+    "python": ([sys.executable, HERE / "python/stage.py"], WORKERS),
+    "typescript": (["node", HERE / "typescript/stage.mjs"], WORKERS),
     "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches"}),
     "processes": ([sys.executable, HERE / "python/processes.py"],
-                  {"restore", "undo", "limit", "try", "parallel", "branches", "fail", "restart"}),
+                  {*programs.REAL_COMMANDS, "upgrade", "go back", "call", "send", "undo",
+                   "undo call", "limit", "try", "parallel", "branches", "fail", "restart"}),
 }
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {

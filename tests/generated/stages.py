@@ -51,8 +51,20 @@ class Trial:
             Attempt(run, step, key, reply, history.now, history.now + ms, undone_key))
         return {"reply": reply, "ms": ms}
 
-    def note(self, **members: object) -> None:
-        self.history.notes.append(Note(**members, time=self.history.now))
+    def note(self, run: str, step: str, what: str, value: object) -> None:
+        if what == "handled":
+            self.handled(step)
+        else:
+            self.history.notes.append(Note(run, step, what, value, self.history.now))
+
+    def handled(self, message: str) -> None:
+        """An undo call counts as an attempt, so that the rules on undoing apply to it."""
+        history, now = self.history, self.history.now
+        history.handled.append((message, now))
+        run, _, step = message.partition(" ")
+        if step.startswith("undo") and not history.attempts_of(run, step):
+            reply = history.statements[step]["handler"]
+            history.attempts.append(Attempt(run, step, message, reply, now, now))
 
     def crash(self) -> None:
         self.history.crashes.append(self.history.now)

@@ -3,16 +3,18 @@
 Each task is a generator. It yields an action for the stage, and gets its `value` or `error`.
 """
 
+import json
 from collections.abc import Generator
 
 from history import Command, History, waits_of
-from programs import FLOWS, MINUTE_MS
+from programs import FLOWS, LIMIT_KEYS, MINUTE_MS, TIMER_MS
 
 Task = Generator[dict, dict, object]
 ROUTES = {"retry": "retry-runs", "terminate": "terminate-runs", "delete": "delete-runs",
           "pause": "pause-actor"}
 PAGES = [404, 502, 302, 503, 405, 504]
-PAUSE_MS = 20_000  # The simulator may not skip time while a run is paused.
+PAUSE_MS = 20_000  # During a plan, the simulator cannot skip it.
+LONG_PAUSE_MS = 2 * MINUTE_MS  # Longer than a worker owns a run.
 OUTAGE_MS = 13 * 60 * MINUTE_MS  # Longer than the default retry period.
 QUIET_MS = 62 * MINUTE_MS  # Longer than all sleeps, deadlines and retries of a program.
 REPAIRS_MAX = 30
@@ -27,7 +29,8 @@ def call(kind: str, key: str, name: str, **body: object) -> dict:
 
 
 def admin(route: str, method: str = "POST", **query: object) -> dict:
-    return {"do": "admin", "method": method, "route": route, "query": query}
+    return {"do": "admin", "method": method, "route": route, "query": query,
+            "key": query.get("key", "")}
 
 
 def required(action: dict) -> Task:
@@ -35,6 +38,14 @@ def required(action: dict) -> Task:
     if "error" in result:
         raise Unavailable(f"{action} gives {result}")
     return result["value"]
+
+
+def statement_of(step: dict) -> str:
+    """The statement's ID for an effect or call in a journal."""
+    arguments = json.loads(step["arguments"] or "null")
+    if not isinstance(arguments, dict):  # A worker's effect has the ID as its name.
+        return step["name"]
+    return arguments["step"] if step["kind"] == "effect" else arguments["id"].partition(" ")[2]
 
 
 class Users:
@@ -50,9 +61,9 @@ class Users:
             yield {"do": "start worker", "version": 1}
             yield {"do": "wait", "ms": 100}
         for line in self.history.program["script"]:
-            yield from self.perform(*line.rsplit(" ", 1))
+            yield from self.perform(*line.rsplit(" ", 1), LONG_PAUSE_MS)
 
-    def perform(self, name: str, flow: str) -> Task:
+    def perform(self, name: str, flow: str, pause_ms: int = PAUSE_MS) -> Task:
         """Acts on the latest run of this flow, or on the cart with the same name."""
         self.starts[flow] += name == "start"
         run = f"{flow}{self.starts[flow]}"
@@ -60,6 +71,35 @@ class Users:
         match name:
             case "start":
                 yield from self.send(name, call("job", run, name, flow=flow, **self.payload()))
+            case "start again":
+                if any(not each.error and each.replied <= self.history.now
+                       for each in self.history.sent("start", run=run)):
+                    yield from self.send(name, call("job", run, "start", flow=flow, id="other"))
+            case "timer":
+                yield from self.add(flow, handler="later")
+            case "cancel timer":
+                timer = self.payload()["id"]
+                yield from self.add(flow, handler="later")
+                yield {"do": "wait", "ms": [100, TIMER_MS - 5, TIMER_MS][number % 3]}
+                action = admin("cancel-timer", type="cart", key=flow, timer=timer)
+                yield from self.send(name, action, {"id": timer})
+            case "cancel effect":
+                effects = yield from self.listed("effects")
+                for effect in [each for each in effects if each["value"]][:1]:
+                    yield from self.send(name, admin("cancel-effect", id=effect["id"]), effect)
+            case "purge" if number % 2:
+                yield from self.add(flow, handler="later")
+                yield from self.purge("cart", flow)
+            case "purge":
+                yield from self.perform("start", flow)
+                yield from self.purge("ledger", "ledger")
+            case "purge run":
+                yield from self.purge("job", run)
+            case "retry letters" | "drop letters":
+                yield from self.resolve_letters(name.split()[0])
+            case "reshard" | "rescue" | "pause node" | "pin":
+                yield from required({"do": name})
+                yield from self.add(flow, handler="ok")
             case "add" | "replace":
                 yield from self.add(flow, handler="ok" if name == "add" else name)
             case "bad call":
@@ -82,7 +122,7 @@ class Users:
                 self.history.crashes.append(self.history.now)
             case "pause":
                 yield from self.control("pause", run)
-                yield {"do": "wait", "ms": PAUSE_MS}
+                yield {"do": "wait", "ms": pause_ms}
                 yield from self.find_waiting_runs()
                 yield from self.insist(admin("resume-actor", type="job", key=run))
             case _:
@@ -96,6 +136,11 @@ class Users:
         yield from self.look()
         history.fixed = history.now
         yield {"do": "fix"}
+        if "retry letters" in history.program["commands"] and (
+                yield from self.resolve_letters("retry")):
+            yield {"do": "wait", "ms": 1500}
+        if history.has_purged_a_run():
+            yield from self.recover_from_purges()
         for _ in range(REPAIRS_MAX):
             repairs = [(name, run) for run in history.statuses for name in self.remedy(run)]
             if not repairs:
@@ -106,6 +151,32 @@ class Users:
         for kind, key in [("ledger", "ledger"), *(("cart", flow) for flow in FLOWS)]:
             history.actors[key] = yield from required(call(kind, key, "show"))
         history.dead_letters = (yield from required(admin("dead-letters", "GET")))["items"]
+
+    def listed(self, route: str) -> Task:
+        return (yield admin(route, "GET")).get("value", {"items": []})["items"]
+
+    def resolve_letters(self, route: str) -> Task:
+        letters = yield from self.listed("dead-letters")
+        self.history.listed_letters += letters
+        for each in letters:
+            yield from self.send(route + " letter", admin(route, id=each["id"]), each)
+        return letters
+
+    def purge(self, kind: str, key: str) -> Task:
+        """Work collects in the inbox during the pause."""
+        yield from self.send("pause", admin("pause-actor", type=kind, key=key))
+        yield {"do": "wait", "ms": TIMER_MS + 500}
+        yield from self.send("purge", admin("purge-actor", type=kind, key=key))
+        yield from self.insist(admin("resume-actor", type=kind, key=key))
+
+    def recover_from_purges(self) -> Task:
+        """A purge may remove a run's permit, or the result of its child."""
+        for name in ["service", *(f"service/{key}" for key in LIMIT_KEYS)]:
+            yield from self.send("reset", admin("delete-actor", type="troupe_limit", key=name))
+        for run in self.history.statuses:
+            if self.history.phase(run) == "running":
+                yield from self.control("resume", run)
+        yield from self.look()
 
     def look(self) -> Task:
         yield {"do": "wait", "ms": QUIET_MS}
@@ -139,7 +210,7 @@ class Users:
         yield from self.send("add", action | how)
 
     def activate(self, version: int) -> Task:
-        """Nothing is pinned, so a worker of version 1 can start only while that is active."""
+        """Without a pin, a worker of version 1 can start only while that is active."""
         if version == self.version or self.is_switching:
             return
         self.is_switching = True
@@ -162,16 +233,31 @@ class Users:
 
     def control(self, name: str, run: str) -> Task:
         if name in ROUTES:
-            action = admin(ROUTES[name], type="job", key=run) | {"key": run}
+            action = admin(ROUTES[name], type="job", key=run)
         elif name == "signal":
             action = call("job", run, "go", **self.payload())
         else:
             action = call("job", run, name)
-        yield from self.send(name, action)
+        preview = (yield from self.preview(run)) if name in ("resume", "retry") else None
+        yield from self.send(name, action, preview)
 
-    def send(self, name: str, action: dict) -> Task:
-        command = Command(name, action.get("key", ""), action.get("body", {}), self.history.now,
-                          action=action)
+    def preview(self, run: str) -> Task:
+        """The steps that have ended, and that the status does not name for a repair."""
+        read = self.history.now
+        page = (yield call("job", run, "steps")).get("value")
+        status = (yield call("job", run, "status")).get("value")
+        if not page or not status or status["phase"] not in ("stuck", "failed"):
+            return None
+        named = {each["number"] for each in status["waiting_for"]}
+        steps = {statement_of(each): each for each in page["steps"]
+                 if each["kind"] in ("effect", "call")}
+        return {"read": read, "unnamed": [name for name, each in steps.items() if not (
+            each["state"] == "pending" or each["number"] in named)]}
+
+    def send(self, name: str, action: dict, subject: dict | None = None) -> Task:
+        command = Command(name, action["key"], action.get("body", {}), self.history.now,
+                          action=action, subject=subject or {})
         self.history.commands.append(command)
-        command.error = (yield action).get("error")
+        result = yield action
+        command.error, command.value = result.get("error"), result.get("value")
         command.replied = self.history.now

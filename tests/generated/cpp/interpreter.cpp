@@ -17,16 +17,53 @@ using trace = std::vector<std::string>;
 const json* current_program = nullptr;
 stage_link* current_link = nullptr;
 
+// ---- values ------------------------------------------------------------------------------------
+
+struct version_1 {
+  struct item {
+    std::string id;
+    std::uint32_t version = 0;
+    TROUPE_FIELDS(item, id, version)
+  };
+  struct input {
+    std::string flow;
+    std::string id{};
+    TROUPE_FIELDS(input, flow, id)
+  };
+  struct go {
+    std::string id;
+    TROUPE_FIELDS(go, id)
+  };
+};
+
+struct version_2 {
+  struct item {
+    std::string id;
+    std::uint32_t version = 0;
+    std::string extra{};
+    TROUPE_FIELDS(item, id, version, extra)
+  };
+  struct input {
+    std::string flow;
+    std::string id{};
+    std::string extra{};
+    TROUPE_FIELDS(input, flow, id, extra)
+  };
+  struct go {
+    std::string id;
+    std::string extra;
+    TROUPE_FIELDS(go, id, extra)
+  };
+};
+
+template <class Version>
+constexpr bool has_extra = std::is_same_v<Version, version_2>;
+
 // ---- actors ------------------------------------------------------------------------------------
 
-struct item {
-  std::string id;
-  std::uint32_t version = 0;
-  std::string extra;
-  TROUPE_FIELDS(item, id, version, extra)
-};
+template <class Version>
 struct contents {
-  std::vector<item> items;
+  std::vector<typename Version::item> items;
   std::vector<std::string> removed;
   TROUPE_FIELDS(contents, items, removed)
 };
@@ -39,25 +76,32 @@ struct show {
   TROUPE_FIELDS(show)
 };
 
-template <bool IsCart>
+template <class Version, bool IsCart>
 struct item_list {
-  contents all;
+  contents<Version> all;
   TROUPE_NAMED_FIELDS(item_list, IsCart ? "cart" : "ledger", "all", all)
   using api = list<add, show>;
 
   outcome<void> on(context& c, const add& m) {
+    if (m.handler == "later") {
+      c.set_timer(m.id, milliseconds(current_program->value("timer_ms", 0)), add{m.id, "ok"});
+      return {};
+    }
+    current_link->note("", m.id, "handled", current_link->is_fixed);
     if (m.handler == "replace" && !all.items.empty()) {
       all.removed.push_back(all.items.front().id);
       all.items.erase(all.items.begin());
     }
-    all.items.push_back({m.id, c.version(), c.version() == 2 ? m.id : ""});
+    all.items.push_back({m.id, c.version()});
+    if constexpr (has_extra<Version>) all.items.back().extra = c.version() == 2 ? m.id : "";
     if (m.handler == "reject") return reject("the handler rejects it");
     if (m.handler == "throw" && !current_link->is_fixed) throw std::logic_error("a handler's bug");
     return {};
   }
-  [[nodiscard]] contents on(const context& /*c*/, const show& /*query*/) const { return all; }
+  [[nodiscard]] contents<Version> on(const context& /*c*/, const show& /*query*/) const {
+    return all;
+  }
 };
-using ledger = item_list<false>;
 
 // ---- effects -----------------------------------------------------------------------------------
 
@@ -101,20 +145,12 @@ void add_effects(app& to, const json& sets) {
 
 // ---- workflows ---------------------------------------------------------------------------------
 
-struct input {
-  std::string flow;
-  std::string id{};
-  std::string extra{};
-  TROUPE_FIELDS(input, flow, id, extra)
-};
-struct go {
-  std::string id;
-  std::string extra;
-  TROUPE_FIELDS(go, id, extra)
-};
-
-template <class Job>
+template <class Version, class Job>
 class interpreter {
+  using input = typename Version::input;
+  using go = typename Version::go;
+  using ledger = item_list<Version, false>;
+
  public:
   explicit interpreter(workflow& w) : w_(w) {}
 
@@ -129,7 +165,9 @@ class interpreter {
   using started = std::variant<step<void>, step<go>, step<trace>>;
 
   void note_payload(const json& id, const auto& got) {
-    current_link->note(w_.key(), id, "receives", {{"id", got.id}, {"extra", got.extra}});
+    json payload{{"id", got.id}, {"extra", ""}};
+    if constexpr (has_extra<Version>) payload["extra"] = got.extra;
+    current_link->note(w_.key(), id, "receives", payload);
   }
 
   void record(const json& s, const char* outcome) {
@@ -211,12 +249,17 @@ class interpreter {
   started start(const json& s) {
     const std::string id = s.at("id");
     const auto one = new_step(s, s.at("do"), id);
-    if (s.contains("undo")) {
-      std::visit([&](const auto& undo) { std::get<0>(one).undo(undo); },
-                 request_for(s.at("undo"), w_.key(), "undo " + id));
-    }
+    if (s.contains("undo")) add_undo(std::get<0>(one), s.at("undo"), "undo " + id);
     record(s, "started");
     return one;
+  }
+
+  void add_undo(const step<void>& undone, const json& undo, const std::string& id) {
+    if (undo.contains("handler")) {
+      undone.undo<ledger>("ledger", add{w_.key() + ' ' + id, undo.at("handler")});
+    } else {
+      std::visit([&](const auto& sent) { undone.undo(sent); }, request_for(undo, w_.key(), id));
+    }
   }
 
   started new_step(const json& s, const std::string& kind, const std::string& id) {
@@ -224,7 +267,7 @@ class interpreter {
     if (kind == "sleep") return w_.sleep(milliseconds(s.value("ms", 0)));
     if (kind == "signal") return w_.signal<go>();
     if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{id});
-    const step_limit limit{"service", current_program->at("limit")};
+    const step_limit limit{"service", current_program->at("limit"), s.value("limit_key", "")};
     const auto effect = [&](const auto& sent) {
       return s.value("limited", false) ? w_.effect(sent, limit) : w_.effect(sent);
     };
@@ -256,14 +299,23 @@ class interpreter {
   trace trace_;
 };
 
-template <cancellation_rule Rule>
+template <class Version, cancellation_rule Rule>
 struct job {
   TROUPE_FIELDS(job)
-  using signals = list<go>;
+  using signals = list<typename Version::go>;
   static constexpr auto cancellation = Rule;
 
-  static trace run(workflow& w, const input& given) { return interpreter<job>(w).run(given); }
+  static trace run(workflow& w, const typename Version::input& given) {
+    return interpreter<Version, job>(w).run(given);
+  }
 };
+
+template <class Version>
+app with_types(app& made, bool stops) {
+  made.actors<item_list<Version, true>, item_list<Version, false>, step_limits>();
+  return stops ? made.workflows<job<Version, cancellation_rule::stop>>()
+               : made.workflows<job<Version, cancellation_rule::interrupt>>();
+}
 
 }  // namespace
 
@@ -272,10 +324,10 @@ app app_of(const json& program, std::uint32_t version, stage_link& link) {
   current_link = &link;
   const milliseconds retention(program.at("lifetimes_ms").at(version - 1).get<std::int64_t>());
   app made("generated", {.version = version, .workflow_retention = retention});
-  made.shards(program.at("shards")).actors<item_list<true>, ledger, step_limits>();
+  made.shards(program.at("shards"));
   add_effects<0, 1, 2, 3>(made, program.at("option_sets"));
-  return program.at("cancellation") == "stop" ? made.workflows<job<cancellation_rule::stop>>()
-                                              : made.workflows<job<cancellation_rule::interrupt>>();
+  const bool stops = program.at("cancellation") == "stop";
+  return version == 1 ? with_types<version_1>(made, stops) : with_types<version_2>(made, stops);
 }
 
 }  // namespace troupe::generated

@@ -134,8 +134,13 @@ class stage final : public durable::simulation_hooks {
   void perform(const json& action, const continuation& done) {
     const std::string kind = action.value("route", action.at("do"));
     if (kind == "call") return call(action, done);
-    if (kind.ends_with("-runs") || kind.ends_with("-actor")) return control(action, done);
-    if (kind == "dead-letters") return done({{"value", {{"items", dead_letters()}}}});
+    if (kind == "dead-letters") return list_work(durable::dead_letters_query{}, done);
+    if (kind == "effects") return list_work(durable::effects_query{}, done);
+    if (action.at("do") == "admin" && kind != "activate") {
+      const json& query = action.at("query");
+      return query.contains("id") ? control_item(kind, query.at("id"), done)
+                                  : control_actor(kind, query, done);
+    }
     if (kind == "activate" && action.at("query").at("version") > sim_.cluster().active_version()) {
       link_.ask("crash");
       faults_.upgrade(second_, slice.count());
@@ -162,36 +167,67 @@ class stage final : public durable::simulation_hooks {
     sim_.app_client()->call(to, {name, body.value()}, {}, conclude);
   }
 
-  void control(const json& action, const continuation& done) {
+  void control_actor(const std::string& route, const json& query, const continuation& done) {
     using enum durable::actor_action;
     const std::map<std::string, durable::actor_action> routes{{"pause-actor", pause},
                                                               {"resume-actor", resume},
+                                                              {"purge-actor", purge},
+                                                              {"delete-actor", erase},
+                                                              {"cancel-timer", cancel_timer},
                                                               {"delete-runs", erase},
                                                               {"terminate-runs", terminate_run},
                                                               {"retry-runs", retry_run}};
-    const durable::control_command command{routes.at(action.at("route")),
-                                           {"job", action.at("query").at("key")}};
-    const auto shard = durable::shard_of(schema_, command.actor, sim_.shards());
-    sim_.shard_group(static_cast<int>(shard))
-        .propose(shared_bytes(durable::encode(command)), {}, [done](const result& r) {
-          done(r ? json{{"value", nullptr}} : result_of(r.error()));
-        });
+    const durable::control_command command{
+        routes.at(route), {query.at("type"), query.at("key")}, query.value("timer", "")};
+    propose(durable::shard_of(schema_, command.actor, sim_.shards()), command, done);
   }
 
-  json dead_letters() {
-    auto all = json::array();
-    for (int shard = 0; shard < sim_.shards(); ++shard) {
-      const auto query = durable::encode(durable::dead_letters_query{});
-      const auto read = sim_.await(sim_.shard_group(shard).query(query));
-      const auto page = durable::decode_reply<durable::work_reply>(read.value().data.view());
-      for (const auto& one : page.value().items) {
-        const auto handler = durable::find_public_handler(schema_, one.actor.type, one.name);
-        all.push_back({{"actor", {{"key", one.actor.key}}},
-                       {"sender", {{"key", one.sender.key}}},
-                       {"value", handler ? decoded((*handler)->message, one.payload) : json()}});
-      }
+  /// For an effect or a dead letter.
+  void control_item(const std::string& route, std::uint64_t id, const continuation& done) {
+    const auto shard = durable::shard_of_id(id, sim_.shards());
+    if (route == "cancel-effect") return propose(shard, durable::cancel_effect_command{id}, done);
+    propose(shard, durable::resolve_command{id, route == "retry"}, done);
+  }
+
+  void propose(std::uint32_t shard, const durable::shard_command& command,
+               const continuation& done) {
+    const auto conclude = [done](const result& r) {
+      if (!r) return done(result_of(r.error()));
+      const auto reply = durable::decode_reply<durable::control_reply>(r->data.view());
+      done({{"value", {{"count", reply ? reply->count : 0}}}});
+    };
+    sim_.shard_group(static_cast<int>(shard))
+        .propose(shared_bytes(durable::encode(command)), {}, conclude);
+  }
+
+  /// Asks one shard after the other.
+  void list_work(const durable::shard_query& query, const continuation& done, int shard = 0,
+                 const json::array_t& earlier = {}) {
+    if (shard == sim_.shards()) return done({{"value", {{"items", earlier}}}});
+    const auto proceed = [=, this](const result& r) {
+      if (!r) return done(result_of(r.error()));
+      auto all = earlier;
+      const auto page = durable::decode_reply<durable::work_reply>(r->data.view());
+      for (const auto& one : page.value().items) all.push_back(describe(one));
+      list_work(query, done, shard + 1, all);
+    };
+    sim_.shard_group(shard).query(shared_bytes(durable::encode(query)), {}, proceed);
+  }
+
+  [[nodiscard]] json describe(const durable::work_item& one) const {
+    const bool is_letter = one.reason.code != error_code::ok;
+    json value;
+    if (!is_letter && one.name.starts_with("request")) {  // others are the engine's own
+      value = decoded(schema_.effects.at(one.name).request, one.payload);
+    } else if (const auto handler =
+                   durable::find_public_handler(schema_, one.actor.type, one.name)) {
+      value = decoded((*handler)->message, one.payload);
     }
-    return all;
+    return {{"id", is_letter ? one.dead_letter_id : one.id},
+            {"actor", {{"key", one.actor.key}}},
+            {"sender", {{"key", one.sender.key}}},
+            {"can_retry", one.can_retry},
+            {"value", value}};
   }
 
   stage_link link_;

@@ -69,6 +69,9 @@ class Version:
 
                 @troupe.api
                 def add(self, c: troupe.Context, id: str, handler: str) -> None:
+                    if handler == "later":
+                        return c.set_timer(id, program["timer_ms"] * MS, ItemList.add, id, "ok")
+                    link.note("", id, "handled", link.is_fixed)
                     if handler == "replace" and self.items:
                         self.removed.append(self.items.pop(0).id)
                     self.items.append(Item(id, 2, id) if version == 2 else Item(id, 1))
@@ -94,7 +97,7 @@ class Version:
             link.note(w.key, "", "returns", run.trace)
             return run.trace
 
-        self.app, self.signal, self.limit = app, Go, troupe.Limit("service", program["limit"])
+        self.app, self.signal, self.limit = app, Go, program["limit"]
         app.actor(name="cart", expiry=lifetime)(list_type())
         self.ledger = app.actor(name="ledger")(list_type())
         self.job = app.workflow(name="job", signals=[Go], cancellation=program["cancellation"])(
@@ -156,7 +159,8 @@ class Run:
         w, code, name = self.w, self.code, s["id"]
         match s["do"]:
             case "effect":
-                limit = code.limit if s.get("limited") else None
+                limit = (troupe.Limit("service", code.limit, key=s.get("limit_key", ""))
+                         if s.get("limited") else None)
                 step = w.run(name, request, w.key, name, limit=limit, **options_of(s))
             case "call" | "send":
                 post = w.call if s["do"] == "call" else w.send
@@ -167,7 +171,9 @@ class Run:
                 step = w.signal(code.signal)
             case "child":
                 step = w.child(code.job, f"{w.key}.{name}", name)
-        if "undo" in s:
+        if handler := s.get("undo", {}).get("handler"):
+            step.undo(code.ledger, "ledger", code.ledger.add, f"{w.key} undo {name}", handler)
+        elif "undo" in s:
             step.undo(request, w.key, f"undo {name}", **options_of(s["undo"]))
         self.record(s, "started")
         return step

@@ -1,6 +1,6 @@
-"""A stage with a real node and troupectl, because the simulator cannot restore a backup.
+"""A stage with real nodes and troupectl, for the commands and faults that the simulator lacks.
 
-It runs a program's script without a plan. The worker is in this process, on real threads.
+It runs a program's script without a plan. The workers are in this process, on real threads.
 """
 
 import asyncio
@@ -10,9 +10,11 @@ import os
 import subprocess
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from datetime import timedelta
 from pathlib import Path
+from urllib.parse import urlencode
 
 import troupe
 from troupe.testing import Cluster, wait_until
@@ -22,41 +24,87 @@ from link import link
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 TROUPECTL = Path(os.environ["TROUPED"]).with_name("troupectl")
+PAUSE_SECONDS = 3  # Longer than an election.
+SLEEP_MS_MAX = 60_000
 
 
 class Stage:
-    def __init__(self, program: dict, endpoint: str) -> None:
-        self.app, self.endpoint = Version(program, 1).app, endpoint
+    def __init__(self, program: dict, cluster: Cluster, folder: str) -> None:
+        self.program, self.cluster, self.folder = program, cluster, folder
+        self.endpoint = cluster.endpoints[0]  # This node survives a rescue.
+        self.version = 1
+        self.workers: list[asyncio.Task] = []
 
     async def run(self) -> None:
-        self.start_worker()
-        await asyncio.to_thread(wait_until, lambda: any(
-            app["workers"] for app in self.get("/admin/v1/apps")["apps"]))
+        await self.start_worker(1)
         self.client = troupe.AsyncClient(endpoints=self.endpoint, timeout=timedelta(minutes=1))
         async with self.client:
             for task in ("opening", "ending"):
                 await link.run_task(task, self.perform)
-        await self.stop_worker()
+        await self.stop_workers()
 
-    def start_worker(self) -> None:
-        self.worker = asyncio.create_task(self.app.serve(endpoints=self.endpoint))
+    async def start_worker(self, version: int) -> None:
+        app = Version(self.program, version).app
+        self.workers.append(asyncio.create_task(app.serve(endpoints=self.endpoint)))
+        await asyncio.to_thread(wait_until, lambda: any(
+            worker["version"] == version
+            for app in self.request("/admin/v1/apps")["apps"] for worker in app["workers"]))
 
-    async def stop_worker(self) -> None:
-        self.worker.cancel()
-        await asyncio.wait([self.worker])
+    async def stop_workers(self) -> None:
+        for worker in self.workers:
+            worker.cancel()
+        await asyncio.gather(*self.workers, return_exceptions=True)
+        self.workers.clear()
 
-    def get(self, path: str) -> dict:
-        with DIRECT.open(f"http://{self.endpoint}{path}", timeout=60) as response:
-            return json.load(response)
+    def request(self, path: str, method: str = "GET") -> dict:
+        sent = urllib.request.Request(f"http://{self.endpoint}{path}", method=method)
+        try:
+            with DIRECT.open(sent, timeout=60) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as error:
+            body = json.load(error)
+            raise troupe.Error(body["code"], body["message"]) from None
 
-    def restore(self, cart: str) -> None:
-        """Backs up and restores the app, once a call waits in the cart's inbox."""
-        wait_until(lambda: self.get(f"/actors/v1/generated/cart/{cart}").get("inbox_items"))
-        with tempfile.TemporaryDirectory() as folder:
-            for words in ("backup --group generated saved", "restore --replace saved",
-                          "app start generated"):
-                subprocess.run([TROUPECTL.resolve(), "--endpoints", self.endpoint, *words.split()],
-                               cwd=folder, check=True, input="", stdout=subprocess.DEVNULL)
+    async def troupectl(self, *commands: str) -> None:
+        for words in commands:
+            ended = await asyncio.to_thread(
+                subprocess.run, [TROUPECTL.resolve(), "--endpoints", self.endpoint, *words.split()],
+                cwd=self.folder, input="", capture_output=True, text=True)
+            if ended.returncode:
+                raise RuntimeError(f"troupectl {words}: {ended.stderr}")
+
+    async def call_during_a_restore(self, action: dict) -> object:
+        """Backs up and restores the app, once the call waits in the cart's inbox."""
+        await self.stop_workers()
+        call = asyncio.create_task(self.perform(action | {"do": "call"}))
+        cart = f"/actors/v1/generated/cart/{action['key']}"
+        await asyncio.to_thread(wait_until, lambda: self.request(cart).get("inbox_items"))
+        await self.troupectl("backup --group generated saved", "restore --replace saved",
+                             "app start generated")
+        await self.start_worker(self.version)
+        return await call
+
+    async def reshard(self) -> None:
+        await self.stop_workers()
+        await self.troupectl("backup --group generated before", "app remove --yes generated")
+        self.program["shards"] = 2 if self.program["shards"] == 1 else 1
+        await self.start_worker(self.version)
+        await self.troupectl("restore --replace --group generated before", "app start generated")
+
+    async def rescue(self) -> None:
+        """Loses no write: a commit in each shard without node 3 gives node 1 the whole log."""
+        link.ask("crash")
+        self.cluster.nodes[2].kill()
+        await asyncio.to_thread(wait_until, self.commits_in_each_shard)
+        self.cluster.nodes[1].kill()
+        await asyncio.sleep(PAUSE_SECONDS)  # A rescue skips a group that still has a leader.
+        await self.troupectl("rescue --yes")
+
+    def commits_in_each_shard(self) -> bool:
+        try:
+            return bool(self.request("/admin/v1/apps/generated/resume", "POST"))
+        except troupe.Error:
+            return False
 
     async def perform(self, action: dict) -> object:
         match action["do"]:
@@ -64,22 +112,41 @@ class Stage:
                 actor = self.client.ref(f"generated/{action['type']}", action["key"])
                 return await actor.call(action["name"], **action["body"])
             case "call during a restore":
-                await self.stop_worker()
-                call = asyncio.create_task(self.perform(action | {"do": "call"}))
-                await asyncio.to_thread(self.restore, action["key"])
-                self.start_worker()
-                return await call
+                return await self.call_during_a_restore(action)
             case "admin":
-                return self.get(f"/admin/v1/apps/generated/{action['route']}")
+                path = f"/admin/v1/apps/generated/{action['route']}?{urlencode(action['query'])}"
+                return await asyncio.to_thread(self.request, path, action["method"])
+            case "reshard":
+                await self.reshard()
+            case "rescue":
+                await self.rescue()
+            case "pause node":
+                link.ask("crash")
+                leader = await asyncio.to_thread(self.cluster.leader, "generated")
+                leader.pause()
+                await asyncio.sleep(PAUSE_SECONDS)
+                leader.resume()
+            case "pin":
+                await self.troupectl("group pin generated 1")
+                await self.start_worker(2)
+            case "kill workers":
+                await self.stop_workers()
+            case "start worker":
+                self.version = action["version"]
+                await self.start_worker(self.version)
+            case "fix":
+                link.is_fixed = True
+            case "wait" if action["ms"] <= SLEEP_MS_MAX:
+                await asyncio.sleep(action["ms"] / 1000)
             case "wait":  # Real time cannot jump, so it waits until the runs have ended.
                 running = "/actors/v1/generated/job?runs=list&phase=running"
-                await asyncio.to_thread(wait_until, lambda: not self.get(running)["runs"],
+                await asyncio.to_thread(wait_until, lambda: not self.request(running)["runs"],
                                         timedelta(minutes=5))
 
 
 logging.getLogger("troupe").disabled = True  # The failing attempts would fill the log.
 while job := link.read():
     link.begin(lambda: time.time() * 1000)
-    with Cluster(nodes=1) as cluster:
-        asyncio.run(Stage(job["program"], cluster.endpoints[0]).run())
+    with Cluster() as cluster, tempfile.TemporaryDirectory() as folder:
+        asyncio.run(Stage(job["program"], cluster, folder).run())
     link.end("")

@@ -12,10 +12,10 @@ const OPTIONS = {
 };
 
 /** Like a blocking call, the action ignores its abort signal. */
-function request(sleep, run, step) {
+function request(run, step) {
   return async ({ key, undoneKey }) => {
     const { reply, ms } = link.ask("attempt", { run, step, key, undone_key: undoneKey });
-    await sleep(ms);
+    await link.sleep(ms);
     if (reply === "reject") throw new troupe.Reject("the service rejects it");
     if (reply === "error" || reply === "lost") throw new Error("no response");
   };
@@ -27,7 +27,7 @@ function optionsOf({ options = {} }) {
 }
 
 /** The app and its types. Version 2 adds the field `extra` to items, signals and inputs. */
-export function versionOf(program, version, sleep) {
+export function versionOf(program, version) {
   const lifetimeMs = program.lifetimes_ms[version - 1];
   const text = z.string().default("");
   const payload = z.object({ id: text, ...version === 2 && { extra: text } });
@@ -39,7 +39,12 @@ export function versionOf(program, version, sleep) {
     queries: { show: { result: state } },
   };
   const handlers = {
-    add({ state: { items, removed } }, { id, handler }) {
+    add(c, { id, handler }) {
+      if (handler === "later") {
+        return c.setTimer(id, { afterMs: program.timer_ms }, "add", { id, handler: "ok" });
+      }
+      link.note("", id, "handled", link.isFixed);
+      const { items, removed } = c.state;
       if (handler === "replace" && items.length > 0) removed.push(items.shift().id);
       items.push({ id, version, ...version === 2 && { extra: id } });
       if (handler === "reject") throw new troupe.Reject("the handler rejects it");
@@ -48,7 +53,7 @@ export function versionOf(program, version, sleep) {
     show: (c) => c.state,
   };
   const code = {
-    version, sleep,
+    version,
     limit: { name: "service", max: program.limit },
     app: new troupe.App("generated",
       { version, shards: program.shards, workflowRetentionMs: lifetimeMs }),
@@ -75,8 +80,8 @@ async function interpret(code, w, flow) {
   const message = (s) =>
     [code.ledger, "ledger", "add", { id: `${w.key} ${s.id}`, handler: s.handler }];
   const steps = {
-    effect: (s) => w.run(s.id, request(code.sleep, w.key, s.id),
-      { ...optionsOf(s), ...s.limited && { limit: code.limit } }),
+    effect: (s) => w.run(s.id, request(w.key, s.id),
+      { ...optionsOf(s), ...s.limited && { limit: { ...code.limit, key: s.limit_key } } }),
     call: (s) => w.call(...message(s)),
     send: (s) => w.send(...message(s)),
     sleep: (s) => w.sleep(s.ms),
@@ -134,7 +139,8 @@ async function interpret(code, w, flow) {
 
   function start(s) {
     const step = steps[s.do](s);
-    if (s.undo) step.undo(request(code.sleep, w.key, `undo ${s.id}`), optionsOf(s.undo));
+    if (s.undo?.handler) step.undo(...message({ ...s.undo, id: `undo ${s.id}` }));
+    else if (s.undo) step.undo(request(w.key, `undo ${s.id}`), optionsOf(s.undo));
     record(s, "started");
     return step;
   }

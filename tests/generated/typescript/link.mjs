@@ -5,6 +5,8 @@ import { readSync, writeSync } from "node:fs";
 const buffer = Buffer.alloc(65_536);
 const noted = new Set();
 let clock = () => 0;
+/** Waits in virtual time. It is no captured variable, which the SDK would inspect at each step. */
+export let sleep;
 /** Stands for a deployment that fixes the program's bugs. */
 export let isFixed = false;
 
@@ -12,8 +14,8 @@ export function fix() {
   isFixed = true;
 }
 
-export function begin(now) {
-  [clock, isFixed] = [now, false];
+export function begin(now, wait) {
+  [clock, sleep, isFixed] = [now, wait, false];
   noted.clear();
   ask("begin");
 }

@@ -14,7 +14,7 @@ const Desk = actor("desk", { api: { order: { params: z.object({ command: z.strin
 class Stage {
   constructor({ program, keys }) {
     Object.assign(this, { program, keys });
-    this.codes = program.versions.map((n) => versionOf(program, n, (ms) => this.sim.sleep(ms)));
+    this.codes = program.versions.map((n) => versionOf(program, n));
     const order = (c, { command }) => this.order(c.idempotencyKey, command, c.key);
     for (const { app } of this.codes) app.actor(Desk, { order });
   }
@@ -32,7 +32,7 @@ class Stage {
     // A plan's faults of steps would bypass the mock service, so only handlers get theirs.
     const announce = sim.faults.announce.bind(sim.faults);
     sim.faults.announce = (name, fault) => name.includes(".") && announce(name, fault);
-    link.begin(() => world.timeMs);
+    link.begin(() => world.timeMs, (ms) => sim.sleep(ms));
     for (const command of this.program.commands) t.mayCall(Desk, this.keys, "order", { command });
     try {
       await this.runTask("opening");
