@@ -36,6 +36,8 @@ std::vector<durable::work_item> time_skipper::timers(const app_view& apps,
   auto all = apps.timers();
   std::erase_if(all, [&](const durable::work_item& timer) {
     if (timer.time_ms > end_ms) return true;
+    // An overdue timer waits in an inbox, for a worker or an operator rather than for the time.
+    if (timer.time_ms + jump_margin_ms < wall_ms(cluster_)) return true;
     const auto runs = runs_.find(timer.actor);
     const auto before = runs == runs_.end() ? timer_runs{} : runs->second;
     return before.count >= runs_max_ && timer.time_ms != before.last_ms && !may_be_retry(timer);

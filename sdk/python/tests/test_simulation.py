@@ -532,6 +532,16 @@ def test_a_scenario_has_the_same_results_on_real_processes():
         [10, "booked", "refused: overdrawn", "refused: the run was cancelled"], ["t1", "t2"], 3)
 
 
+def test_time_jumps_while_a_due_timer_waits_for_a_worker(troupe_simulation):
+    sim = troupe_simulation(app, busy_max=60 * SECOND)
+    account = sim.client.ref(Account, "ann")
+    account.call(Account.save, 20 * HOUR)
+    sim.workers[0].kill()
+    sim.advance(10 * DAY + HOUR)
+    sim.start_worker()
+    assert account.call(Account.add, 0) >= 1
+
+
 def test_the_simulator_has_time_to_remove_its_files():
     with Simulation(app, nodes=1) as sim:
         pass
