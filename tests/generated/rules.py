@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
-from history import RECOVERY_MS, Command, History, waits_of
+from history import RECOVERY_MS, Attempt, Command, History, waits_of
 from programs import TIMER_MS
 
 LATENCY_MS = 1000  # Without a crash, a commit reaches the workers within this time.
@@ -345,10 +345,16 @@ def time_follows_a_repair(h: History) -> Violations:
 
 
 def limits_hold(h: History) -> Violations:
+    def released(attempt: Attempt) -> float:
+        return min([attempt.ended, *(
+            each.sent for each in h.sent("cancel effect")
+            if each.subject["value"] == {"run": attempt.run, "step": attempt.step}
+            and attempt.began <= each.replied + LATENCY_MS)])
+
     limited = [each for each in h.attempts if h.statements[each.step].get("limited")]
     for count, new in enumerate(limited):
         key = h.statements[new.step].get("limit_key")
-        running = [each for each in limited[:count] if each.ended > new.began
+        running = [each for each in limited[:count] if released(each) > new.began
                    and h.statements[each.step].get("limit_key") == key]
         if len(running) >= h.program["limit"] and not h.has_crash(running[0].began, new.began):
             yield Violation("a limit is exceeded", new.run, new.step,
