@@ -349,6 +349,12 @@ pause_reason work_run::try_first_in_inbox(const work_item& first) {
 
 void work_run::discard(const work_item& item, bool is_deleted) {
   written_bytes_ += size_of(item);
+  // A run cannot end without the results of its steps, and a call must not be repeated.
+  if (w_.mode.has_level_5 && !is_deleted &&
+      (item.kind == work_kind::response || is_place_of_timer(item))) {
+    const auto type = active_.actors.find(item.actor.type);
+    if (type != active_.actors.end() && type->second.is_workflow) return add_to_inbox(w_, item);
+  }
   if (is_place_of_timer(item)) {
     if (const auto timer = current_timer(w_.batch, {item.actor, item.timer_name, item.id})) {
       if (!timer->schedule.empty()) return static_cast<void>(repeat_timer(w_, *timer));

@@ -130,6 +130,20 @@ TEST_CASE("a paused run gives up its permit or its place, and asks again afterwa
   CHECK(s.news("b") == "ready");
 }
 
+TEST_CASE("a purge keeps the results of a run's calls and sleeps") {
+  live_shard s;
+  s.start("a", step_record(1, "sleep", R"(,"after_ms":100)") + ',' +
+                   step_record(2, "call",
+                               R"(,"type":"Log","key":"x","name":"add","params":{"line":""})"));
+  control_run(s, actor_action::pause);
+  s.finish(s.turn_of("x"), R"([{"value":"1"}])");
+  s.advance(200);
+  for (const auto action : {actor_action::purge, actor_action::resume}) control_run(s, action);
+  const auto steps = flow_query(s, "a", "steps").at("steps");
+  CHECK(steps.at(0).at("state") == "completed");
+  CHECK(steps.at(1).at("state") == "completed");
+}
+
 TEST_CASE("a run that has outlasted its retention is deleted after a longer one") {
   live_shard s;
   s.start("a", step_record(1, "effect") + ',' + end_record("completed"));

@@ -306,8 +306,8 @@ TEST_CASE("retry repeats the failed step that has ended a run, with a new key") 
   CHECK(s.dead_letters().empty());
 }
 
-TEST_CASE("resume fetches a child's result that an operator has purged") {
-  live_shard s;
+TEST_CASE("at level 4, resume fetches a child's result that an operator has purged") {
+  live_shard s(codec::group_level::level_4);
   const std::string phase = GENERATE("completed", "failed");
   s.start("a", step_record(1, "child", R"(,"type":"Flow","key":"b")"));
   REQUIRE(order(s, actor_action::pause, "a"));
