@@ -135,8 +135,8 @@ bool live_run::has_permits() {
          });
 }
 
-bool live_run::has_permits_to_return() {
-  return live_.is_paused && !live_.running.empty() && has_permits();
+bool live_run::has_attempts_to_report() const {
+  return live_.is_paused && !live_.running.empty();
 }
 
 void live_run::set_paused(bool is_paused) {

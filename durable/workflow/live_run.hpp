@@ -95,7 +95,7 @@ class live_run final : public run_engine {
   [[nodiscard]] bool responds_later() const { return responds_later_; }
   [[nodiscard]] std::uint32_t earlier_version() const { return live_.earlier_version; }
   /// Such a run gets turns even while it is paused, or it could not report its attempts.
-  [[nodiscard]] bool has_permits_to_return();
+  [[nodiscard]] bool has_attempts_to_report() const;
 
   // In live_turns.cpp.
   struct next_turn {

@@ -366,6 +366,12 @@ void live_run::record_attempt(run_record record) {
   require_rule(step.request.kind == step_kind::effect && step.stage == effect_stage::ready,
                "an attempt has begun for a step that is not ready");
   require_room();
+  // A paused run loses its owner as soon as that loses no attempt. The next owner replays the rest.
+  if (live_.is_paused && live_.running.empty()) {
+    live_.has_news = true;
+    return remove_owner();
+  }
+  if (live_.is_paused && live_.last_resume <= live_.records_before_owner) replay_again();
   const auto until_ms =
       static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
   live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);

@@ -226,7 +226,7 @@ found_turns read_run_turns(const run_scope& scope, const turn_search& search) {
     handler_run backend(scope, wanted.run, no_caller, 0);
     try {
       loaded_run run(wanted.run, backend.state(), backend);
-      if (is_paused && !run.engine.has_permits_to_return()) continue;
+      if (is_paused && !run.engine.has_attempts_to_report()) continue;
       auto next = run.engine.read_turn(wanted.absent);
       if (!next) continue;
       if (scope.mode.has_level_5) {

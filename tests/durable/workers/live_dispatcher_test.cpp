@@ -111,8 +111,9 @@ TEST_CASE("a run leaves an owner that does not ask for it, also in an idle shard
   CHECK(n.take("other").size() == 1);
 }
 
-TEST_CASE("news that a pause has kept from an owner reach it when the pause ends") {
+TEST_CASE("at level 4, news that a pause has kept from an owner reach it when the pause ends") {
   node_with_runs n;
+  n.s.level = codec::group_level::level_4;
   n.begin_attempt(n.take("w").at(0));
   REQUIRE(n.take("w").size() == 1);
   n.s.send("a", "cancel");

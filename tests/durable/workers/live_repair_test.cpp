@@ -144,6 +144,16 @@ TEST_CASE("a purge keeps the results of a run's calls and sleeps") {
   CHECK(steps.at(1).at("state") == "completed");
 }
 
+TEST_CASE("a paused run reports its attempt, and leaves the next one to a new owner") {
+  live_shard s;
+  s.start("a", step_record(1, "effect") + ',' + attempt_record(1));
+  control_run(s, actor_action::pause);
+  s.append("a", result_record(1) + ',' + step_record(2, "effect") + ',' + attempt_record(2));
+  CHECK(s.news("a") == "(no turn)");
+  control_run(s, actor_action::resume);
+  CHECK(s.news("a") == "start step attempt result step");
+}
+
 TEST_CASE("a run that has outlasted its retention is deleted after a longer one") {
   live_shard s;
   s.start("a", step_record(1, "effect") + ',' + end_record("completed"));
