@@ -265,11 +265,19 @@ def failed_runs_are_undone(h: History) -> Violations:
                 yield Violation("a failed run leaves a step applied", run, step)
 
 
+def was_on_its_way(h: History, first: Attempt) -> bool:
+    """Undoing does not wait for an effect without an undo step, so their requests may cross."""
+    statement = h.statements[first.step]
+    return "undo" not in statement and not statement.get("limited") and any(
+        note.step == first.step and note.time <= h.undoing(first.run)[0].began
+        and first.began <= note.time + LATENCY_MS for note in h.noted("started", first.run))
+
+
 def undoing_is_final(h: History) -> Violations:
     """After a crash, a delayed request may still reach the service."""
     for (run, step), attempts in h.by_step().items():
         undoing, own = h.undoing(run), h.attempts_of(run, "undo " + step)
-        if step.startswith("undo") or not undoing:
+        if step.startswith("undo") or not undoing or was_on_its_way(h, attempts[0]):
             continue
         for forward, undo in [(attempts[0], undoing[0]), *zip(attempts[-1:], own)]:
             if forward.began > undo.began and not h.has_crash(forward.began, forward.began):
@@ -292,7 +300,9 @@ def cancellations_arrive(h: History) -> Violations:
         run = command.key
         if command.error or run not in live_runs(h) or h.sent("retry", run=run):
             continue
-        if h.phase(run) and not h.statuses[run][-1]["cancel_requested"]:
+        # Under the rule "interrupt", a restart forgets a cancellation that the code has caught.
+        is_used = h.program["cancellation"] == "interrupt" and h.noted("cancelled", run)
+        if h.phase(run) and not h.statuses[run][-1]["cancel_requested"] and not is_used:
             yield Violation("a cancellation is dropped", run)
         for each in h.attempts if h.program["cancellation"] == "stop" else []:
             is_exempt = each.step.startswith("undo") or h.blocks(each.step, "shielded")
