@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "durable/effects/failure_facts.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -527,10 +528,14 @@ void work_run::end_effect(effect_result result) {
 
 void work_run::cancel_effect(work_item effect) {
   remove_effect(w_, effect);
+  // Only an effect with at_most_once is claimed, and no repair of another step may repeat it.
+  const bool is_once = w_.mode.has_level_5 && effect.is_claimed() &&
+                       active_.actors.at(effect.actor.type).is_workflow;
   end_effect({.effect = std::move(effect),
               .failure = {error_code::outcome_unknown,
                           "the effect was cancelled, and may or may not have run",
                           {}},
+              .value = is_once ? failure_facts{.at_most_once = true}.encode() : "",
               .is_cancelled = true});
 }
 

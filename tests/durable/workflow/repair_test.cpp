@@ -30,6 +30,32 @@ TEST_CASE("resume repeats a step with at_most_once only if its error has stopped
   CHECK(c.steps().steps.at(0).state == "uncertain");
 }
 
+TEST_CASE("resume does not repeat an unread step with at_most_once that an operator cancelled") {
+  const auto once = app("jobs").workflows<scripted>().effect<echo>(
+      [](const echo&, const attempt&) { return std::string(); },
+      {.retries = 100, .at_most_once = true});
+  const auto body = [&](workflow& w, const job&) {
+    static_cast<void>(w.effect(echo{"unread"}));
+    return w.effect(echo{"pay"}).get();
+  };
+  scripted_cluster c(body, once, at_level(5));
+  c.down = {"unread", "pay"};
+  c.send(job{});
+  c.sim.run_for(1s);
+  const auto shard = c.sim.shard_group(0);
+  const auto listed = c.sim.await(shard.query(durable::encode(durable::effects_query{})));
+  const auto effects = durable::decode_reply<durable::work_reply>(listed->data.view())->items;
+  REQUIRE(effects.size() == 2);
+  for (const auto& effect : effects) {
+    REQUIRE(c.sim.await(shard.propose(durable::encode(durable::cancel_effect_command{effect.id}))));
+  }
+  REQUIRE(c.end().starts_with("stuck"));
+  c.down.clear();
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: pay");
+  CHECK(c.steps().steps.at(0).state == "uncertain");
+}
+
 TEST_CASE("from level 5, now() catches up where a resumed function was stuck") {
   const int level = GENERATE(4, 5);
   bool is_fixed = false;
