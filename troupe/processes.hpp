@@ -42,7 +42,7 @@ class processes final : public test_cluster {
   using test_cluster::group;
   using test_cluster::leader;
   /// Any group of the program. Pass its futures to await().
-  [[nodiscard]] troupe::group group(std::string name);
+  [[nodiscard]] troupe::group group(const std::string& name);
   /// Like leader(), for any group of the program, or a shard of any app. Both ignore paused nodes.
   [[nodiscard]] int leader(const std::string& name, int shard = 0);
 

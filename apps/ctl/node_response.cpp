@@ -62,8 +62,9 @@ bool is_node_result(bool is_read, std::string_view path, const http_answer& answ
       (path.ends_with("/command") || path.ends_with("/query"))) {
     return type == "text/plain; charset=utf-8" && has("X-Content-Type-Options");
   }
-  if (uses_nacos_formats(path) && is_nacos_text(answer))
+  if (uses_nacos_formats(path) && is_nacos_text(answer)) {
     return answer.body == (is_read ? "" : "ok");
+  }
   if (is_read) {
     if (path == "/nacos/v1/cs/configs") {
       // A configuration's content has Config-Type, so this is a list or a description.

@@ -213,8 +213,8 @@ void processes::wait_until_node_is(int node, const std::string& health) {
   }
 }
 
-troupe::group processes::group(std::string name) {
-  return parts_->connection->group(std::move(name));
+troupe::group processes::group(const std::string& name) {
+  return parts_->connection->group(name);
 }
 
 int processes::leader(const std::string& name, int shard) {

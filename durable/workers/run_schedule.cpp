@@ -356,8 +356,9 @@ void run_schedule::add_to(shard_turns& report, std::uint64_t now_ms) const {
   for (const auto& [run, work] : runs_) {
     if (work.now == phase::leased || is_exclusive_queue(work.queue)) continue;
     if (is_held_queue(work.queue) && work.owner.empty()) {
-      if (report.held_actors++ == 0)
+      if (report.held_actors++ == 0) {
         report.held = {run, code_of_version(version_of_queue(work.queue))};
+      }
       continue;
     }
     ++report.waiting_actors;

@@ -6,7 +6,8 @@ namespace {
 void add_enum_values(std::vector<std::string>& out, const std::string& place,
                      const schema_type& earlier, const schema_type& newest) {
   for (const auto& [value, name] : newest.names) {
-    if (!earlier.names.contains(value)) out.push_back(("value " + name).append(" of ") + place);
+    if (earlier.names.contains(value)) continue;
+    out.push_back(("value " + name).append(" of ").append(place));
   }
   if (earlier.element.empty() || newest.element.empty()) return;
   add_enum_values(out, place, earlier.element.front(), newest.element.front());
@@ -15,7 +16,7 @@ void add_enum_values(std::vector<std::string>& out, const std::string& place,
 void add_lacked_handlers(std::vector<std::string>& out, const std::string& type,
                          const schema_actor& earlier, const schema_actor& newest) {
   for (const auto& [name, handler] : newest.handlers) {
-    auto place = ("handler " + type).append(".") + name;
+    auto place = ("handler " + type).append(".").append(name);
     if (const auto known = earlier.handlers.find(name); known != earlier.handlers.end()) {
       add_enum_values(out, "the result of " + place, known->second.result, handler.result);
     } else {
@@ -39,7 +40,7 @@ std::vector<std::string> lacked_parts(const schema& earlier, const schema& newes
     const auto known = earlier.structs.find(type);
     if (known == earlier.structs.end()) continue;
     for (const auto& [name, field] : members) {
-      auto place = ("field " + type).append(".") + name;
+      auto place = ("field " + type).append(".").append(name);
       if (const auto same = known->second.find(name); same != known->second.end()) {
         add_enum_values(out, place, same->second.type, field.type);
       } else if (!newest.actors.contains(type)) {

@@ -7,6 +7,11 @@
 #endif
 #include <troupe/testing.hpp>
 
+#ifndef PROGRAM
+#define PROGRAM "./ticket_office"
+#endif
+
+// NOLINTBEGIN(bugprone-chained-comparison): how Catch2 takes an assertion apart
 using namespace std::chrono_literals;
 using troupe::testing::processes;
 
@@ -72,3 +77,4 @@ TEST_CASE("a new clerk replaces a paused one, whose term is fenced") {
   REQUIRE_FALSE(stale);
   CHECK(stale.error().code == troupe::error_code::term_mismatch);
 }
+// NOLINTEND(bugprone-chained-comparison)

@@ -145,8 +145,9 @@ void compared_replica::evaluate(const hash_replies& replies, clock::time_point n
     return std::ranges::any_of(replies,
                                [=](const auto& r) { return r.second.progress == progress; });
   };
-  if (round_->is_check && !own.is_at_compare_entry && any(hash_progress::passed))
+  if (round_->is_check && !own.is_at_compare_entry && any(hash_progress::passed)) {
     return propose(now);
+  }
   const auto age = now - own.begun_at;
   const bool waits =
       any(hash_progress::reading) || (any(hash_progress::behind) && age < lag_timeout);

@@ -158,8 +158,9 @@ class content_checker::worker {
                 hash_timeout, actors::gather<hash_replies>(std::move(done)),
                 [](hash_replies& replies, raft::node_id node, const result& r) {
                   if (!r) return;
-                  if (const auto held = codec::decode_hash_reply(r->data.view()))
+                  if (const auto held = codec::decode_hash_reply(r->data.view())) {
                     replies[node] = *held;
+                  }
                 });
   }
 

@@ -49,8 +49,9 @@ void naming_operations::register_instance(const caller& by, registration r,
   catch_up_->before_first_ephemeral(by, r.service,
                                     [self = shared_from_this(), r, then](const caller& to) {
                                       // Catching up may have changed the default kind.
-                                      if (!self->is_ephemeral(r))
+                                      if (!self->is_ephemeral(r)) {
                                         return self->register_persistent(to, r, then);
+                                      }
                                       self->register_now(to, r, then, self->write_timeout_);
                                     });
 }

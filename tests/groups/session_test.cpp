@@ -105,7 +105,8 @@ TEST_CASE("a session command for another term is not applied, and does not block
   REQUIRE(opened);
   auto fenced = opened->propose("5", {.expected_term = raft::term{1'000}});
   CHECK(outcome_of(opened->propose("2")) == "2");
-  CHECK(outcome_of(std::move(fenced)) == "term_mismatch");
+  const auto first = outcome_of(std::move(fenced));
+  CHECK(first == "term_mismatch");
 }
 
 TEST_CASE("a session command completes when its node stops") {

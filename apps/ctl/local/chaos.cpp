@@ -95,8 +95,9 @@ outcome run_chaos(session& s, const std::string& launcher, std::chrono::seconds 
   fault_injector injector(s, launcher);
   std::vector<std::string> problems;
   const int faults = apply_random_faults(injector, *nodes, duration, seed, problems);
-  if (const auto alive = send_command(launcher, "status"); !alive)
+  if (const auto alive = send_command(launcher, "status"); !alive) {
     return rejected(alive.error().message);
+  }
 
   const auto replicas = check_replicas(s, *nodes);
   std::ranges::copy(replicas.problems, std::back_inserter(problems));

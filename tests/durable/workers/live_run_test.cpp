@@ -6,6 +6,7 @@
 #include "durable/trace_link.hpp"
 #include "durable/workers/engine_choice.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/run_record.hpp"
 #include "tests/durable/workers/live_shard.hpp"
 
 namespace troupe::durable::worker_test {
