@@ -9,7 +9,7 @@ namespace troupe::durable::worker_test {
 namespace {
 
 struct node_with_runs {
-  node_with_runs() {
+  explicit node_with_runs(codec::group_level level = codec::newest_group_level) : s(level) {
     turns.lead(0, s.summary.version, now_ms);
     s.send("a", "start");
     commit();
@@ -112,8 +112,7 @@ TEST_CASE("a run leaves an owner that does not ask for it, also in an idle shard
 }
 
 TEST_CASE("at level 4, news that a pause has kept from an owner reach it when the pause ends") {
-  node_with_runs n;
-  n.s.level = codec::group_level::level_4;
+  node_with_runs n(codec::group_level::level_4);
   n.begin_attempt(n.take("w").at(0));
   REQUIRE(n.take("w").size() == 1);
   n.s.send("a", "cancel");
