@@ -77,8 +77,8 @@ def modules_of(process_test: str) -> set[str]:
 @functools.cache
 def programs_of(process_test: str) -> set[str]:
     """A test needs each program whose name is a string in one of its modules."""
-    if process_test == "manual":  # its pages start them
-        return {"shop", "troupe-simulator"}
+    if process_test == "manual":  # a page may start any of them
+        return {*servers(), "troupe-simulator"}
     return {name for name in (*servers(), *OTHER_PROGRAMS)
             if any(f'"{name}"' in text_of(path) for path in modules_of(process_test))}
 

@@ -82,6 +82,12 @@ class ChoiceTest(unittest.TestCase):
         self.assertIn("faulty_server", programs_of("processor_crash"))
         self.assertEqual(programs_of("packages"), set())
 
+    def test_the_manual_needs_every_program_that_a_page_starts(self):
+        started = {name for page in ROOT.glob("docs/**/*.md") for name in re.findall(
+            r"<!-- test:.* (?:replace_node|start_alone) (\w+)", page.read_text(encoding="utf-8"))}
+        self.assertIn("sample_app", started)
+        self.assertLessEqual(started, programs_of("manual"))
+
 
 if __name__ == "__main__":
     unittest.main()
