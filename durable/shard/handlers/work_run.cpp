@@ -12,6 +12,7 @@
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/run_handlers.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -36,6 +37,12 @@ work_item place_of(const shard_write& w, const work_item& timer) {
 std::optional<work_item> current_timer(const state_view& view, const timer_ref& wanted) {
   auto timer = find_timer(view, wanted.actor, wanted.name);
   return timer && timer->id == wanted.id ? timer : std::nullopt;
+}
+
+/// For an item of a run. Permits, and the results of C++ children, arrive as messages.
+bool continues_step(const work_item& item) {
+  return item.kind == work_kind::response || is_place_of_timer(item) ||
+         item.name == child_ended_name || item.name == live_permit_name;
 }
 
 work_item response_to_request(const work_item& request, const std::string& name,
@@ -351,8 +358,7 @@ pause_reason work_run::try_first_in_inbox(const work_item& first) {
 void work_run::discard(const work_item& item, bool is_deleted) {
   written_bytes_ += size_of(item);
   // A run cannot end without the results of its steps, and a call must not be repeated.
-  if (w_.mode.has_level_5 && !is_deleted &&
-      (item.kind == work_kind::response || is_place_of_timer(item))) {
+  if (w_.mode.has_level_5 && !is_deleted && continues_step(item)) {
     const auto type = active_.actors.find(item.actor.type);
     if (type != active_.actors.end() && type->second.is_workflow) return add_to_inbox(w_, item);
   }
@@ -528,9 +534,11 @@ void work_run::end_effect(effect_result result) {
 
 void work_run::cancel_effect(work_item effect) {
   remove_effect(w_, effect);
+  // The stored schema may not have this type yet, but every replica's program has run it.
+  const auto* const owner = scope_.app.find_actor(effect.actor.type);
   // Only an effect with at_most_once is claimed, and no repair of another step may repeat it.
-  const bool is_once = w_.mode.has_level_5 && effect.is_claimed() &&
-                       active_.actors.at(effect.actor.type).is_workflow;
+  const bool is_once =
+      w_.mode.has_level_5 && effect.is_claimed() && owner != nullptr && owner->is_workflow;
   end_effect({.effect = std::move(effect),
               .failure = {error_code::outcome_unknown,
                           "the effect was cancelled, and may or may not have run",

@@ -144,6 +144,19 @@ TEST_CASE("a purge keeps the results of a run's calls and sleeps") {
   CHECK(steps.at(1).at("state") == "completed");
 }
 
+TEST_CASE("a purge keeps the permit of a run that was paused at level 4") {
+  live_shard s(group_level::level_4);
+  for (const auto* const key : {"a", "b"}) s.start(key, limited_step);
+  control_run(s, actor_action::pause, "b");
+  s.append("a", attempt_record(1) + ',' + result_record(1));
+  s.advance(0);
+  s.level = group_level::level_5;
+  control_run(s, actor_action::purge, "b");
+  CHECK(s.status().backlogs.inboxes.count == 1);
+  control_run(s, actor_action::resume, "b");
+  CHECK(s.news("b").ends_with("ready"));
+}
+
 TEST_CASE("a paused run reports its attempt, and leaves the next one to a new owner") {
   live_shard s;
   s.start("a", step_record(1, "effect") + ',' + attempt_record(1));

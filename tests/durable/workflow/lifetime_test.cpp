@@ -108,7 +108,8 @@ TEST_CASE("resume ends the wait for a child that was deleted, or whose result wa
   control("r", actor_action::purge);
   control("r", actor_action::resume);
   REQUIRE(c.sim.drain());
-  CHECK(c.steps().steps.at(0).state == "pending");
+  const bool is_kept = shard_at_level::level == feature_level::level_5;
+  CHECK(c.steps().steps.at(0).state == (is_kept ? "completed" : "pending"));
   c.send(workflow::resume{});
   REQUIRE(c.sim.drain());
   REQUIRE(c.sim.call(c.sim.ref<scripted>("healthy"), note{"b"}));

@@ -210,6 +210,23 @@ TEST_CASE("a permit starts no step of a terminated run whose steps end in severa
   CHECK(s.effects().size() == 1);
 }
 
+TEST_CASE("a claimed effect can be cancelled before the schema with its workflow is stored") {
+  scripted::body = [](workflow& w, const job&) { return w.effect(echo{"pay"}).get(); };
+  durable::shard_test::test_shard s({}, app("jobs").actors<tally>().definition().value());
+  s.restart(scripted_app({.version = 2}).definition().value());
+  s.version = 2;
+  auto start = durable::shard_test::test_shard::call_of("r", {});
+  start.actor.type = "tally";
+  start.name = "launch";
+  start.message = durable::encoded_defaults;
+  s.call(start);
+  const auto pay = s.effects().at(0);
+  const durable::effect_done_command claim{.id = pay.id, .key = pay.effect_key, .is_claim = true};
+  REQUIRE(s.apply(claim).success);
+  REQUIRE(s.apply(durable::cancel_effect_command{pay.id}).success);
+  CHECK(s.status().backlogs.undeclared_results == 1);
+}
+
 TEST_CASE("a child whose start has lost its response to a purge still reports its result") {
   using durable::actor_action;
   limited_cluster c([](workflow& w, const job& input) {
