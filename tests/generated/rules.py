@@ -250,13 +250,18 @@ def is_undone(h: History, run: str, undo: str) -> bool:
     return any(each.reply != "error" for each in h.attempts_of(run, undo))
 
 
+def restarted_flows(h: History, run: str) -> set[str]:
+    """Those that the run has left with a restart."""
+    return {h.statements[note.step]["flow"] for note in h.noted("restarts", run)}
+
+
 def failed_runs_are_undone(h: History) -> Violations:
     for run in live_runs(h):
         if h.phase(run) == "completed" and h.undoing(run) and not h.sent("cancel", run=run):
             yield Violation("a completed run is undone", run)
         if not (h.phase(run) == "failed" or not h.phase(run) and h.undoing(run)):
             continue
-        forgotten = {h.statements[note.step]["flow"] for note in h.noted("restarts", run)}
+        forgotten = restarted_flows(h, run)
         for step, statement in h.statements.items():
             is_applied = f"{run} {step}" in h.stored("ledger") or any(
                 each.is_applied for each in h.attempts_of(run, step))
@@ -301,7 +306,9 @@ def cancellations_arrive(h: History) -> Violations:
         if command.error or run not in live_runs(h) or h.sent("retry", run=run):
             continue
         # Under the rule "interrupt", a restart forgets a cancellation that the code has caught.
-        is_used = h.program["cancellation"] == "interrupt" and h.noted("cancelled", run)
+        is_used = h.program["cancellation"] == "interrupt" and any(
+            h.statements[note.step]["flow"] in restarted_flows(h, run)
+            for note in h.noted("cancelled", run))
         if h.phase(run) and not h.statuses[run][-1]["cancel_requested"] and not is_used:
             yield Violation("a cancellation is dropped", run)
         for each in h.attempts if h.program["cancellation"] == "stop" else []:
@@ -356,6 +363,7 @@ def time_follows_a_repair(h: History) -> Violations:
 
 def limits_hold(h: History) -> Violations:
     def released(attempt: Attempt) -> float:
+        """Cancelling an effect returns its permit at once, because its code may hang."""
         return min([attempt.ended, *(
             each.sent for each in h.sent("cancel effect")
             if each.subject["value"] == {"run": attempt.run, "step": attempt.step}

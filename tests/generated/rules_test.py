@@ -15,7 +15,9 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "text", "do": "effect", "limited": True, "limit_key": "x"},
     {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
     {"id": "pay", **ONCE},
-    {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]}]}}
+    {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
+    {"id": "nap", "do": "sleep"},
+    {"id": "again", "do": "restart"}], "again": [{"id": "rest", "do": "sleep"}]}}
 
 
 class Rules(unittest.TestCase):
@@ -55,6 +57,25 @@ class Rules(unittest.TestCase):
         self.h.listed_letters.append(letter)
         self.command(name).subject = letter
         return letter
+
+    def cross_undo_step(self):
+        self.status["phase"] = "failed"
+        self.attempt("undo book")
+        started, effect = self.note("pay", "started"), self.attempt("pay")
+        effect.began = started.time + rules.LATENCY_MS
+        return started, effect
+
+    def cancel_permit_holder(self):
+        self.attempt("mail", "slow").ended += 9000
+        cancel = self.command("cancel effect")
+        cancel.subject = {"value": {"run": "a1", "step": "mail"}}
+        self.attempt("mail", "slow", run="a2").ended += 9000
+        return cancel
+
+    def catch_and_restart(self):
+        self.h.program = PROGRAM | {"cancellation": "interrupt"}
+        self.command("cancel")
+        return self.note("nap", "cancelled"), self.note("again", "restarts")
 
     @contextlib.contextmanager
     def breaks(self, what):
@@ -236,6 +257,26 @@ class Rules(unittest.TestCase):
         with self.breaks("a step begins after undoing has"):
             self.attempt("pay")
 
+    def test_only_an_effect_that_started_earlier_may_cross_an_undo_step(self):
+        started, _ = self.cross_undo_step()
+        with self.breaks("a step begins after undoing has"):
+            started.time += 1
+
+    def test_a_queued_effect_may_not_cross_an_undo_step(self):
+        _, effect = self.cross_undo_step()
+        with self.breaks("a step begins after undoing has"):
+            effect.began += 1
+
+    def test_an_effect_may_not_cross_its_own_undo_step(self):
+        started, effect = self.cross_undo_step()
+        with self.breaks("a step begins after undoing has"):
+            started.step = effect.step = "book"
+
+    def test_a_limited_effect_may_not_cross_an_undo_step(self):
+        started, effect = self.cross_undo_step()
+        with self.breaks("a step begins after undoing has"):
+            started.step = effect.step = "mail"
+
     def test_a_signal_is_received_once(self):
         first = self.signal()
         with self.breaks("a signal is received twice"):
@@ -250,6 +291,26 @@ class Rules(unittest.TestCase):
     def test_a_cancellation_shows_in_the_status(self):
         with self.breaks("a cancellation is dropped"):
             self.command("cancel")
+
+    def test_a_restart_forgets_only_a_caught_cancellation(self):
+        caught, _ = self.catch_and_restart()
+        with self.breaks("a cancellation is dropped"):
+            self.h.notes.remove(caught)
+
+    def test_only_a_restart_forgets_a_caught_cancellation(self):
+        _, restart = self.catch_and_restart()
+        with self.breaks("a cancellation is dropped"):
+            self.h.notes.remove(restart)
+
+    def test_a_restart_does_not_excuse_a_later_cancellation(self):
+        caught, _ = self.catch_and_restart()
+        with self.breaks("a cancellation is dropped"):
+            caught.step = "rest"
+
+    def test_a_restart_keeps_a_cancellation_under_the_stop_rule(self):
+        self.catch_and_restart()
+        with self.breaks("a cancellation is dropped"):
+            self.h.program["cancellation"] = "stop"
 
     def test_a_cancellation_stops_later_steps(self):
         self.status["cancel_requested"] = True
@@ -298,6 +359,21 @@ class Rules(unittest.TestCase):
         self.h.crashes.append(self.h.now)
         with self.breaks("a limit is exceeded"):
             self.h.crashes.clear()
+
+    def test_a_cancelled_effect_returns_only_its_own_permit(self):
+        self.cancel_permit_holder()
+        with self.breaks("a limit is exceeded"):
+            self.attempt("mail", run="a3")
+
+    def test_an_effect_holds_its_permit_until_it_is_cancelled(self):
+        cancel = self.cancel_permit_holder()
+        with self.breaks("a limit is exceeded"):
+            cancel.sent = cancel.replied = self.h.now + 1
+
+    def test_a_rejected_cancel_effect_returns_no_permit(self):
+        cancel = self.cancel_permit_holder()
+        with self.breaks("a limit is exceeded"):
+            cancel.error = {"code": "invalid_argument"}
 
     def test_languages_make_the_same_attempts(self):
         other = copy.deepcopy(self.h)
