@@ -13,12 +13,15 @@ constexpr std::uint64_t count_mask = 4'095;
 
 }  // namespace
 
+bool needs_generated_id(const naming::host& h) {
+  const auto wanted = h.metadata.find(generator_key);
+  return h.generated_id.empty() && wanted != h.metadata.end() && wanted->second == "snowflake";
+}
+
 std::string generated_id(const registration& r, const naming::catalogue& known,
                          const processors::naming::stamp& s) {
   const auto& h = r.instance;
-  if (!h.generated_id.empty()) return h.generated_id;  // chosen by the client
-  const auto wanted = h.metadata.find(generator_key);
-  if (wanted == h.metadata.end() || wanted->second != "snowflake") return {};
+  if (!needs_generated_id(h)) return h.generated_id;
   const auto standing = known.find_host(r.service, h.ip, h.port, h.cluster);
   if (standing && !standing->generated_id.empty()) return standing->generated_id;
   const auto number = ((s.proposer_ms & time_mask) << 22U) | ((s.node.value() & node_mask) << 12U) |

@@ -10,6 +10,9 @@
 
 namespace troupe::http {
 
+/// Whether the metadata asks for a generated id, and the client has chosen none.
+bool needs_generated_id(const naming::host& h);
+
 /// Empty when the metadata asks for none. An instance that registers again keeps the id that it
 /// has: SDKs register often, and whoever knows it by its id goes on knowing it.
 std::string generated_id(const registration& r, const naming::catalogue& known,

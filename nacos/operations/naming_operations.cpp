@@ -23,12 +23,38 @@ std::optional<refusal> refusal_of(std::optional<naming::ephemeral_failure> why,
   return failure_of({error_code::overloaded, text, {}}, {});
 }
 
+/// The result points into `r`.
+processors::naming::command instance_command(std::string_view verb, const registration& r,
+                                             const processors::naming::stamp& stamp) {
+  const auto& h = r.instance;
+  processors::naming::command c;
+  c.verb = verb;
+  c.service = r.service.view();
+  c.stamp = stamp;
+  c.instance.ip = h.ip;
+  c.instance.port = h.port;
+  c.instance.cluster = h.cluster;
+  c.instance.healthy = h.healthy;
+  c.instance.enabled = h.enabled;
+  c.instance.weight = h.weight;
+  c.instance.instance_id = h.generated_id;
+  c.instance.metadata.assign(h.metadata.begin(), h.metadata.end());
+  return c;
+}
+
 }  // namespace
+
+struct naming_operations::pending_registration {
+  registration wanted;
+  std::function<void()> then;
+  std::chrono::steady_clock::time_point deadline;
+};
 
 naming_operations::naming_operations(const view_ptr& view, naming_services services,
                                      const server_options& options,
                                      std::chrono::milliseconds write_timeout)
-    : services_(std::move(services)),
+    : view_(view),
+      services_(std::move(services)),
       writes_(view, options),
       write_timeout_(write_timeout),
       catch_up_(std::make_shared<naming_catch_up>(view, services_, write_timeout)) {}
@@ -56,20 +82,47 @@ void naming_operations::register_instance(const caller& by, registration r,
                                     });
 }
 
+bool naming_operations::can_skip_catch_up(const registration& r) const {
+  if (services_.shared && !services_.shared->has_level_5()) return false;
+  const auto& h = r.instance;
+  // The group checks neither the default kind nor the reuse of an id.
+  if (!r.ephemeral.has_value() || needs_generated_id(h)) return false;
+  const auto known = services_.catalogue->summary_of(r.service);
+  if (!known || known->ephemeral) return false;
+  const auto stored = services_.catalogue->find_host(r.service, h.ip, h.port, h.cluster);
+  return !stored || stored->healthy == h.healthy;
+}
+
 void naming_operations::register_persistent(const caller& by, registration r,
                                             const std::function<void()>& then) {
-  using std::chrono::milliseconds;
-  const auto deadline = std::chrono::steady_clock::now() + write_timeout_;
-  const auto wanted = std::make_shared<registration>(std::move(r));
+  const auto p = std::make_shared<pending_registration>(
+      pending_registration{std::move(r), then, std::chrono::steady_clock::now() + write_timeout_});
+  if (!can_skip_catch_up(p->wanted)) return register_after_catch_up(by, p);
+  const auto c = instance_command(processors::naming::verb_try_add, p->wanted, writes_.stamp());
+  auto options = with_trace(by.call);
+  options.timeout = write_timeout_;
+  auto done = [self = shared_from_this(), by, p](result outcome) {
+    by.call->post([self, by, p, outcome = std::move(outcome)] {
+      if (outcome) return p->then();
+      // A rejected entry has changed nothing. After another error, it may still be applied.
+      if (outcome.error().code == error_code::refused) return self->register_after_catch_up(by, p);
+      by.refuse(instance_group_failure(outcome.error()));
+    });
+  };
+  view_->group(std::string(instances_group))
+      .propose(raft::bytes(processors::naming::encode(c)), options, std::move(done));
+}
+
+void naming_operations::register_after_catch_up(const caller& by, const pending_ptr& p) {
   catch_up_->before_instance_write(
-      by, wanted->service,
-      [self = shared_from_this(), wanted, then, deadline](const caller& to) {
-        const auto left =
-            std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now());
-        if (left <= milliseconds(0)) return to.refuse(not_caught_up("catching up took too long"));
-        self->register_now(to, std::move(*wanted), then, left);
+      by, p->wanted.service,
+      [self = shared_from_this(), p](const caller& to) {
+        const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+            p->deadline - std::chrono::steady_clock::now());
+        if (left.count() <= 0) return to.refuse(not_caught_up("catching up took too long"));
+        self->register_now(to, std::move(p->wanted), p->then, left);
       },
-      !wanted->ephemeral.has_value());
+      !p->wanted.ephemeral.has_value());
 }
 
 void naming_operations::register_now(const caller& by, registration r,
@@ -165,22 +218,10 @@ void naming_operations::propose(const caller& by, std::string_view verb, const r
                                 const processors::naming::stamp& stamp,
                                 const std::function<void()>& then,
                                 std::chrono::milliseconds timeout) const {
-  const auto& h = r.instance;
-  processors::naming::command c;
-  c.verb = verb;
-  c.service = r.service.view();
-  c.stamp = stamp;
+  auto c = instance_command(verb, r, stamp);
   // In a cluster without health checks, the health that the client sends replaces the stored one.
   const auto known = services_.catalogue->summary_of(r.service);
-  c.keep_health = !known || !known->is_unchecked(h.cluster);
-  c.instance.ip = h.ip;
-  c.instance.port = h.port;
-  c.instance.cluster = h.cluster;
-  c.instance.healthy = h.healthy;
-  c.instance.enabled = h.enabled;
-  c.instance.weight = h.weight;
-  c.instance.instance_id = h.generated_id;
-  c.instance.metadata.assign(h.metadata.begin(), h.metadata.end());
+  c.keep_health = !known || !known->is_unchecked(r.instance.cluster);
   propose_options options;
   options.timeout = timeout;
   writes_.propose(

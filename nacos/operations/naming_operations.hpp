@@ -47,10 +47,15 @@ class naming_operations : public std::enable_shared_from_this<naming_operations>
  private:
   /// A call of publish(): its connection, its service and its number in order of arrival.
   using publication = std::tuple<std::string, naming::service_key, std::uint64_t>;
+  struct pending_registration;
+  using pending_ptr = std::shared_ptr<pending_registration>;
 
   [[nodiscard]] bool is_ephemeral(const naming::service_key& service) const;
   [[nodiscard]] bool is_ephemeral(const registration& r) const;
+  /// Whether TRY_ADD can express `r` and will probably succeed. The catalogue may be stale.
+  [[nodiscard]] bool can_skip_catch_up(const registration& r) const;
   void register_persistent(const caller& by, registration r, const std::function<void()>& then);
+  void register_after_catch_up(const caller& by, const pending_ptr& p);
   void register_now(const caller& by, registration r, const std::function<void()>& then,
                     std::chrono::milliseconds timeout);
   void publish_now(const caller& by, const publication& id, bool has_waited,
@@ -59,6 +64,7 @@ class naming_operations : public std::enable_shared_from_this<naming_operations>
                const processors::naming::stamp& stamp, const std::function<void()>& then,
                std::chrono::milliseconds timeout) const;
 
+  view_ptr view_;
   naming_services services_;
   naming_writes writes_;
   std::chrono::milliseconds write_timeout_;

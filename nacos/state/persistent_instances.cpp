@@ -120,7 +120,8 @@ reply persistent_instances::change(const command& entry, persistence::state_batc
   const auto index = entry.index;
   const auto verb = naming::decode_verb(bytes);
   if (!verb) return operation_failed(verb.error().what);
-  if (*verb == naming::verb_add || *verb == naming::verb_change) {
+  if (*verb == naming::verb_add || *verb == naming::verb_change ||
+      (*verb == naming::verb_try_add && entry.level >= codec::group_level::level_5)) {
     return decided(bytes, naming::decode_command,
                    [&](const auto& c) { return put_instance(c, index, batch); });
   }

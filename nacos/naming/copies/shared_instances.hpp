@@ -52,6 +52,9 @@ class shared_instances final : public ephemeral_display,
 
   shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o);
 
+  /// Whether the instance group has feature level 5.
+  [[nodiscard]] bool has_level_5() const { return options_.has_level_5(); }
+
   // ---- requests that depend on other nodes' instances. nacos/behaviour#order-of-requests.
   // Callbacks run on any thread, possibly inside the call. Below level 5 nothing waits.
   /// Calls `done` once the catalogue has all that the reachable peers had acknowledged before this

@@ -23,7 +23,7 @@ naming::instance merged(const naming::command& c, const naming::instance& before
   auto next = c.instance;
   // In another cluster it is another instance, of which nobody knows the health yet.
   if (before.cluster != next.cluster) return next;
-  const bool adds = c.verb == naming::verb_add;
+  const bool adds = c.verb != naming::verb_change;
   if (adds && c.keep_health) next.healthy = before.healthy;
   if (next.healthy == before.healthy) {
     next.health_since_ms = before.health_since_ms;
@@ -44,6 +44,8 @@ reply put_instance(const naming::command& c, raft::log_index index,
   auto& record = found.record;
   if (found.known && record.persistent == c.ephemeral) return mixed(c.service, record.persistent);
   if (c.ephemeral) return operation_failed("ephemeral instances do not belong into this group");
+  const bool is_conditional = c.verb == naming::verb_try_add;
+  if (is_conditional && !found.known) return operation_failed("the service does not exist");
 
   const auto client = naming::client_id(c.instance.ip, c.instance.port);
   const auto key = naming::instance_key(c.service, client);
@@ -54,6 +56,9 @@ reply put_instance(const naming::command& c, raft::log_index index,
   if (stored) {
     const auto before = naming::decode_record(*stored);
     if (!before) return malformed_state();
+    if (is_conditional && before->cluster == next.cluster && before->healthy != next.healthy) {
+      return operation_failed("the instance is stored with another health");
+    }
     next = merged(c, *before);
   }
   const auto bytes = naming::encode_record(next);

@@ -7,7 +7,7 @@
 
 namespace troupe::processors {
 
-/// ADD, and CHANGE of what exists.
+/// ADD, TRY_ADD, and CHANGE of what exists.
 reply put_instance(const naming::command& c, raft::log_index index,
                    persistence::state_batch& batch);
 /// Looks at the client only: cluster and the rest of the instance are not compared.

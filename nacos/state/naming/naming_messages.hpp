@@ -77,6 +77,9 @@ using processors::stamp;
 constexpr std::string_view verb_add = "ADD";        ///< upsert
 constexpr std::string_view verb_change = "CHANGE";  ///< replaces what exists, else does nothing
 constexpr std::string_view verb_delete = "DELETE";  ///< idempotent
+/// From feature level 5: ADD, but rejected if it would create the service or if `keep_health` would
+/// decide the result. Its proposer therefore needs no current state.
+constexpr std::string_view verb_try_add = "TRY_ADD";
 // About services as such, and health: naming_service_messages.hpp.
 constexpr std::string_view verb_service_add = "SERVICE_ADD";
 constexpr std::string_view verb_service_remove = "SERVICE_REMOVE";

@@ -73,6 +73,60 @@ TEST_CASE_METHOD(lagging_node, "a registration uses the checker that was just se
   CHECK(has(client.list(), R"("healthy":false)"));
 }
 
+TEST_CASE("from level 5 a persistent registration catches up only if local state decides") {
+  const bool has_level_5 = GENERATE(false, true);
+  naming::shared_instances_options o;
+  o.copies.self = {raft::node_id{7}, 1};
+  o.wall_ms = o.steady_us = [] { return std::uint64_t{1'000'000}; };
+  o.others = [] { return std::vector<raft::node_id>(); };
+  o.after = [](std::uint64_t, const std::function<void()>& work) { work(); };
+  o.has_level_5 = [has_level_5] { return has_level_5; };
+  http::naming_services services;
+  services.shared =
+      std::make_shared<naming::shared_instances>(std::make_shared<naming::catalogue>(), o);
+  running_server server({}, services);
+  naming_client client(server);
+  const auto commit = [&](std::string_view group, const std::string& command) {
+    REQUIRE(server.cluster->group(std::string(group)).propose(command).get());
+  };
+  commit(http::instances_group,
+         state::encode(state::service_command{state::verb_service_add, orders, stamp}));
+  commit(http::switches_group,
+         state::encode(state::write_switch{"defaultInstanceEphemeral", "false", stamp}));
+  REQUIRE(client.enroll().status == 200);
+
+  // Each request ends at its first step, because an unknown outcome must not be retried.
+  server.cluster->fail_with(error{error_code::outcome_unknown, "timed out", {}});
+  const auto has_queried = [&](const http_reply& r) {
+    CHECK(r.status == 500);
+    return server.cluster->last_asked().query;
+  };
+  CHECK(has_queried(client.enroll("&weight=2")) == !has_level_5);
+  CHECK(has_queried(client.enroll("&clusterName=west&healthy=false")) == !has_level_5);
+  CHECK(has_queried(client.enroll("&healthy=false")));
+  CHECK(has_queried(client.enroll("&metadata=preserved.instance.id.generator%3Dsnowflake")));
+  CHECK(has_queried(client.enroll({}, "other")));
+  CHECK(has_queried(client.call("POST", instance)));
+}
+
+TEST_CASE_METHOD(lagging_node, "a registration whose condition fails catches up and succeeds") {
+  client.enroll("&healthy=false");
+  // The catalogue has a stale health, and lacks the checker that lets the client set it.
+  state::instance stale;
+  stale.ip = "127.0.0.1";
+  stale.port = 8080;
+  server.cluster->catalogue->instance_put(orders, stale);
+  state::service_settings settings;
+  settings.clusters["DEFAULT"].checker.type = "NONE";
+  CHECK(behind(http::settings_group,
+               state::encode(state::settings_command{state::verb_add, orders, settings, stamp}),
+               "POST " + client.v1 + instance + "&ephemeral=false&weight=2")
+            .body == "ok");
+  const auto stored = client.call("GET", instance).body;
+  CHECK(has(stored, R"("weight":2)"));
+  CHECK(has(stored, R"("healthy":true)"));
+}
+
 TEST_CASE_METHOD(lagging_node, "a registration uses the default kind that was just set") {
   for (const std::string value : {"false", "true"}) {
     behind(http::switches_group,

@@ -82,6 +82,38 @@ TEST_CASE("naming: registering a known instance again keeps its committed health
   }
 }
 
+TEST_CASE("naming: TRY_ADD equals ADD unless it would create the service or decide the health") {
+  const bool has_service = GENERATE(false, true);
+  auto c = add("10.0.0.1", GENERATE(std::uint16_t{80}, std::uint16_t{81}));
+  c.instance.cluster = GENERATE(false, true) ? "west" : "DEFAULT";
+  c.instance.healthy = GENERATE(false, true);
+  c.instance.weight = 3;
+  const bool decides_health =
+      c.instance.port == 80 && c.instance.cluster == "DEFAULT" && !c.instance.healthy;
+  const bool is_accepted = has_service && !decides_health;
+  naming_group g;
+  naming_group expected;
+  if (has_service) {
+    write(g, add("10.0.0.1", 80));
+    write(expected, add("10.0.0.1", 80));
+  }
+  if (is_accepted) write(expected, c);
+  c.verb = "TRY_ADD";
+  c.keep_health = GENERATE(false, true);
+  CHECK(g.apply(naming::encode(c)).success == is_accepted);
+  CHECK(g.keys() == expected.keys());
+}
+
+TEST_CASE("naming: TRY_ADD is an unknown verb below level 5") {
+  auto c = add("10.0.0.1", 80);
+  c.verb = naming::verb_try_add;
+  troupe::command entry{raft::log_index{1}, raft::term{1}, raft::bytes(naming::encode(c))};
+  entry.level = codec::group_level::level_4;
+  persistence::memory_state state;
+  CHECK(persistent_instances().apply(entry, *state.begin()).error ==
+        "Persistent client operation failed. verb: TRY_ADD is unknown");
+}
+
 TEST_CASE("naming: a new instance takes the health that it is registered with") {
   naming_group g;
   auto c = add("10.0.0.1", 80);
