@@ -214,8 +214,10 @@ def steps_get_their_retries(h: History) -> Violations:
                    for each in attempts)
         once = options.get("at_most_once")
         is_old = note.time - began + LATENCY_MS >= options.get("retry_period", RETRY_PERIOD_MS)
-        if not (thrown > options.get("retries", 0 if once else thrown)
-                or late >= (1 if once else TIMEOUTS_MAX) or (thrown or late) and is_old):
+        # An exception is final if `retries` attempts came before it, however they ended.
+        is_final = thrown and attempts[-1].reply in ("error", "lost") and (
+            len(attempts) > options.get("retries", 0 if once else math.inf))
+        if not (is_final or late >= (1 if once else TIMEOUTS_MAX) or (thrown or late) and is_old):
             yield Violation("a step is given up early", note.run, note.step)
 
 

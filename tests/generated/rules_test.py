@@ -15,6 +15,7 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "text", "do": "effect", "limited": True, "limit_key": "x"},
     {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
     {"id": "pay", **ONCE},
+    {"id": "ping", "do": "effect", "options": {"retries": 1, "timeout": 1000}},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
     {"id": "nap", "do": "sleep"},
     {"id": "again", "do": "restart"}], "again": [{"id": "rest", "do": "sleep"}]}}
@@ -224,6 +225,13 @@ class Rules(unittest.TestCase):
         given_up = self.note("mail", "uncertain")
         with self.breaks("a step is given up early"):
             given_up.time = first.ended
+
+    def test_a_timeout_uses_up_a_retry_but_is_not_final(self):
+        late, thrown = self.attempt("ping", "slow"), self.attempt("ping", "error")
+        late.ended += 1000
+        self.note("ping", "uncertain")
+        with self.breaks("a step is given up early"):
+            self.h.attempts[:] = [thrown, late]
 
     def test_a_run_does_not_stay_stuck(self):
         with self.breaks("no command repairs a stuck run"):
