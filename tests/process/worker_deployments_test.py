@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import tempfile
 import unittest
 
 from cluster import Cluster
@@ -19,6 +20,36 @@ def with_audit():
     counter["fields"]["draft"] = {"type": "string"}
     counter["handlers"]["audit"] = {"kind": "api"}
     return app
+
+
+def fields_of(**types: object) -> dict:
+    return {name: {"type": each} for name, each in types.items()}
+
+
+def with_payouts(version: int, shards: int) -> dict:
+    """Has a workflow. Version 2 adds `approved` to a counter's payout."""
+    app = described(1) if version == 1 else with_audit()
+    app["actors"]["Counter"]["fields"]["payout"] = {"type": {"struct": "Payout"}}
+    text, time = {"optional": "string"}, {"optional": "int64"}
+    event = fields_of(phase="string", error="string")
+    wait = fields_of(number="uint32", kind="string", name="string", target="string", due_ms=time)
+    app["structs"] |= {
+        "Payout": fields_of(to="string") | (fields_of(approved="bool") if version > 1 else {}),
+        "Event": event, "Wait": wait,
+        "Step": wait | fields_of(state="string", started_ms="int64", ended_ms=time, error="string",
+                                 arguments=text, result=text, truncated="bool"),
+        "Page": fields_of(input=text, steps={"list": {"struct": "Step"}},
+                          next={"optional": "uint32"}),
+        "Status": event | fields_of(
+            result=text, version="uint32", started_ms=time, ended_ms=time, cancel_requested="bool",
+            steps="uint32", queued_signals="uint32", waiting_for={"list": {"struct": "Wait"}})}
+    app["actors"]["Flow"] = {
+        "is_workflow": True, "event": {"struct": "Event"},
+        "fields": event | fields_of(version="uint32"),
+        "handlers": {**{name: {"kind": "api"} for name in ("start", "cancel", "resume")},
+                     "status": {"kind": "query", "result": {"struct": "Status"}},
+                     "steps": {"kind": "query", "result": {"struct": "Page"}}}}
+    return app | {"shards": shards, "live_runs": True}
 
 
 class RoundRobin:
@@ -112,6 +143,46 @@ class WorkerDeploymentsTest(unittest.TestCase):
         self.assertNotIn("superseded_by", old.exchange())
         self.ctl("group", "unpin", "shop")
         wait_until(lambda: old.exchange().get("superseded_by") == 2, "superseded")
+
+    def test_held_items_and_runs_stay_held_through_a_restore_with_any_shard_count(self) -> None:
+        def worker(version: int, shards: int) -> ScriptedWorker:
+            return ScriptedWorker(self.cluster.nodes[0], "held", f"v{version}",
+                                  with_payouts(version, shards))
+
+        def assert_all_held(old: ScriptedWorker) -> None:
+            wait_until(lambda: self.ctl("app", "workers", "held")["held_actors"] == 3, "held work")
+            self.assertEqual(old.turns, {})
+
+        payout = {"to": "ann", "approved": True}
+        worker(1, 1)
+        with worker(2, 1) as new:
+            self.send("held", "edited")
+            new.finish("edited", value=1, state={"payout": payout})
+            wait_until(lambda: (self.state("held", "edited") or {}).get("payout") == payout,
+                       "the result")
+        new.exchange(leaving=True)
+        self.assertEqual(self.send("held", "audited", "audit"), 202)
+        self.assertEqual(self.request("POST", "/actors/v1/held/Flow/run/start", "{}").status, 200)
+        self.ctl("app", "activate", "held", "1")
+        with worker(1, 1) as old:
+            self.send("held", "edited")
+            old.finish("edited", value=1, state={"payout": {"to": "eve"}})
+            assert_all_held(old)
+        file = self.enterContext(tempfile.TemporaryDirectory()) + "/backup"
+        self.ctl("backup", "--group", "held", file)
+
+        for shards in (1, 2):
+            self.ctl("app", "remove", "held", "--yes")
+            worker(1, shards)
+            self.ctl("restore", "--replace", "--group", "held", file)
+            self.ctl("app", "start", "held")
+            with worker(1, shards) as old:
+                assert_all_held(old)
+            with worker(2, shards) as new:
+                self.ctl("app", "activate", "held", "2")
+                wait_until(lambda: set(new.turns) == {"edited", "audited", "run"}, "the held work")
+                self.assertEqual(new.turns["edited"]["state"]["payout"], payout)
+                self.assertEqual(new.turns["run"]["run"]["version"], 2)
 
     def test_a_stray_version_is_recorded_and_can_be_undone_without_a_pin(self):
         node = self.cluster.nodes[1]
