@@ -25,6 +25,15 @@ void add_lacked_handlers(std::vector<std::string>& out, const std::string& type,
   }
 }
 
+void add_lacked_row_values(std::vector<std::string>& out, const std::string& type,
+                           const schema_actor& earlier, const schema_actor& newest) {
+  for (const auto& [name, table] : newest.tables) {
+    const auto known = earlier.tables.find(name);
+    if (known == earlier.tables.end()) continue;
+    add_enum_values(out, ("table " + type).append(".").append(name), known->second, table);
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> lacked_parts(const schema& earlier, const schema& newest) {
@@ -32,6 +41,7 @@ std::vector<std::string> lacked_parts(const schema& earlier, const schema& newes
   for (const auto& [name, type] : newest.actors) {
     if (const auto known = earlier.actors.find(name); known != earlier.actors.end()) {
       add_lacked_handlers(out, name, known->second, type);
+      add_lacked_row_values(out, name, known->second, type);
     } else {
       out.push_back((type.is_workflow ? "workflow " : "actor type ") + name);
     }

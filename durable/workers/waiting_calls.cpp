@@ -60,12 +60,14 @@ std::uint64_t waiting_calls::expire(std::uint64_t now_ms, replies& out) {
       ++at;
       continue;
     }
-    out.emplace_back(std::move(at->second.done),
-                     raft::unexpected(error{error_code::outcome_unknown,
-                                            "the call is stored and will run, but no worker has "
-                                            "finished it yet; check that one runs. Repeat the call "
-                                            "only if you gave it an idempotency key",
-                                            {}}));
+    out.emplace_back(
+        std::move(at->second.done),
+        raft::unexpected(error{error_code::outcome_unknown,
+                               "the call is stored and will run, but no worker has "
+                               "finished it yet; `troupectl doctor` shows whether it "
+                               "waits for a worker or for a later version. Repeat the call "
+                               "only if you gave it an idempotency key",
+                               {}}));
     at = waiting_.erase(at);
   }
   return expire_ms_ = next_ms;

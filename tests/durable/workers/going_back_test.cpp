@@ -303,6 +303,17 @@ TEST_CASE("a preview names what the earlier version lacks, and the lifetimes tha
   CHECK(shortened_lifetimes(second, first).empty());
 }
 
+TEST_CASE("a preview names a later value of an enum that is the type of a table's rows") {
+  const auto with_table = [](std::uint32_t version, const json& names) {
+    auto described = described_app(version);
+    described["actors"]["Log"]["tables"]["moods"]["value"]["enum"] = names;
+    return registered(described)->schema;
+  };
+  CHECK(lacked_parts(with_table(1, json::array({"calm"})),
+                     with_table(2, json::array({"calm", "wild"}))) ==
+        std::vector<std::string>{"value wild of table Log.moods"});
+}
+
 TEST_CASE("going back is refused if a field of the earlier version was retired") {
   auto newer = wider_app(2);
   newer["actors"]["Log"]["fields"]["mood"]["retired"] = true;
