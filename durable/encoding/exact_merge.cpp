@@ -190,6 +190,7 @@ void exact_merge::note_removed(const schema_type& type, std::string_view stored)
 
 void exact_merge::remove_unread(const schema_type& type) {
   for (const auto& inner : type.element) remove_unread(inner);
+  if (type.unit == json_unit) removes_unread_json_ = true;
   if (type.kind != type_kind::structure || !unread_structs_.insert(type.name).second) return;
   const auto& known = earlier_.structs.at(type.name);
   if (newest_.structs.at(type.name).size() > known.size()) removed_.insert(type.name);
@@ -223,6 +224,7 @@ void exact_merge::count_objects(std::string_view encoded_json, bool is_added) {
 bool exact_merge::loses_json_members() const {
   std::size_t compared = 0;
   for (const auto& [names, counts] : objects_) {
+    if (removes_unread_json_ && counts.added > counts.removed) return true;
     if (counts.removed <= counts.added) continue;
     for (const auto& [fewer, other] : objects_) {
       compared += names.size() + 1;

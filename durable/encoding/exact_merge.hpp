@@ -73,6 +73,7 @@ class exact_merge {
   std::set<std::string> unread_structs_;
   std::set<const schema_field*> added_defaults_;
   std::map<std::vector<std::string>, object_counts> objects_;
+  bool removes_unread_json_ = false;  ///< whose objects may have any members
   bool is_ambiguous_ = false;
 };
 

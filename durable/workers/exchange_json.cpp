@@ -448,7 +448,7 @@ written_exchange write_exchange(const registration& app, const exchange_reply& r
     const auto before = json.size();
     std::vector<item_result> results;
     const bool is_checked = may_be_too_new(app.schema, read);
-    const auto allowed = is_checked ? turn_for_older_worker(app.schema, read) : std::nullopt;
+    const auto allowed = is_checked ? turn_for_older_worker(app, read) : std::nullopt;
     try {
       if (is_checked && !allowed) {
         results.push_back({.how = result_kind::retry});

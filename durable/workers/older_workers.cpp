@@ -2,10 +2,12 @@
 
 #include <stdexcept>
 
+#include "durable/encoding/json_shapes.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/live_run.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
@@ -30,10 +32,23 @@ const schema_type* type_to_understand(const schema& worker, std::string_view wor
   return handler == nullptr ? nullptr : &handler->result;
 }
 
-bool is_too_new_for(const schema& worker, const schema_type& type, std::string_view value) {
+/// The key of a result's JSON Schema. An input or a signal is a struct, whose fields have their
+/// own.
+std::string place_of_result(const schema& worker, const run_record& record) {
+  const auto* const status =
+      record.name == live_child_name ? handler_in(worker, record.type, "status") : nullptr;
+  if (status != nullptr) return status->result.name + "/result";
+  return std::string(record.type).append(".").append(record.name);
+}
+
+/// `shapes` is null if `json` values do not count.
+bool is_too_new_for(const schema& worker, json_shapes* shapes, const schema_type& type,
+                    const run_record& record) {
   try {
-    const auto found = known_part_of(worker, type, value);
-    return found.has_unknown_field || found.has_unknown_name;
+    const auto found = known_part_of(worker, type, record.value);
+    return found.has_unknown_field || found.has_unknown_name ||
+           (shapes != nullptr &&
+            !shapes->fits(place_of_result(worker, record), type, record.value));
   } catch (const std::runtime_error&) {
     return false;  // the worker gets a corrupt value as `unreadable`
   }
@@ -47,19 +62,25 @@ bool may_be_too_new(const schema& worker, const turn& read) {
   return versions && worker.version < versions->newest;
 }
 
-std::optional<turn> turn_for_older_worker(const schema& worker, turn read) {
+std::optional<turn> turn_for_older_worker(const registration& app, turn read) {
+  const auto& worker = app.schema;
   const auto versions = decode_fields<run_versions>(read.state).value();
   if (worker.version < versions.needed && !versions.has_attempts) return std::nullopt;
   auto page = decode_turns<run_page>(read.items.front().payload);
   if (!page) return read;  // writing it as JSON reports the error
+  const bool has_gone_back = versions.active < versions.newest;
+  // No version may know an extra member of a `json` value. That is reason enough to wait after
+  // going back, but not to move a run from the code that `keep_runs` keeps for it.
+  json_shapes shapes(worker, app.json_schemas);
+  auto* const checked_shapes = has_gone_back ? &shapes : nullptr;
   std::string records;
   for (codec::field_reader in(page->records); in.bytes_left() > 0;) {
     const auto number = static_cast<std::uint32_t>(in.integer("number"));
     auto record = read_record(in);
     if (!in.ok()) return read;
-    const auto* const type = type_to_understand(worker, read.basis.actor.type, record,
-                                                versions.active < versions.newest);
-    if (type != nullptr && is_too_new_for(worker, *type, record.value)) {
+    const auto* const type =
+        type_to_understand(worker, read.basis.actor.type, record, has_gone_back);
+    if (type != nullptr && is_too_new_for(worker, checked_shapes, *type, record)) {
       if (!versions.has_attempts) return std::nullopt;
       record = {.kind = record_kind::resume, .time_ms = record.time_ms};
     }

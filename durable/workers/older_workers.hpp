@@ -1,11 +1,12 @@
 // older_workers: decides what a worker that is older than the app's newest version may see of a
-// live run; see durable/workflow/held_runs.hpp. Independent of JSON and of leases.
+// live run; see durable/workflow/held_runs.hpp. Independent of leases.
 #pragma once
 
 #include <optional>
 
 #include "durable/encoding/schema.hpp"
 #include "durable/turns.hpp"
+#include "durable/workers/registration.hpp"
 
 namespace troupe::durable {
 
@@ -16,6 +17,6 @@ bool may_be_too_new(const schema& worker, const turn& read);
 ///
 /// An owner with attempts always gets its turn, or it could not report them. A record that it must
 /// not see is replaced by `resume`, after which it lets its attempts end and releases the run.
-std::optional<turn> turn_for_older_worker(const schema& worker, turn read);
+std::optional<turn> turn_for_older_worker(const registration& app, turn read);
 
 }  // namespace troupe::durable

@@ -221,11 +221,12 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
                            .span = given.span};
   const auto* adopted = is_valid ? &given : &failed;
   std::optional<item_result> merged;
-  if (w_.mode.has_level_5 && scope_.earlier != nullptr && is_valid &&
-      given.how != result_kind::rejected) {
+  if (w_.mode.has_level_5 && scope_.earlier != nullptr && is_valid) {
     const auto record = load_actor(w_.batch, w_.record, basis.actor);
     if (given.how == result_kind::returned) {
       merged = merge_result(w_.batch, *scope_.earlier, active_, record, first, given);
+    } else if (given.how == result_kind::rejected) {
+      if (!may_be_valid_later(first, given.failure)) merged = given;
     } else if (!may_have_unreadable_rows(w_.batch, *scope_.earlier, active_, basis.actor.type,
                                          record)) {
       merged = given;

@@ -111,6 +111,10 @@ bool may_have_unreadable_rows(const state_view& view, const schema& earlier, con
   });
 }
 
+bool may_be_valid_later(const work_item& item, const error& rejection) {
+  return item.kind != work_kind::call && rejection.code == error_code::invalid_argument;
+}
+
 void hold_first_item(shard_write& w, work_item first) {
   first.failed_ms = w.earlier->version;
   w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));

@@ -36,6 +36,11 @@ std::string lacked_for_state(const schema& earlier, const std::string& type,
 bool may_have_unreadable_rows(const state_view& view, const schema& earlier, const schema& newest,
                               const std::string& type, const actor_record& actor);
 
+/// Whether a worker's validation has rejected what the app itself has sent. Senders validate too,
+/// so the sender had other rules, such as a wider union. A client may send anything, and gets the
+/// error.
+bool may_be_valid_later(const work_item& item, const error& rejection);
+
 /// Marks the first item of an inbox, whose handler could not use the data of later versions. It
 /// is held until a later version is active. The mark is the active version in `failed_ms`, which
 /// otherwise only a dead letter has, and which does not count in an item's size.

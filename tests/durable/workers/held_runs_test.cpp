@@ -15,6 +15,8 @@ registration_ptr app_of(std::uint32_t version, bool is_live = true) {
   described["actors"]["Log"]["handlers"]["go"] = {{"kind", "api"},
                                                   {"result", {{"struct", "Quote"}}}};
   described["structs"]["Quote"] = json::object();
+  described["actors"]["Flow"]["handlers"]["go"]["params"]["how"] = {{"type", "json"}};
+  described["json_schemas"]["Flow.go/how"] = json::parse(R"({"properties":{"cents":{}}})");
   if (version == 1) return registered(described);
   auto& handlers = described["actors"]["Flow"]["handlers"];
   described["structs"]["Quote"]["extra"] = handlers["start"]["params"]["extra"] =
@@ -92,6 +94,19 @@ TEST_CASE("an old run leaves its version only for a signal in which a later fiel
   CHECK(s.is_held("a"));
   s.append("a", end_record("stuck"));
   CHECK(s.summary.turns.runs.at(0).queue == no_queue);  // version 1 cannot help
+}
+
+TEST_CASE("a signal with an unknown member in a json value holds a run only after going back") {
+  two_versions s;
+  s.start("a", step_record(1, "signal"));
+  s.start("b", step_record(1, "signal"));
+  s.activate(s.second);
+  s.send("a", "go", json::parse(R"({"how":{"cents":500,"discount":400}})"));
+  s.send("b", "go", json::parse(R"({"how":{"cents":500}})"));
+  CHECK_FALSE(s.is_held("a"));
+  s.activate(s.first);
+  CHECK(s.is_held("a"));
+  CHECK_FALSE(s.is_held("b"));
 }
 
 TEST_CASE("an old owner reports its attempt before such a signal takes the run away") {

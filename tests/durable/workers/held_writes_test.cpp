@@ -18,7 +18,7 @@ registration_ptr payout_app(std::uint32_t version) {
       "open":{"type":{"list":{"struct":"Payout"}}}, "done":{"type":{"list":{"struct":"Payout"}}},
       "map":{"type":{"map":{"struct":"Payout"}}}, "order":{"type":{"struct":"Order"}},
       "union":{"type":"json"}},
-    "tables":{"rows":{"value":{"struct":"Payout"}}},
+    "tables":{"rows":{"value":{"struct":"Payout"}}, "unions":{"value":"json"}},
     "handlers":{"pay":{"kind":"internal","params":{"it":{"type":{"optional":{"struct":"Payout"}}}},
                        "result":{"struct":"Payout"}}}}},
     "structs":{"Payout":{"to":{"type":"string"}},
@@ -173,6 +173,29 @@ TEST_CASE("a response with a later field waits") {
   s.activate(1);
   CHECK(s.turn_of("a").is_null());
   CHECK_THAT(s.held(), Catch::Contains("Log.pay"));
+}
+
+TEST_CASE("a write waits if it clears a table of json values and adds an object") {
+  const std::string clear = R"({"do":"clear","table":"unions"})";
+  const std::string row = R"({"do":"put","table":"unions","row":"x","value":)";
+  CHECK(desk("", row + "@A}").commits("", clear));
+  CHECK_FALSE(desk("", row + "@A}").commits("", clear + ',' + row + "@a}"));
+}
+
+TEST_CASE("the app's own message waits if the earlier version finds it invalid, unlike a call") {
+  const auto* const invalid = R"([{"reject":"is not a field","code":"invalid_argument"}])";
+  const bool is_invalid = GENERATE(false, true);
+  desk s("", R"({"do":"send","type":"Log","key":"b","name":"pay"})");
+  s.advance(0);
+  REQUIRE(s.finish(s.turn_of("b"), is_invalid ? invalid : R"([{"reject":"no"}])").empty());
+  CHECK(s.dead_letters().empty() == is_invalid);
+  CHECK(s.turn_of("b").is_null());
+
+  s.call(s.call_of("a", "x"));
+  s.finish(s.turn_of("a"), invalid);
+  CHECK(s.summary.turns.calls.size() == 1);
+  s.activate(3);
+  CHECK(s.turn_of("b").is_null() == !is_invalid);
 }
 
 }  // namespace troupe::durable::worker_test::held_writes
