@@ -127,10 +127,6 @@ class History:
         return sum(math.inf if each.error else each.value["count"]
                    for each in self.sent("purge") if each.key == key)
 
-    def has_purged_a_run(self) -> bool:
-        """Permits are then lost until the operator resets the limit."""
-        return any(map(self.purged, self.statuses))
-
     def has_crash(self, first: float, last: float) -> bool:
         return any(first - RECOVERY_MS <= each <= last + RECOVERY_MS for each in self.crashes)
 

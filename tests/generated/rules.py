@@ -233,7 +233,7 @@ def runs_end(h: History) -> Violations:
 
 
 def steps_make_progress(h: History) -> Violations:
-    for run, time in [] if h.has_purged_a_run() else h.waiting:
+    for run, time in h.waiting:
         activity = [each.ended for each in h.attempts if each.began <= time]
         activity += [each.time for each in h.notes if each.time <= time]
         activity += [each.replied for each in h.sent("resume", "retry") if each.sent <= time]
@@ -331,8 +331,7 @@ def steps_take_effect(h: History) -> Violations:
             if outcome == "ok" and not is_applied or (
                     outcome == "failed" and kind == "call" and is_applied):
                 yield Violation("a step reports the wrong outcome", run, step)
-            is_purged = kind == "send" and h.purged("ledger") or (
-                h.statements[step].get("limited") and h.has_purged_a_run())
+            is_purged = kind == "send" and h.purged("ledger")
             if outcome == "started" and not (
                     is_applied or is_purged or h.letters(run) or h.sent("cancel", run=run)):
                 yield Violation("a step is dropped", run, step)

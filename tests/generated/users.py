@@ -6,8 +6,8 @@ Each task is a generator. It yields an action for the stage, and gets its `value
 import json
 from collections.abc import Generator
 
-from history import Command, History, waits_of
-from programs import FLOWS, LIMIT_KEYS, MINUTE_MS, TIMER_MS
+from history import RECOVERY_MS, Command, History, waits_of
+from programs import FLOWS, MINUTE_MS, TIMER_MS
 
 Task = Generator[dict, dict, object]
 ROUTES = {"retry": "retry-runs", "terminate": "terminate-runs", "delete": "delete-runs",
@@ -138,9 +138,7 @@ class Users:
         yield {"do": "fix"}
         if "retry letters" in history.program["commands"] and (
                 yield from self.resolve_letters("retry")):
-            yield {"do": "wait", "ms": 1500}
-        if history.has_purged_a_run():
-            yield from self.recover_from_purges()
+            yield {"do": "wait", "ms": RECOVERY_MS}  # The plan may still delay a handler.
         for _ in range(REPAIRS_MAX):
             repairs = [(name, run) for run in history.statuses for name in self.remedy(run)]
             if not repairs:
@@ -168,15 +166,6 @@ class Users:
         yield {"do": "wait", "ms": TIMER_MS + 500}
         yield from self.send("purge", admin("purge-actor", type=kind, key=key))
         yield from self.insist(admin("resume-actor", type=kind, key=key))
-
-    def recover_from_purges(self) -> Task:
-        """A purge may remove a run's permit, or the result of its child."""
-        for name in ["service", *(f"service/{key}" for key in LIMIT_KEYS)]:
-            yield from self.send("reset", admin("delete-actor", type="troupe_limit", key=name))
-        for run in self.history.statuses:
-            if self.history.phase(run) == "running":
-                yield from self.control("resume", run)
-        yield from self.look()
 
     def look(self) -> Task:
         yield {"do": "wait", "ms": QUIET_MS}
