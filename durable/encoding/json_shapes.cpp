@@ -56,19 +56,31 @@ class shape_check {
            (!shape.contains("const") || is_value(shape.at("const")));
   }
 
+  /// Zod's `required` also lists the keys of a record, and the members that have a default.
+  static bool may_be_absent(const json& property) {
+    const auto has_default = [](const json& shape) { return shape.contains("default"); };
+    return property.is_null() || has_default(property) ||
+           std::ranges::any_of(member(property, "anyOf"), has_default);
+  }
+
   bool fits_members(const json& shape, const json& value, int depth) {
     const auto& known = member(shape, "properties");
     for (const auto& required : member(shape, "required")) {
       const auto name = required.get<std::string>();
-      // Zod also lists the members that have a default.
-      if (!value.contains(name) && !member(known, name).contains("default")) return false;
+      if (!value.contains(name) && !may_be_absent(member(known, name))) return false;
     }
     const auto& others = member(shape, "additionalProperties");
-    const bool is_closed = !known.is_null() && others.is_null();
-    return std::ranges::all_of(value.get_ref<const json::object_t&>(), [&](const auto& one) {
-      if (known.contains(one.first)) return fits(known.at(one.first), one.second, depth);
-      return !is_closed && fits(others, one.second, depth);
-    });
+    const bool is_closed = others.is_null() ? !known.is_null() : others == false;
+    // Tags come first, or each wrong alternative of a recursive union would check the whole tree.
+    for (const bool is_nested : {false, true}) {
+      for (const auto& [name, one] : value.get_ref<const json::object_t&>()) {
+        const bool is_known = known.contains(name);
+        if (!is_known && is_closed) return false;
+        if (one.is_structured() != is_nested) continue;
+        if (!fits(is_known ? known.at(name) : others, one, depth)) return false;
+      }
+    }
+    return true;
   }
 
   bool fits_elements(const json& shape, const json& value, int depth) {
@@ -110,7 +122,8 @@ bool json_shapes::fits_json(const std::string& place, std::string_view bytes) {
   try {
     auto& root = parsed_[place];
     if (root.is_null()) root = nlohmann::json::parse(text->second);
-    return shape_check(root, bytes.size() * shape_steps_per_byte)
+    // Even the shortest value may need every alternative.
+    return shape_check(root, text->second.size() + (bytes.size() * shape_steps_per_byte))
         .fits(root, nlohmann::json::parse(value_reader(bytes).text({})), 0);
   } catch (const nlohmann::json::exception&) {
     return true;  // a malformed schema says no more than a missing one

@@ -43,6 +43,31 @@ TEST_CASE("a json value fits a union only if one alternative describes all of it
   }
 }
 
+TEST_CASE("a deep value fits a recursive union whose tag is its last member") {
+  const auto* const shape = R"({"oneOf":[{"type":"integer"},
+    {"properties":{"arg":{"$ref":"#"},"op":{"const":"abs"}}},
+    {"properties":{"arg":{"$ref":"#"},"op":{"const":"neg"}}}]})";
+  nlohmann::json value = 1;
+  for (int i = 0; i < 20; ++i) value = {{"arg", value}, {"op", "neg"}};
+  CHECK(fits_shape(shape, value.dump().c_str()));
+}
+
+TEST_CASE("a short value fits the last alternative of a wide union") {
+  nlohmann::json shape;
+  for (int i = 300; i > 0; --i) shape["anyOf"].push_back({{"const", i}});
+  CHECK(fits_shape(shape.dump().c_str(), "1"));
+}
+
+TEST_CASE("a json value may lack the optional members that Zod lists as required") {
+  // z.record(z.enum(["a", "b"]), z.string().optional())
+  CHECK(fits_shape(R"({"additionalProperties":{"type":"string"},"required":["a","b"]})",
+                   R"({"a":"x"})"));
+  // z.object({ a: z.string().default("x").nullable() })
+  const auto* const shape = R"({"required":["a"],
+    "properties":{"a":{"anyOf":[{"default":"x","type":"string"},{"type":"null"}]}}})";
+  CHECK(fits_shape(shape, "{}"));
+}
+
 TEST_CASE("the check of a json value ends for a malformed or cyclic schema") {
   CHECK(fits_shape(R"({"$ref":"#/missing"})", "{}"));
   CHECK(fits_shape(R"({"required":[1]})", "{}"));
