@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "persistence/database/rocks_database.hpp"
+#include "persistence/database/rocks_pointer.hpp"
 #include "persistence/database/state_keys.hpp"
 
 namespace troupe::groups {
@@ -76,9 +77,9 @@ scratch_states::scratch_states(std::string directory, std::function<bool()> is_c
   options.error_if_exists = true;
   options.avoid_flush_during_shutdown = true;
   options.max_open_files = open_files_max;
-  rocksdb::DB* opened = nullptr;
+  persistence::rocks_pointer opened = nullptr;
   const auto done = rocksdb::DB::Open(options, directory_, &opened);
-  database_.reset(opened);
+  database_ = persistence::take_database(opened);
   if (!done.ok()) status_ = {persistence::status_code::io_error, done.ToString()};
 }
 

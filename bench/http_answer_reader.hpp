@@ -6,6 +6,7 @@
 
 #include <array>
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <string_view>
 
 namespace troupe::bench {
@@ -28,6 +29,9 @@ class http_answer_reader final : public boost::beast::http::basic_parser<false> 
     status_ = static_cast<unsigned>(code);
   }
   void on_field_impl(boost::beast::http::field, text, text, failure&) override {}
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(boost::beast::http::field, text, text, failure&) override {}
+#endif
   void on_header_impl(failure&) override {}
   void on_body_init_impl(const length&, failure&) override {}
   std::size_t on_body_impl(text body, failure&) override {

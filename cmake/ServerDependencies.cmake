@@ -1,7 +1,8 @@
 # Dependencies of troupe::server_core beyond the library. Used by this build and installed.
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(CLI11 2.1 REQUIRED)
-pkg_check_modules(LIBJWT REQUIRED IMPORTED_TARGET GLOBAL libjwt)
+# Optional: without it, http/CMakeLists.txt uses jwt-cpp. libjwt 3 has a different API.
+pkg_check_modules(LIBJWT IMPORTED_TARGET GLOBAL libjwt<3)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET GLOBAL prometheus-cpp-core)
 pkg_check_modules(LIBCRYPT REQUIRED IMPORTED_TARGET GLOBAL libcrypt)
 

@@ -123,12 +123,12 @@ troupe_tests(raft QUICK COUNTS_MUCH DEPENDS troupe_raft_script
              WITHOUT ${raft_script_main} ${raft_script_sources})
 troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
 troupe_tests(placement UNSANITIZED COUNTS_MUCH DEPENDS troupe::placement)
-troupe_tests(persistence QUICK COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
-troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
+troupe_tests(persistence QUICK COUNTS_MUCH DEPENDS troupe::persistence ${troupe_rocksdb})
+troupe_tests(actors DEPENDS troupe::actors ${troupe_rocksdb})
 troupe_tests(cluster/health DEPENDS troupe::cluster)
-troupe_tests(backup DEPENDS troupe::backup RocksDB::rocksdb-shared)
+troupe_tests(backup DEPENDS troupe::backup ${troupe_rocksdb})
 troupe_tests(groups WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
-             DEPENDS troupe::backup RocksDB::rocksdb-shared)
+             DEPENDS troupe::backup ${troupe_rocksdb})
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)

@@ -1,5 +1,6 @@
 #include "actors/applying/handler_call.hpp"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,7 +11,8 @@ namespace troupe::actors {
 
 handler_call::handler_call(handler_site site) : site_(site), call_(processor_call::current()) {
   if (call_ == nullptr) return;
-  static thread_local const int thread = gettid();
+  // glibc has gettid() only since 2.30.
+  static thread_local const int thread = static_cast<int>(syscall(SYS_gettid));
   thread_ = thread;
   call_->set_handler(&site_);
   call_->monitor().enter_handler(*this);

@@ -2,7 +2,7 @@
 file(GLOB node_sources CONFIGURE_DEPENDS nodes/*.cpp)
 add_library(troupe_simulated_nodes OBJECT ${node_sources})
 troupe_compile_together(troupe_simulated_nodes ${node_sources})
-target_link_libraries(troupe_simulated_nodes PUBLIC troupe::durable RocksDB::rocksdb-shared)
+target_link_libraries(troupe_simulated_nodes PUBLIC troupe::durable ${troupe_rocksdb})
 # See nodes/machine.cpp.
 foreach(symbol _ZNSt6chrono3_V212steady_clock3nowEv _ZNSt6chrono3_V212system_clock3nowEv
                _ZNSt13random_device9_M_getvalEv

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory_resource>
@@ -49,6 +50,9 @@ class request_reader final : public boost::beast::http::basic_parser<true> {
                        failure&) override;
   void on_response_impl(int, text, int, failure&) override {}
   void on_field_impl(boost::beast::http::field, text name, text value, failure&) override;
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(boost::beast::http::field, text, text, failure&) override {}
+#endif
   void on_header_impl(failure&) override { has_header_ = true; }
   void on_body_init_impl(const length& announced, failure&) override;
   std::size_t on_body_impl(text piece, failure&) override;

@@ -11,6 +11,7 @@
 #include <algorithm>
 
 #include "persistence/database/info_log.hpp"
+#include "persistence/database/rocks_pointer.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/rocks_status.hpp"
 
@@ -133,12 +134,12 @@ raft::expected<std::shared_ptr<rocksdb::DB>, status> open_database(const rocksdb
   guarded.info_log = make_info_log(path);
   guarded.listeners.push_back(std::make_shared<no_recovery_from_wal_errors>());
   guarded.listeners.push_back(std::make_shared<repeated_compactions>());
-  rocksdb::DB* opened = nullptr;
+  rocks_pointer opened = nullptr;
   const auto outcome = rocksdb::DB::Open(guarded, path, &opened);
   if (!outcome.ok()) {
     return raft::unexpected(to_status(outcome, "open", path));
   }
-  std::shared_ptr<rocksdb::DB> db(opened);
+  std::shared_ptr<rocksdb::DB> db = take_database(opened);
   if (auto checked = check_version(*db, version_key, version); !checked.ok()) {
     return raft::unexpected(std::move(checked));
   }

@@ -391,7 +391,11 @@ TEST_CASE("an idle client costs at most 16 KiB") {
   door d(1000, 1000);
   REQUIRE(d.greet() == error_code::ok);
   const auto in_use = [] {
+#if __GLIBC_PREREQ(2, 33)
     const auto all = mallinfo2();
+#else
+    const auto all = mallinfo();
+#endif
     return all.uordblks + all.hblkhd;
   };
   const auto before = in_use();

@@ -7,6 +7,7 @@
 
 #include "cluster_fixture.hpp"
 #include "codec/group_name.hpp"
+#include "persistence/database/rocks_pointer.hpp"
 #include "tests/actors/actor_fixture.hpp"
 
 namespace content_checker_test {
@@ -258,9 +259,9 @@ TEST_CASE("a value that changes outside apply is found and repaired under steady
   }));
   c.stop(wrong);
   {
-    rocksdb::DB* opened = nullptr;
+    persistence::rocks_pointer opened = nullptr;
     REQUIRE(rocksdb::DB::Open({}, data + "/state", &opened).ok());
-    const std::unique_ptr<rocksdb::DB> db(opened);
+    const auto db = persistence::take_database(opened);
     const auto keys =
         persistence::state_key({codec::group_id_of("counter"), {}}, persistence::state_space::data);
     REQUIRE(db->Put({}, keys + "stray", "1").ok());

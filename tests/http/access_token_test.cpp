@@ -55,6 +55,25 @@ TEST_CASE("a token says who and until when, signed as the key's length asks for"
   }
 }
 
+TEST_CASE("a token has the same bytes with either JWT library", "[access]") {
+  const auto signer = signer_of(32);
+  const token_claims claims{"zoë", 7, "a/b"};
+  const auto token = url_base64(R"({"alg":"HS256","typ":"JWT"})") + '.' +
+                     url_base64(R"({"acc":"a/b","exp":1700000100,"rev":7,"sub":"zoë"})") +
+                     ".DXNmVLgZb6houRdZZznt3CeojaoiIiGtgvi_s1VeolY";
+  CHECK(signer.sign(claims, now_s) == token);
+  const auto read = signer.read(token, now_s);
+  REQUIRE(read);
+  CHECK(*read == claims);
+  CHECK(signer.read(token + "xx", now_s).error() == token_fault::bad_signature);
+}
+
+TEST_CASE("a token with deeply nested JSON is invalid", "[access]") {
+  const auto nested = R"({"sub":)" + std::string(200'000, '[') + std::string(200'000, ']') + '}';
+  const auto token = url_base64(R"({"alg":"HS256"})") + '.' + url_base64(nested) + ".AAAA";
+  CHECK(signer_of(32).read(token, now_s).error() == token_fault::invalid);
+}
+
 TEST_CASE("a token ends", "[access]") {
   const auto signer = signer_of(32);
   const auto token = *signer.sign({"nacos", 1}, now_s);

@@ -10,6 +10,7 @@
 #include <string>
 #include <thread>
 
+#include "persistence/database/rocks_pointer.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/state_store.hpp"
 #include "tests/persistence/log_fixture.hpp"
@@ -103,9 +104,9 @@ class state_fixture {
   }
   /// Keys of the group in the closed database that belong to other generations than this one.
   [[nodiscard]] std::size_t keys_beside(std::uint64_t generation) const {
-    rocksdb::DB* raw = nullptr;
+    rocks_pointer raw = nullptr;
     REQUIRE(rocksdb::DB::OpenForReadOnly({}, path(), &raw).ok());
-    const std::unique_ptr<rocksdb::DB> db(raw);
+    const auto db = take_database(raw);
     const auto own = generation_prefix({group, raft::log_index{generation}});
     std::size_t count = 0;
     const std::unique_ptr<rocksdb::Iterator> at(db->NewIterator({}));

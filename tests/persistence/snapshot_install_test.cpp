@@ -10,6 +10,7 @@
 #include <random>
 #include <thread>
 
+#include "persistence/database/rocks_pointer.hpp"
 #include "persistence/database/state_records.hpp"
 #include "persistence/durable_file.hpp"
 #include "tests/persistence/snapshot_fixture.hpp"
@@ -178,9 +179,9 @@ TEST_CASE("install: what is left of an installation that was cut short is remove
   to.close();
   const state_generation half{state_fixture::group, log_index{30}};
   const auto leave_half = [&] {
-    rocksdb::DB* raw = nullptr;
+    rocks_pointer raw = nullptr;
     REQUIRE(rocksdb::DB::Open({}, to.path(), &raw).ok());
-    const std::unique_ptr<rocksdb::DB> db(raw);
+    const auto db = take_database(raw);
     REQUIRE(db->Put({}, state_key(half, state_space::data) + "stray", "stray").ok());
   };
   leave_half();

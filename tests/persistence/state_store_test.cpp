@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "persistence/database/rocks_pointer.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 
@@ -249,9 +250,9 @@ TEST_CASE("state: a group whose records are damaged is refused, and the text say
   }
   s.state.reset();
   s.store.reset();
-  rocksdb::DB* raw = nullptr;
+  rocks_pointer raw = nullptr;
   REQUIRE(rocksdb::DB::Open({}, path, &raw).ok());
-  std::unique_ptr<rocksdb::DB> db(raw);
+  auto db = take_database(raw);
   REQUIRE((missing ? db->Delete({}, key) : db->Put({}, key, "damaged record")).ok());
   db.reset();
   auto store = *state_store::open({path, 1U << 20U, 1U << 20U, nullptr});
@@ -278,9 +279,9 @@ TEST_CASE("state: a directory of another format is refused, and the text names b
   scratch_directory directory;
   rocksdb::Options options;
   options.create_if_missing = true;
-  rocksdb::DB* raw = nullptr;
+  rocks_pointer raw = nullptr;
   REQUIRE(rocksdb::DB::Open(options, directory.path(), &raw).ok());
-  std::unique_ptr<rocksdb::DB> db(raw);
+  auto db = take_database(raw);
   REQUIRE(db->Put({}, std::string(8, '\0') + "v", "troupe state 1").ok());
   db.reset();
   const auto opened = state_store::open({directory.path(), 1U << 20U, 1U << 20U, nullptr});
@@ -294,9 +295,9 @@ TEST_CASE("state: a foreign database is not taken for an empty one") {
   scratch_directory directory;
   rocksdb::Options options;
   options.create_if_missing = true;
-  rocksdb::DB* raw = nullptr;
+  rocks_pointer raw = nullptr;
   REQUIRE(rocksdb::DB::Open(options, directory.path(), &raw).ok());
-  std::unique_ptr<rocksdb::DB> db(raw);
+  auto db = take_database(raw);
   REQUIRE(db->Put({}, "somebody's", "data").ok());
   db.reset();
   const auto opened = state_store::open({directory.path(), 1U << 20U, 1U << 20U, nullptr});

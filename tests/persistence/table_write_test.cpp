@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "persistence/database/rocks_pointer.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 
 namespace troupe::persistence::table_write_test {
@@ -25,9 +26,9 @@ struct database {
   database() { options.create_if_missing = true; }
   rocksdb::DB& open() {
     db.reset();
-    rocksdb::DB* opened = nullptr;
+    rocks_pointer opened = nullptr;
     REQUIRE(rocksdb::DB::Open(options, directory.path() + "/db", &opened).ok());
-    db.reset(opened);
+    db = take_database(opened);
     return *opened;
   }
   [[nodiscard]] content all() const {
