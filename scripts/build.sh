@@ -8,7 +8,7 @@ HUGE_PAGES=glibc.malloc.hugetlb=1
 
 job_count() {
   local processors gibibytes
-  processors=$(nproc)
+  processors=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
   gibibytes=$(awk '/MemAvailable/ {print int($2 / 1048576)}' /proc/meminfo)
   local fitting=$((gibibytes / GIBIBYTES_PER_JOB))
   [ "$fitting" -ge 1 ] || fitting=1

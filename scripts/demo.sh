@@ -37,7 +37,7 @@ prepare_shop() {
   [ -z "${SHOP:-}" ] || return 0
   SHOP=$TROUPE_ROOT/build/release/tests/shop
   [ "$TROUPED" != "$BIN/trouped" ] && [ -x "$SHOP" ] && return 0
-  install_packages
+  install_toolchain
   build release shop
 }
 

@@ -3,12 +3,17 @@
 
 OS_RELEASE=/etc/os-release
 
+# shellcheck source=scripts/portable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/portable.sh"
+! is_portable || use_portable_tools
+
 # package_names LIST
 package_names() {
   sed -e 's/#.*//' -e '/^[[:space:]]*$/d' "$TROUPE_ROOT/scripts/$1" | tr -d ' \t'
 }
 
 is_installed() {
+  is_portable && grep -qxF "$1" <<<"$(replaced_packages)" && return
   [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
@@ -37,11 +42,14 @@ is_supported_system() {
     grep -qxE 'VERSION_ID="?1[23]"?' "$OS_RELEASE"
 }
 
-# report_missing LIST NAME…: on another system. It may have the same software under other names, so
-# the build goes on, and stops at the first library that it cannot find.
+can_become_root() { [ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null; }
+
+# report_missing LIST NAME…: the system may have the same software under other names, so the caller
+# goes on.
 report_missing() {
-  local name
-  say "This is not Debian 12 or 13, so nothing is installed automatically. These Debian packages"
+  local name reason="not Debian 12 or 13"
+  is_portable && reason="the portable build"
+  say "This is $reason, so nothing is installed automatically. These Debian packages"
   say "were not found; install them or their equivalents if the next step fails:"
   for name in "${@:2}"; do
     awk -v name="$name" '$1 == name { print "  " $0 }' "$TROUPE_ROOT/scripts/$1"
@@ -53,7 +61,7 @@ install_packages() {
   local missing output
   missing=$(missing_packages "${1:-packages.txt}" "${@:2}")
   [ -n "$missing" ] || return 0
-  if ! is_supported_system; then
+  if is_portable || ! is_supported_system; then
     report_missing "${1:-packages.txt}" $missing >&2
     return
   fi
@@ -63,6 +71,28 @@ install_packages() {
   output=$(as_root env DEBIAN_FRONTEND=noninteractive \
     apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends $missing 2>&1) ||
     { say "$output" >&2 && return 1; }
+}
+
+# Whether the system has what a build needs, or install_packages can add it.
+is_system_suitable() (
+  is_supported_system && can_become_root && return
+  probe=$(mktemp -d)
+  trap 'rm -rf "$probe"' EXIT
+  cmake -S "$TROUPE_ROOT" -B "$probe" -G Ninja >/dev/null 2>&1
+)
+
+# install_toolchain: the compiler and libraries, either the system's or the portable ones. The first
+# build decides, because their objects cannot be mixed.
+install_toolchain() {
+  local used='' wanted=${TROUPE_PORTABLE:-}
+  [[ $wanted =~ ^[01]?$ ]] || die "TROUPE_PORTABLE must be 0 or 1, not $wanted"
+  ! compgen -G "$TROUPE_ROOT/build/*/build.ninja" >/dev/null || used=0
+  ! is_portable || used=1
+  wanted=${wanted:-$used}
+  [ "$wanted" = "${used:-$wanted}" ] ||
+    die "build/ was built as with TROUPE_PORTABLE=$used; delete it, or use another checkout"
+  [ -n "$wanted" ] || is_system_suitable || wanted=1
+  if [ "$wanted" = 1 ]; then install_portable; else install_packages; fi
 }
 
 # install_packages_for COMMAND LIST: when there is no such command yet, from wherever.
@@ -75,6 +105,10 @@ install_packages_for() {
 unpack_package_for() {
   local tools=$TROUPE_ROOT/build/tools name
   command -v "$1" >/dev/null || [ -x "$tools/usr/bin/$1" ] && return
+  if is_portable || ! is_supported_system; then
+    say "$1 was not found; install it if the next step fails" >&2
+    return
+  fi
   mkdir -p "$tools"
   as_root apt-get update -qq
   for name in "${@:2}"; do

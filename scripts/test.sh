@@ -242,11 +242,22 @@ run_script() {
   [ "${PIPESTATUS[0]}" -eq 0 ] || grep -q '^failed ' "$output" || say "failed  $1" | count_lines
 }
 
-test_debian13() {
+# in_minimal_tree KIND [COMMAND…]
+in_minimal_tree() {
   if [ "$(id -u)" -ne 0 ]; then
-    skip "Debian 13" "creating its tree needs root"
+    skip "$1" "creating its tree needs root"
     return
   fi
-  install_packages packages-debian13.txt
-  count_command tests/install/debian13.sh "$@"
+  install_packages packages-tree.txt
+  count_command tests/install/minimal_tree.sh "$@"
+}
+
+test_debian13() { in_minimal_tree debian13 "$@"; }
+
+test_portable() {
+  if ! command -v micromamba >/dev/null; then
+    skip portable "micromamba is not installed"
+    return
+  fi
+  in_minimal_tree portable "$@"
 }

@@ -159,4 +159,5 @@ tier_all() {
   part fuzz
   part mutation
   part debian13
+  part portable
 }

@@ -36,5 +36,46 @@ class PackagesTest(unittest.TestCase):
             self.assertNotIn("apt-get", printed)
 
 
+class ToolchainTest(unittest.TestCase):
+    FAKES = """. scripts/say.sh; . scripts/packages.sh
+    is_supported_system() { false; }; can_become_root() { false; }; cmake() { false; }
+    install_packages() { echo system; }; install_portable() { echo portable; }
+    """
+    DEBIAN = "is_supported_system() { true; };"
+    SUDO = "can_become_root() { true; };"
+
+    def setUp(self) -> None:
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def shell(self, script: str, code: int = 0) -> str:
+        done = subprocess.run(["bash", "-uc", self.FAKES + script], cwd=ROOT, text=True,
+                              env={"TROUPE_ROOT": self.root, "PATH": os.environ["PATH"]},
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        self.assertEqual(done.returncode, code, done.stdout)
+        return done.stdout.strip()
+
+    def test_the_portable_build_is_used_if_requested_or_libraries_are_missing(self) -> None:
+        for setup, chosen in ((self.DEBIAN + self.SUDO, "system"), (self.DEBIAN, "portable"),
+                              (self.SUDO, "portable"), ("cmake() { true; };", "system"),
+                              ("TROUPE_PORTABLE=0", "system"),
+                              (self.DEBIAN + self.SUDO + "TROUPE_PORTABLE=1", "portable")):
+            self.assertEqual(self.shell(f"{setup} install_toolchain"), chosen, setup)
+        self.assertIn("0 or 1", self.shell("TROUPE_PORTABLE=yes install_toolchain", 1))
+
+    def test_a_checkout_keeps_the_toolchain_of_its_first_build(self) -> None:
+        (self.root / "build/release").mkdir(parents=True)
+        (self.root / "build/release/build.ninja").touch()
+        self.assertEqual(self.shell("install_toolchain"), "system")
+        self.assertIn("delete it", self.shell("TROUPE_PORTABLE=1 install_toolchain", 1))
+        (self.root / "build/portable").mkdir()
+        self.assertEqual(self.shell(self.DEBIAN + self.SUDO + "install_toolchain"), "portable")
+        self.assertIn("delete it", self.shell("TROUPE_PORTABLE=0 install_toolchain", 1))
+
+    def test_a_wrong_or_missing_caf_archive_is_rejected(self) -> None:
+        fetch = 'fetch_caf "$TROUPE_ROOT/caf.tar.gz"'
+        self.assertIn("SHA-256", self.shell(f"TROUPE_CAF_ARCHIVE=LICENSE {fetch}", 1))
+        self.assertIn("cannot read", self.shell(f"TROUPE_CAF_ARCHIVE=absent {fetch}", 1))
+
+
 if __name__ == "__main__":
     unittest.main()
