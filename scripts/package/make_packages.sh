@@ -34,8 +34,9 @@ pack_debian() {
 }
 
 pack_server() {
-  PATH=$TOOLS/bin:$PATH python3 scripts/package/server_packages.py \
-    "$WORK"/packages/troupe_*.deb "$WORK/packages"
+  local built=("$WORK"/packages/troupe_*.deb)
+  ! is_portable || built=("$BUILD" "$PORTABLE_PREFIX")
+  PATH=$TOOLS/bin:$PATH python3 scripts/package/server_packages.py "${built[@]}" "$WORK/packages"
 }
 
 pack_python_sdk() (
@@ -57,7 +58,7 @@ pack_typescript_sdk() (
 install_packages packages-deb.txt
 install_packages_for npm packages-npm.txt
 stage "installing the packaging tools" install_tools
-stage "packing the Debian packages" pack_debian
+is_portable || stage "packing the Debian packages" pack_debian
 stage "packing the server for pip and npm" pack_server
 stage "packing the Python SDK" pack_python_sdk
 stage "packing the TypeScript SDK" pack_typescript_sdk

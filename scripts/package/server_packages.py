@@ -1,7 +1,9 @@
-"""Repacks the Debian package's programs as a wheel and an npm package, with their libraries.
+"""Packs the programs as a wheel and an npm package, with their libraries.
 
-server_packages.py DEB OUTPUT needs the tools of requirements.txt on the PATH, and the Debian
-packages that DEB was built with. Both results contain the same files:
+    server_packages.py DEB OUTPUT             needs the Debian packages that DEB was built with
+    server_packages.py BUILD PREFIX OUTPUT    for a portable build, whose libraries are in PREFIX
+
+The tools of requirements.txt must be on the PATH. Both results contain the same files:
 
     bin/                   the programs, which load their libraries from ../lib
     lib/                   the shared libraries that the manylinux standard does not guarantee
@@ -17,6 +19,8 @@ import shutil
 import subprocess
 import sys
 import tempfile
+
+import conda_libraries
 
 HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = ("trouped", "troupectl", "troupe-simulator")
@@ -46,16 +50,15 @@ def only(folder: pathlib.Path, pattern: str) -> pathlib.Path:
     return found
 
 
-def write_wheel(root: pathlib.Path, version: str, tree: pathlib.Path) -> None:
+def write_wheel(programs: list[pathlib.Path], plugins: list[pathlib.Path], version: str,
+                tree: pathlib.Path) -> None:
     """An unpacked wheel that still needs this system's libraries."""
     package = tree / "troupe_server"
-    plugins = package / "lib/troupe-mariadb"
-    plugins.mkdir(parents=True)
-    shutil.copytree(root / "usr/bin", package / "bin")
+    for folder, files in (("bin", programs), ("lib/troupe-mariadb", plugins)):
+        (package / folder).mkdir(parents=True)
+        for file in files:
+            shutil.copy(file, package / folder)
     shutil.copy(HERE / "troupe_server.py", package / "__init__.py")
-    for path in run("dpkg-query", "--listfiles", "libmariadb3").splitlines():
-        if re.search(r"/plugin/\w+\.so$", path):
-            shutil.copy(path, plugins)
     info = tree / f"troupe_server-{version}.dist-info"
     info.mkdir()
     (info / "METADATA").write_text(
@@ -138,16 +141,43 @@ def pack_for_npm(wheel: pathlib.Path, version: str, folder: pathlib.Path) -> pat
     return only(folder, "*.tgz").rename(folder / f"troupe-server-{version}-linux-{processor}.tgz")
 
 
-def main() -> None:
-    deb, output = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
+def wheel_from_debian(deb: pathlib.Path, work: pathlib.Path) -> tuple[pathlib.Path, str]:
+    """The unpacked wheel and its version."""
     version = run("dpkg-deb", "--field", deb, "Version")
+    root = work / "debian"
+    run("dpkg-deb", "--extract", deb, root)
+    plugins = re.findall(r".*/plugin/\w+\.so$", run("dpkg-query", "--listfiles", "libmariadb3"),
+                         re.M)
+    write_wheel([*root.glob("usr/bin/*")], [*map(pathlib.Path, plugins)], version, work / "wheel")
+    wheel = add_libraries(work / "wheel", work)
+    write_licences(root, wheel / "troupe_server/lib", only(wheel, "*.dist-info") / "licenses")
+    return wheel, version
+
+
+def wheel_from_portable(build: pathlib.Path, prefix: pathlib.Path,
+                        work: pathlib.Path) -> tuple[pathlib.Path, str]:
+    """The unpacked wheel, tagged with the newest glibc that any binary needs, and its version."""
+    (version,) = re.findall(r"^CMAKE_PROJECT_VERSION:\w+=(.*)",
+                            (build / "CMakeCache.txt").read_text(), re.M)
+    wheel = work / "wheel"
+    write_wheel([build / "apps" / name for name in PROGRAMS],
+                conda_libraries.mariadb_plugins(prefix), version, wheel)
+    binaries = conda_libraries.add_libraries(wheel / "troupe_server", prefix)
+    glibc = max(map(conda_libraries.needed_glibc, binaries))
+    info = only(wheel, "*.dist-info")
+    tagged = (info / "WHEEL").read_text().replace("-linux_", f"-manylinux_2_{glibc}_")
+    (info / "WHEEL").write_text(tagged)
+    conda_libraries.write_licences(wheel / "troupe_server/lib", prefix, info / "licenses")
+    shutil.copy(HERE.parents[1] / "LICENSE", info / "licenses")
+    return wheel, version
+
+
+def main() -> None:
+    built, *prefix, output = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
     with tempfile.TemporaryDirectory() as temporary:
         work = pathlib.Path(temporary)
-        root = work / "debian"
-        run("dpkg-deb", "--extract", deb, root)
-        write_wheel(root, version, work / "wheel")
-        wheel = add_libraries(work / "wheel", work)
-        write_licences(root, wheel / "troupe_server/lib", only(wheel, "*.dist-info") / "licenses")
+        wheel, version = (wheel_from_portable(built, prefix[0], work) if prefix
+                          else wheel_from_debian(built, work))
         run("wheel", "pack", wheel, "--dest-dir", output)
         shutil.move(pack_for_npm(wheel, version, work / "npm"), output)
 

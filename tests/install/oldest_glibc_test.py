@@ -32,10 +32,8 @@ class OldestGlibcTest(unittest.TestCase):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def pack(self, source: str, *flags: str) -> pathlib.Path:
-        compile_c(source, self.work / "root/usr/bin/trouped", *flags)
-        server_packages.write_wheel(self.work / "root", "1", self.work / "wheel")
-        for plugin in (self.work / "wheel").rglob("*.so"):  # their libraries take long to analyse
-            plugin.unlink()
+        compile_c(source, self.work / "trouped", *flags)
+        server_packages.write_wheel([self.work / "trouped"], [], "1", self.work / "wheel")
         return server_packages.add_libraries(self.work / "wheel", self.work)
 
     def assert_rejected(self, source: str, *flags: str) -> None:

@@ -113,6 +113,10 @@ is_self_contained() {
 
 # has_licences FOLDER: of Troupe, of a header-only library, and of libraries under three licences.
 has_licences() {
+  if is_portable; then
+    ls "$1"/{LICENSE,NOTICE} "$1"/{caf,nlohmann_json,mariadb-connector-c,rocksdb,openssl}/*
+    return
+  fi
   ls "$1"/{LICENSE,NOTICE,nlohmann-json3-dev,libmariadb3} "$1"/{librocksdb,libssl}* \
     "$1"/common-licenses/{Apache-2.0,LGPL-2*}
 }
@@ -171,7 +175,11 @@ check "npm: the server brings their licences" has_licences "$IN_PROJECT/licenses
 check "npm: the SDK installs from a git URL" installs_from_git
 
 check "the server's packages name the systems that they run on" names_its_systems "$IN_PROJECT"
-if grep -qx VERSION_CODENAME=bookworm "$OS_RELEASE"; then
+if is_portable; then
+  check "the server needs at most glibc 2.28" \
+    grep -E 'manylinux_2_(1[0-9]|2[0-8])_' <(ls "$PACKAGES")
+  check "the server brings libstdc++" ls "$IN_PROJECT/lib/libstdc++.so.6"
+elif grep -qx VERSION_CODENAME=bookworm "$OS_RELEASE"; then
   check "the server needs at most glibc 2.35" ls "$PACKAGES"/troupe_server-*manylinux_2_35_*.whl
   check "packaging rejects a server that needs a later glibc" \
     env PATH="$TROUPE_ROOT/build/package-tools/bin:$PATH" PYTHONPATH=scripts/package \
@@ -188,4 +196,4 @@ else
   echo "skipped $NAME: no private mount namespace"
 fi
 
-tests/install/package_test.sh "$BUILD" "$PACKAGES" && [ "$FAILED" -eq 0 ]
+{ is_portable || tests/install/package_test.sh "$BUILD" "$PACKAGES"; } && [ "$FAILED" -eq 0 ]
