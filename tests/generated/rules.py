@@ -199,7 +199,7 @@ def at_most_once_holds(h: History) -> Violations:
 
 
 def steps_get_their_retries(h: History) -> Violations:
-    """Neither a wait for a permit nor a change of the version is a reason to give up."""
+    """An effect ages from its start, except while it waits for a permit."""
     cancelled = [each.subject["value"] for each in h.sent("cancel effect")]
     for note in h.noted("uncertain"):
         if {"run": note.run, "step": note.step} in cancelled:
@@ -207,13 +207,16 @@ def steps_get_their_retries(h: History) -> Violations:
         attempts, options = h.attempts_of(note.run, note.step), h.options(note.step)
         attempts = [each for each in attempts if each.began <= note.time]
         began = attempts[0].began if attempts else note.time
-        if h.has_crash(began, note.time) or h.sent("cancel", "terminate", "delete", run=note.run):
+        start = min([began, *(each.time for each in h.noted("started", note.run)
+                              if each.step == note.step)])
+        if h.has_crash(start, note.time) or h.sent("cancel", "terminate", "delete", run=note.run):
             continue
+        age = note.time - (began if h.statements[note.step].get("limited") else start)
         thrown = sum(each.reply in ("error", "lost") for each in attempts)
         late = sum(each.ended - each.began > options.get("timeout", TIMEOUT_MS)
                    for each in attempts)
         once = options.get("at_most_once")
-        is_old = note.time - began + LATENCY_MS >= options.get("retry_period", RETRY_PERIOD_MS)
+        is_old = age + LATENCY_MS >= options.get("retry_period", RETRY_PERIOD_MS)
         # An exception is final if `retries` attempts came before it, however they ended.
         is_final = thrown and attempts[-1].reply in ("error", "lost") and (
             len(attempts) > options.get("retries", 0 if once else math.inf))

@@ -15,6 +15,7 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "text", "do": "effect", "limited": True, "limit_key": "x"},
     {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
     {"id": "pay", **ONCE},
+    {"id": "post", "do": "effect", "options": {"retry_period": 5000}},
     {"id": "ping", "do": "effect", "options": {"retries": 1, "timeout": 1000}},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
     {"id": "nap", "do": "sleep"},
@@ -225,6 +226,14 @@ class Rules(unittest.TestCase):
         given_up = self.note("mail", "uncertain")
         with self.breaks("a step is given up early"):
             given_up.time = first.ended
+
+    def test_an_effect_ages_before_its_first_attempt_unless_it_has_a_limit(self):
+        events = [self.note("post", "started")]
+        self.h.now += 5000
+        events += [self.attempt("post", "error"), self.note("post", "uncertain")]
+        with self.breaks("a step is given up early"):
+            for each in events:
+                each.step = "mail"
 
     def test_a_timeout_uses_up_a_retry_but_is_not_final(self):
         late, thrown = self.attempt("ping", "slow"), self.attempt("ping", "error")
