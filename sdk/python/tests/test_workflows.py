@@ -542,6 +542,27 @@ def test_a_restart_waits_for_effects_and_keeps_signals(site):
     assert (run.result(), said) == (True, [True, False])
 
 
+def test_a_cancellation_ends_the_retries_that_a_restart_waits_for(site):
+    tried = threading.Event()
+
+    def fail() -> None:
+        tried.set()
+        raise ConnectionError
+
+    async def flow(w: troupe.Workflow, again: bool) -> None:
+        if again:
+            w.run("fail", fail, retry_delay_min=HOUR, retry_delay_max=HOUR)
+            w.restart(again=False)
+        await w.sleep(HOUR)
+
+    run = site.deploy(flow, cancellation="stop")
+    run.start(True)
+    wait_until(tried.is_set)
+    run.cancel()
+    wait_until(lambda: run.status().phase == "failed")
+    assert "cancelled" in run.status().error
+
+
 def test_a_timeout_and_a_step_s_own_cancelled_error_are_retried_with_one_key(site):
     attempts = []
 

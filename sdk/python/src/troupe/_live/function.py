@@ -112,6 +112,7 @@ class Function:
     def deliver_next(self) -> bool:
         """Returns whether there was an arrival for the function."""
         if self.end:
+            self._stop_remaining_effects()
             return False
         arrival = self._arrivals.choose(self._stops, bool(self._interruptible))
         if arrival is None:
@@ -429,9 +430,21 @@ class Function:
                 continue
             self._in_flight.add(step)
             self._arrivals.watch(step, lambda _: None)
-            self.end_retries(entry)
-            if entry.execution:
-                entry.execution.cancel()
+            self._cancel_attempts(entry)
+
+    def _stop_remaining_effects(self) -> None:
+        """A function that has ended gets no cancellation, but `restart` waits for its effects."""
+        is_due = self._stops and self._journal.is_cancel_requested and not self._is_cancelled
+        if is_due and not self.is_stuck:
+            self._is_cancelled = True
+            for entry in self._journal.entries.values():
+                if entry.plan and entry.step is not None and not entry.step._is_shielded:
+                    self._cancel_attempts(entry)
+
+    def _cancel_attempts(self, entry: Entry) -> None:
+        self.end_retries(entry)
+        if entry.execution:
+            entry.execution.cancel()
 
     def end_retries(self, entry: Entry) -> None:
         entry.is_stopped = True
