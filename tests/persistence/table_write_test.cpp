@@ -29,7 +29,7 @@ struct database {
     rocks_pointer opened = nullptr;
     REQUIRE(rocksdb::DB::Open(options, directory.path() + "/db", &opened).ok());
     db = take_database(opened);
-    return *opened;
+    return *db;
   }
   [[nodiscard]] content all() const {
     content found;

@@ -238,7 +238,7 @@ TEST_CASE("a child whose start has lost its response to a purge still reports it
   c.order(actor_action::resume, "c");
   c.order(actor_action::purge, "r");
   c.order(actor_action::resume, "r");
-  c.send(workflow::resume{});
+  if (shard_at_level::level != feature_level::level_5) c.send(workflow::resume{});
   CHECK(c.end() == "completed: done");
 }
 
