@@ -121,6 +121,10 @@ class running_call : public std::enable_shared_from_this<running_call> {
       buffer_.consume(parser_.put(buffer_.data(), failed));
     }
     if (failed && failed != boost::beast::http::error::need_more) return finish(failed);
+    // The parser does not limit an unfinished chunk header or trailer.
+    if (!parser_.is_done() && buffer_.size() > piece_bytes) {
+      return finish(boost::beast::http::error::header_limit);
+    }
     if (!parser_.is_done()) return read();
     auto& answer = parser_.get();
     outcome_.status = answer.result_int();

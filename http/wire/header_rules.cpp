@@ -31,6 +31,7 @@ bool is_coding_known(const request& r) {
 }  // namespace
 
 bool has_folded_line(std::string_view received) {
+  if (received.starts_with('\r')) return false;  // only the header's last line is left
   for (auto end = received.find('\n'); end != std::string_view::npos;
        end = received.find('\n', end + 1)) {
     const auto next = received.substr(end + 1, 1);

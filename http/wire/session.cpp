@@ -247,6 +247,10 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (buffer_.size() > 0) {
       if (const auto failure = parse()) return refuse(failure);
       if (reader_->is_done()) return dispatch();
+      // What remains is an unfinished chunk header or trailer, which the parser does not limit.
+      if (buffer_.size() > shared_->options.header_bytes_max) {
+        return refuse(error_code(bhttp::error::header_limit));
+      }
     }
     const auto left = reader_->content_length_remaining().value_or(read_bytes_max);
     read(std::clamp<std::uint64_t>(left, first_read_bytes, read_bytes_max));

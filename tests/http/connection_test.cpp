@@ -1,4 +1,5 @@
 // What the server does with connections, whatever is asked on them: limits, time limits, order.
+#include "http/wire/header_rules.hpp"
 #include "tests/http/running_server.hpp"
 
 namespace connection_test {
@@ -102,6 +103,22 @@ TEST_CASE("a body over its limit is 413 and ends the connection") {
     c.write(chunk + chunk + chunk);
     CHECK(c.read_reply().status == 413);
   }
+}
+
+TEST_CASE("a chunk header or trailer that does not end is 431") {
+  running_server s;
+  const std::string endless(http::server_options{}.header_bytes_max + 1, 'a');
+  for (const std::string start : {"1;", "0\r\nX-Trailer: "}) {
+    auto c = s.connect();
+    c.write("PUT /kv/v1/a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n");
+    c.write(start + endless);
+    CHECK(c.read_reply().status == 431);
+  }
+}
+
+TEST_CASE("an indented body after the header's empty line is not a folded line") {
+  CHECK_FALSE(http::has_folded_line("\r\n{\n  }"));
+  CHECK(http::has_folded_line("Host: h\r\n  i"));
 }
 
 TEST_CASE("a body in chunks is read, and 100-continue is answered") {
