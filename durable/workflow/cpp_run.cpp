@@ -39,6 +39,7 @@ void cpp_run::record_options() {
 }
 
 encoded_outcome cpp_run::start_with(std::string_view input, const run_parent& parent) {
+  if (parent.id != 0 && input.empty()) return reject(name().append(child_is_gone));
   if (state_.phase.empty() && !backend_.has_level_4() && has_stop_rule()) {
     return reject(needs_level_4(stop_rule_text));
   }

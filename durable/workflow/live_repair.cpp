@@ -63,10 +63,11 @@ bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_ret
     if (step.request.kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
     live_.unanswered.erase(number);
     live_.undelivered.erase(number);
+    const bool retries_child = backend_.has_level_5() && may_have_started_child(journal_, number);
     tell({.kind = record_kind::repeat,
           .flags = step.state == step_state::failed ? record_flag::new_key : 0,
           .step = number});
-    dispatch(number);
+    dispatch(number, retries_child);
     has_repeated = true;
   }
   return has_repeated;

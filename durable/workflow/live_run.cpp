@@ -55,6 +55,9 @@ void fields(auto& f, codec::is<live_header> auto& m) {
 
 namespace {
 
+/// The note of a request that retries a failed child, and never starts one.
+constexpr std::string_view retry_tag = "retry";
+
 void count_down(std::uint32_t& count) {
   if (count > 0) --count;
 }
@@ -199,7 +202,7 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
   // The engine of an SDK has sent it to an earlier run with this key.
   if (item.name.starts_with("troupe_")) {
     if (item.kind != work_kind::request) return unchanged();
-    return reject(name() + " already exists; give the child another key");
+    return reject(child_key_in_use(run_.type, run_.key));
   }
   if (item.name == "start") return start(item.payload, input_hash, {});
   if (item.name == "cancel") return cancel();
@@ -216,25 +219,32 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
 encoded_outcome live_run::start_as_child(const work_item& request, std::uint64_t input_hash) {
   if (request.kind != work_kind::request) return reject(request.name + " must be a request");
   responds_later_ = true;
-  auto& parent = journal_.header().parent;
+  const auto& parent = journal_.header().parent;
   // The parent has repeated this step, so it has not acted on the failure.
   if (state_.phase == run_phase::failed && parent.tag == request.tag &&
       parent.type == request.sender.type && parent.key == request.sender.key) {
-    parent.id = 0;
-    next_parent_id_ = request.id;
-    return retry();
+    return retry_for(request);
   }
   return start(request.payload, input_hash,
                {request.id, request.sender.type, request.sender.key, request.tag});
 }
 
+encoded_outcome live_run::retry_for(const work_item& request) {
+  journal_.header().parent.id = 0;
+  next_parent_id_ = request.id;
+  return retry();
+}
+
 encoded_outcome live_run::report_again(const work_item& request) {
+  const bool retries = request.payload == encode_value(run_note{std::string(retry_tag)});
   auto& parent = journal_.header().parent;
   if (!run_phase::is_final(state_.phase) || parent.tag != request.tag ||
       parent.type != request.sender.type || parent.key != request.sender.key) {
+    if (retries) return reject(name().append(child_is_gone));
     return reject("an operator purged the result of " + name() + ", which no longer exists");
   }
   responds_later_ = true;
+  if (retries) return retry_for(request);
   parent.id = request.id;
   report_to_parent();
   return save();
@@ -342,7 +352,7 @@ step_number live_run::pending_step_of(std::string_view tag) const {
 }
 
 /// For a step that has just started, or is repeated.
-void live_run::dispatch(step_number number) {
+void live_run::dispatch(step_number number, bool retries_child) {
   const auto& step = journal_.step(number);
   const auto kind = step.request.kind;
   if (kind == step_kind::signal) {
@@ -357,10 +367,12 @@ void live_run::dispatch(step_number number) {
     arm(number);
   } else {
     const bool is_child = kind == step_kind::child;
+    const auto child_name = retries_child ? live_wake_name : live_child_name;
     shard_.perform({.kind = kind == step_kind::send ? action_kind::send : action_kind::request,
                     .to = {std::string(step.request.type), std::string(step.request.key)},
-                    .name = std::string(is_child ? live_child_name : step.request.name),
-                    .payload = std::string(journal_.arguments_of(number)),
+                    .name = std::string(is_child ? child_name : step.request.name),
+                    .payload = retries_child ? encode_value(run_note{std::string(retry_tag)})
+                                             : std::string(journal_.arguments_of(number)),
                     .label = kind == step_kind::send ? "" : tag_of(number)});
     const bool is_cancelled =
         journal_.cancellation().number != 0 && !live_.is_cancellation_delivered;

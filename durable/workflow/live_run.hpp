@@ -140,7 +140,8 @@ class live_run final : public run_engine {
   encoded_outcome report_again(const work_item& request);
   encoded_outcome handle_note(const work_item& item);
   encoded_outcome respond(const work_item& response);
-  void dispatch(step_number number);
+  void dispatch(step_number number, bool retries_child = false);
+  encoded_outcome retry_for(const work_item& request);
   void set_step_timer(step_number number);
   void ask_for_permit(step_number number);
   void make_ready(step_number number);

@@ -41,6 +41,17 @@ std::string run_is_full(const journal& full, const std::string& what) {
          " bytes; use smaller values, or continue with restart()";
 }
 
+std::string child_key_in_use(std::string_view type, std::string_view key) {
+  return "run " + std::string(type) + "/" + printable(key) +
+         " already exists; give the child another key";
+}
+
+bool may_have_started_child(journal& recorded, step_number number) {
+  const auto request = recorded.step(number).request;
+  return request.kind == step_kind::child &&
+         recorded.payload_of(number) != child_key_in_use(request.type, request.key);
+}
+
 std::string run_engine::name() const {
   return "run " + std::string(type_) + "/" + printable(backend_.key());
 }
@@ -62,7 +73,7 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
       return rejection(error_reason::run_exists,
                        name() + " is being deleted; start it again once its steps have stopped");
     }
-    if (parent.id != 0) return reject(name() + " already exists; give the child another key");
+    if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
     if (input_hash == journal_.header().first_input_hash) return unchanged();
     return rejection(error_reason::run_exists,
                      name() + " was started with another input; use another key");

@@ -23,6 +23,12 @@ std::string describe_request(const step_request& request);
 std::string describe_step(step_number number, const step_request& request);
 /// The error for `what`, which does not fit into the run.
 std::string run_is_full(const journal& full, const std::string& what);
+/// The error of a child's step if another run has its key.
+std::string child_key_in_use(std::string_view type, std::string_view key);
+/// For a failed step. Its child may have been deleted since, and a new one would repeat its steps.
+bool may_have_started_child(journal& recorded, step_number number);
+inline constexpr std::string_view child_is_gone =
+    " cannot be retried: it no longer exists as this step's child, or has refused a retry";
 
 class run_engine {
  public:

@@ -7,6 +7,7 @@
 #include "durable/effects/retry_stop.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/run_engine.hpp"
 #include "troupe/context.hpp"
 
 namespace troupe::durable {
@@ -156,6 +157,9 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
   }
   if (request.kind == step_kind::child) {
     name = start_child_name;
+    if (earlier.id != 0 && backend.has_level_5() && may_have_started_child(journal, number)) {
+      payload.clear();  // without an input, it can only be retried
+    }
     payload = encode_value(child_message{.id = earlier.id,
                                          .parent_type = std::string(definition.name),
                                          .parent_key = backend.key(),

@@ -307,6 +307,22 @@ TEST_CASE("retry repeats the failed step that has ended a run, with a new key") 
   CHECK(s.dead_letters().empty());
 }
 
+TEST_CASE("retry continues a failed child, but does not start a deleted one again") {
+  live_shard s;
+  const bool is_deleted = GENERATE(false, true);
+  s.start("a", step_record(1, "child", R"(,"type":"Flow","key":"b")"));
+  s.append("b", started_effect(1));
+  s.append("b", delivered_result(1, "failed") + ',' + end_record("failed"));
+  s.advance(0);
+  s.append("a", deliver_record(1) + ',' + end_record("failed"));
+  if (is_deleted) REQUIRE(order(s, actor_action::erase, "b"));
+  REQUIRE(order(s, actor_action::retry_run, "a"));
+  s.advance(0);
+  CHECK(s.news("b") ==
+        (is_deleted ? "(no turn)" : "start step attempt result deliver repeat resume"));
+  CHECK((s.turn("a").dump().find("no longer exists") != std::string::npos) == is_deleted);
+}
+
 TEST_CASE("at level 4, resume fetches a child's result that an operator has purged") {
   live_shard s(codec::group_level::level_4);
   const std::string phase = GENERATE("completed", "failed");

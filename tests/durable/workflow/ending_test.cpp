@@ -314,6 +314,25 @@ TEST_CASE("retry continues a failed run through its child, with a new key and th
   CHECK(c.total() == 1);
 }
 
+TEST_CASE("from level 5, retry starts a missing child only if its key was in use") {
+  stopping_cluster c([](workflow& w, const job& input) {
+    if (input.count == 0) return w.child<scripted>("c", job{"", 1}).get();
+    if (input.count == 1) w.call<tally>("t", add{1}).get();
+    return w.effect(echo{"declined"}).get();
+  });
+  const auto retry_without_child = [&] {
+    REQUIRE(c.control(actor_action::erase, "c").empty());
+    REQUIRE(c.control(actor_action::retry_run).empty());
+    return c.end();
+  };
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("c"), job{"", 2}));
+  CHECK_THAT(c.start_and_end(), Contains("already exists"));
+  CHECK(retry_without_child() == "failed: no funds");
+  const bool is_safe = shard_at_level::level == feature_level::level_5;
+  CHECK_THAT(retry_without_child(), Contains(is_safe ? "no longer exists" : "no funds"));
+  CHECK(c.total() == (is_safe ? 1 : 2));
+}
+
 TEST_CASE("retry refuses a run that has undone its steps") {
   stopping_cluster c([](workflow& w, const job&) {
     undoable(w, "a").get();
