@@ -69,11 +69,11 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
                                   const run_parent& parent) {
   if (!backend_.has_level_3()) return reject(level_3_message("a workflow"));
   if (!state_.phase.empty()) {
+    if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
     if (journal_.header().is_deleted && backend_.has_level_5()) {
       return rejection(error_reason::run_exists,
                        name() + " is being deleted; start it again once its steps have stopped");
     }
-    if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
     if (input_hash == journal_.header().first_input_hash) return unchanged();
     return rejection(error_reason::run_exists,
                      name() + " was started with another input; use another key");
