@@ -359,8 +359,9 @@ def values_are_kept(h: History) -> Violations:
 
 
 def time_follows_a_repair(h: History) -> Violations:
+    """The last read counts, because `resume` may first try another version and discard that."""
     stuck = {run for run, statuses in h.statuses.items() if "planted bug" in statuses[0]["error"]}
-    for note in h.noted("reads the time"):
+    for note in {(each.run, each.step): each for each in h.noted("reads the time")}.values():
         if note.run in stuck and note.value < h.fixed - LATENCY_MS:
             yield Violation("a resumed run's time stays behind", note.run, note.step)
 

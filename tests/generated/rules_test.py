@@ -242,6 +242,13 @@ class Rules(unittest.TestCase):
         with self.breaks("a step is given up early"):
             self.h.attempts[:] = [thrown, late]
 
+    def test_only_a_discarded_replay_may_read_an_old_time(self):
+        self.status["error"], self.h.fixed = "planted bug", 9000
+        self.note("nap", "reads the time", 0)
+        self.note("nap", "reads the time", 9000)
+        with self.breaks("a resumed run's time stays behind"):
+            self.h.notes.reverse()
+
     def test_a_run_does_not_stay_stuck(self):
         with self.breaks("no command repairs a stuck run"):
             self.status["phase"] = "stuck"
