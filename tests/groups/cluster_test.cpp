@@ -50,7 +50,7 @@ TEST_CASE("a second processor with the same group name is refused") {
 }
 
 TEST_CASE("a proposal for another term than the leader's is refused with a distinct error") {
-  cluster c(3);
+  cluster c(3, {"counter"}, keep_leaders);
   const auto first = c.at(1).group("counter").propose("1").get();
   REQUIRE(first);
   propose_options o;

@@ -26,7 +26,7 @@ class allocating_counter : public counter {
 }  // namespace
 
 TEST_CASE("a node out of memory reports the group and entry, and later converges") {
-  cluster c(3, {});
+  cluster c(3, {}, keep_leaders);
   std::map<raft::node_id, std::shared_ptr<allocating_counter>> processors;
   for (auto& [id, n] : c.nodes()) {
     processors[id] = std::make_shared<allocating_counter>();
