@@ -146,6 +146,13 @@ class LocalTest(unittest.TestCase):
         self.assertIn(healed["groups"]["kv"]["leader"], (1, 2, 3))
         self.assertEqual(self.command("kv", "get", "hello"), "world")
 
+    def test_restart_and_resume_report_that_a_node_is_still_isolated(self) -> None:
+        self.start()
+        self.disturb("isolate", "1")
+        for action in ("restart", "resume"):
+            self.assertIn("still isolated", self.command("local", action, "1"))
+        self.assertNotIn("still isolated", self.command("local", "resume", "2"))
+
     def test_a_command_for_another_node_or_cluster_changes_nothing(self) -> None:
         self.start()
         for arguments, code in (("0", 1), ("4", 1), ("leader:none", 1), ("leader:", 2), ("1x", 2),

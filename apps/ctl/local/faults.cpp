@@ -170,6 +170,9 @@ outcome fault_injector::apply(const std::string& action, const std::string& targ
   if (action == "isolate") await_not_ready(session_, *find_node(*after, id));
 
   auto text = headline(action, id) + (named.empty() ? "" : ", the leader of " + named);
+  if ((action == "restart" || action == "resume") && find_node(*after, id)->is_isolated) {
+    text += "\n  it is still isolated; troupectl local heal reconnects it";
+  }
   if (seen.is_denied) {
     text += "\n  showing leaders needs an administrator's token; see troupectl login";
   } else if (std::ranges::all_of(*after, &node_status::is_disturbed)) {
