@@ -81,9 +81,6 @@ struct live_header {
   step_set named_steps{};
 };
 
-/// Appends a record to run_page::records. In live_turns.cpp.
-void add_to_page(std::string& records, std::uint32_t number, run_record record);
-
 class live_run final : public run_engine {
  public:
   /// The arguments must outlive it.

@@ -58,13 +58,6 @@ std::optional<std::string_view> why_stuck(std::string_view records) {
 
 // ---- turns -------------------------------------------------------------------------------------
 
-void add_to_page(std::string& records, std::uint32_t number, run_record record) {
-  if (record.kind == record_kind::step) record.value = {};
-  codec::field_writer numbered;
-  numbered.integer(number);
-  records += std::move(numbered).take() + encode_record(record);
-}
-
 std::uint64_t live_run::check_of(const journal_position& position) {
   return codec::checksum64(journal_.segment(position.end.segment).substr(0, position.end.offset),
                            std::to_string(position.records));

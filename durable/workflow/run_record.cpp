@@ -130,4 +130,11 @@ run_record read_record(codec::field_reader& in, record_layout layout) {
   return record;
 }
 
+void add_to_page(std::string& records, std::uint32_t number, run_record record) {
+  if (record.kind == record_kind::step) record.value = {};
+  codec::field_writer numbered;
+  numbered.integer(number);
+  records += std::move(numbered).take() + encode_record(record);
+}
+
 }  // namespace troupe::durable

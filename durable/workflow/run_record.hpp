@@ -102,4 +102,7 @@ std::string encode_record(const run_record& record, record_layout layout = recor
 /// Accepts any bytes, and leaves an error in `in`.
 run_record read_record(codec::field_reader& in, record_layout layout = record_layout::format_2);
 
+/// Appends a record to run_page::records.
+void add_to_page(std::string& records, std::uint32_t number, run_record record);
+
 }  // namespace troupe::durable

@@ -25,6 +25,7 @@ set(fuzz_target_sources
   ${root}/durable/shard/storage/rows.cpp
   ${root}/durable/workers/exchange_json.cpp
   ${root}/durable/workers/json_object.cpp
+  ${root}/durable/workers/older_workers.cpp
   ${root}/durable/workers/registration.cpp
   ${root}/durable/workers/run_json.cpp
   ${root}/durable/workers/table_json.cpp
@@ -32,6 +33,7 @@ set(fuzz_target_sources
   ${root}/durable/workflow/live_schema.cpp
   ${root}/durable/workflow/run_record.cpp
   ${root}/durable/workflow/schema_lookup.cpp
+  ${root}/durable/workflow/step_set.cpp
   ${root}/durable/testing/explore/plan.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp
   ${root}/nacos/state/configuration/configuration_queries.cpp
