@@ -136,8 +136,9 @@ using group_actor_handle =
 /// Commands that are in flight together may be applied in any order.
 group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to);
 
-/// The same, but each command becomes a session::propose(), with its order, limit and errors. One
-/// sender's commands are therefore applied in the order sent. Queries do not wait for commands.
+/// The same, but each command becomes a session::propose(), with its order and errors. One sender's
+/// commands are therefore applied in the order sent. Queries do not wait for commands. Up to 1,024
+/// commands may be pending, and further ones fail with overloaded. Give the handle its own session.
 group_actor_handle spawn_ordered_group_handle(caf::actor_system& system, const session& through);
 
 /// Converts the handle's caf::error. Any other error, such as a CAF timeout, is outcome_unknown.

@@ -196,12 +196,18 @@ TEST_CASE("an ordered group handle keeps the order when a command is lost or fin
     return group_command{shared_bytes(std::move(text)), {.timeout = patience, .expected_term = {}}};
   };
   for (const auto* text : {"a", "b", "!"}) caf::anon_send(handle, command_of(text));
+  std::string burst;  // larger than the session's window
+  for (int i = 0; i < 200; ++i) {
+    burst += std::to_string(i);
+    caf::anon_send(handle, command_of(std::to_string(i)));
+  }
   const caf::scoped_actor self{system};
   self->request(handle, caf::infinite, command_of("c"))
       .receive([](const response&) {}, [](const caf::error& e) { FAIL(failure_of(e).message); });
   const auto applied = log.query("", {.timeout = patience}).get();
   REQUIRE(applied);
-  CHECK(std::string(applied->data.view()) == (code == error_code::overloaded ? "bc" : "abc"));
+  CHECK(std::string(applied->data.view()) ==
+        (code == error_code::overloaded ? "b" : "ab") + burst + "c");
 }
 
 TEST_CASE("a leading actor gets leader_stopped when it fails and when its node stops") {
