@@ -33,6 +33,11 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 # A fused multiply-add rounds once instead of twice, and only some processors have one. Replicas
 # would then compute different values. raft/CMakeLists.txt passes this on to users' targets.
 add_compile_options(-ffp-contract=off)
+# char is signed on x86-64 and unsigned on ARM64, where `c > ' '` would give another result for a
+# non-ASCII byte. Not passed on to users, because it would change the meaning of their code.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-fsigned-char)
+endif()
 # The libraries may be linked into a shared library. Programs get the same flags, because they share
 # precompiled headers with the libraries. Without interposition, functions are inlined and called
 # directly, as in an executable. The TLS model stays the default: the linker turns it into direct
