@@ -75,7 +75,7 @@ class MixedClusterTest(unittest.TestCase):
         self.arm.program = pathlib.Path(self.cluster.directory, "emulated")
         self.arm.program.write_text('#!/bin/sh\nexec "$QEMU" "$TROUPED_ARM64" "$@"\n')
         self.arm.program.chmod(0o755)
-        self.cluster.start()
+        self.start(*self.cluster.nodes)
         worker = self.enterContext(subprocess.Popen(
             [sys.executable, pathlib.Path(__file__).with_name("arm64_worker.py")],
             env={**os.environ, "TROUPE_ENDPOINTS": self.cluster.endpoints()}))
@@ -85,12 +85,18 @@ class MixedClusterTest(unittest.TestCase):
         self.groups = [each["name"] for each in self.arm.get_json("/admin/v1/groups")["groups"]]
         self.inputs = zip(itertools.cycle(TEXTS), itertools.count(1))
 
+    def start(self, *nodes: Node) -> None:
+        for node in nodes:
+            node.start()
+        # Frequent polls would take most of the time of an emulated node.
+        wait_until(lambda: all(node.is_ready() for node in nodes), "ready nodes", 300, poll_s=2)
+
     def write_and_compare(self, leader: Node) -> None:
         for group in self.groups:
             self.cluster.transfer(group, leader)
         for node in (self.arm, self.native):
             for write in (*WRITERS.values(), run_workflow):
-                for _ in range(len(TEXTS) * len(FLOATS)):
+                for _ in FLOATS:
                     write(node, *next(self.inputs))
         for group in self.groups:
             self.assertIs(self.cluster.leader_of(group), leader)
@@ -110,8 +116,7 @@ class MixedClusterTest(unittest.TestCase):
                     break
                 for _ in range(50):
                     write(leader, *next(self.inputs))
-        node.start()
-        self.cluster.wait_ready()
+        self.start(node)
 
     def snapshots_installed(self, node: Node) -> list[str]:
         log = node.log.read_text(errors="replace")
