@@ -14,6 +14,12 @@ if(NOT TARGET troupe::allocator)
   if(TROUPE_JEMALLOC AND NOT TROUPE_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     pkg_check_modules(JEMALLOC IMPORTED_TARGET GLOBAL jemalloc)
     if(JEMALLOC_FOUND)
+      execute_process(COMMAND ${CMAKE_NM} -D --defined-only ${JEMALLOC_LINK_LIBRARIES}
+                      OUTPUT_VARIABLE jemalloc_symbols ERROR_QUIET)
+      if(jemalloc_symbols MATCHES " free\n" AND NOT jemalloc_symbols MATCHES " aligned_alloc\n")
+        message(FATAL_ERROR "${JEMALLOC_LINK_LIBRARIES} replaces free() but not aligned_alloc(), "
+                            "so the server would crash: set TROUPE_JEMALLOC=OFF")
+      endif()
       target_link_libraries(troupe::allocator INTERFACE PkgConfig::JEMALLOC)
       set(troupe_allocator_package jemalloc)
     elseif(CMAKE_PROJECT_NAME STREQUAL "troupe")

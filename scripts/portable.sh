@@ -39,6 +39,14 @@ check_portable_requirements() {
     die "the portable build needs micromamba on the PATH; see docs/how-to/build.md"
 }
 
+# conda-forge's jemalloc renames this function, so its free() would crash on blocks of glibc.
+# The library is a hard link into the package cache, so it is replaced instead of edited.
+export_aligned_alloc() {
+  local library=$PORTABLE_PREFIX/lib/libjemalloc.so.2
+  "$PORTABLE_PREFIX/bin/patchelf" --rename-dynamic-symbols <(say __aligned_alloc aligned_alloc) \
+    --output "$library.new" "$library" && mv "$library.new" "$library"
+}
+
 install_conda_packages() {
   local platform packages
   platform=linux-$(uname -m | sed s/x86_64/64/)
@@ -49,7 +57,8 @@ install_conda_packages() {
   # The override selects libraries for the sysroot's glibc, not for this system's.
   CONDA_OVERRIDE_GLIBC=$(portable_glibc) CONDA_PKGS_DIRS=$PORTABLE/mamba/pkgs \
     "${MAMBA_EXE:-micromamba}" create --yes --root-prefix "$PORTABLE/mamba" \
-    --prefix "$PORTABLE_PREFIX" --override-channels --channel conda-forge "${packages[@]}"
+    --prefix "$PORTABLE_PREFIX" --override-channels --channel conda-forge "${packages[@]}" &&
+    export_aligned_alloc
 }
 
 is_caf_archive() { [ -f "$1" ] && [ "$(sha256sum <"$1")" = "$CAF_SHA256  -" ]; }
