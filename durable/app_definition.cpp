@@ -14,6 +14,11 @@ const T* find_definition(const by_name<T>& in, std::string_view name) {
 
 }  // namespace
 
+std::string level_5_message(std::string_view what) {
+  return std::string(what) +
+         " needs feature level 5. Upgrade every node, then run troupectl finish-upgrade";
+}
+
 error check_key(std::string_view what, std::string_view key) {
   if (key.empty() || key.size() > key_bytes_max) {
     return {error_code::invalid_argument,

@@ -32,9 +32,11 @@ inline constexpr std::size_t key_bytes_max = 256;
 inline constexpr std::size_t row_key_bytes_max = 1024;
 
 struct actor_address;
+struct work_item;
 
-/// The message of the error for using `what` below feature level 3.
+/// The message of the error for using `what` below that feature level.
 std::string level_3_message(std::string_view what);
+std::string level_5_message(std::string_view what);
 
 /// Accepts 1 to key_bytes_max bytes of UTF-8. Error: invalid_argument, starting with `what`.
 [[nodiscard]] error check_key(std::string_view what, std::string_view key);
@@ -65,6 +67,12 @@ struct decoded_actor {
   std::size_t memory_bytes = 0;  ///< an estimate
 };
 
+/// The signal of a call that also starts a run; see workflow/start_signal.hpp.
+struct first_signal {
+  std::string_view name{};  ///< empty if there is none
+  std::string_view message{};
+};
+
 struct handler_input {
   /// The actor's encoded state; empty if the actor does not exist.
   std::string_view state{};
@@ -77,6 +85,7 @@ struct handler_input {
   /// actor's migrate() then runs first, with the same backend, also before a query.
   std::uint32_t migrate_from = 0;
   bool has_thrown = false;  ///< see work_item::has_thrown()
+  first_signal signal{};
 };
 
 struct handler_output {
@@ -119,6 +128,7 @@ struct actor_definition {
   bool is_workflow = false;
   std::string shard_separator{};
   bool has_private_migrate = false;  ///< it runs only from level 4
+  bool retries_exceptions = false;
 
   /// Null if there is none.
   [[nodiscard]] const handler_definition* find_handler(std::string_view handler) const;
@@ -195,6 +205,8 @@ class context_backend {
   /// Returns the request's ID. The response goes to the sender's `handler.response_name`.
   virtual std::uint64_t request(const actor_definition& to, std::string_view key,
                                 const handler_definition& handler, std::string message) = 0;
+  /// Sends the response to a request that a run has left open.
+  virtual void respond(const work_item& response) = 0;
   /// Like send(), but at that time, even if this actor is destroyed meanwhile. Needs level 3.
   virtual void send_at(std::int64_t due_ms, const actor_definition& to, std::string_view key,
                        const handler_definition& handler, std::string message) = 0;

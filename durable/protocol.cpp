@@ -503,7 +503,8 @@ std::string_view name_of(work_kind kind) {
 }
 
 std::string_view name_of(pause_reason reason) {
-  constexpr std::array<std::string_view, 4> names{"", "operator", "own_sends", "shard_full"};
+  constexpr std::array<std::string_view, 5> names{"", "operator", "own_sends", "shard_full",
+                                                  "exception"};
   return names.at(static_cast<std::size_t>(reason));
 }
 

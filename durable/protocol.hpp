@@ -506,6 +506,7 @@ enum class pause_reason : std::uint8_t {
   by_operator = 1,
   own_sends = 2,   ///< its next handler sends more, and too many of its sends are waiting
   shard_full = 3,  ///< its next handler adds work, and the shard holds too much
+  exception = 4,   ///< never stored; see shard/queues/item_retries.hpp
 };
 inline constexpr std::array pause_reasons{pause_reason::by_operator, pause_reason::own_sends,
                                           pause_reason::shard_full};

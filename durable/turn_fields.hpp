@@ -18,7 +18,7 @@ void fields(auto& f, codec::is<turn_basis> auto& m) {
 }
 
 void fields(auto& f, codec::is<turn_item> auto& m) {
-  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(item_kind::run)});
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(item_kind::check)});
   f("name", m.name);
   f("payload", m.payload, codec::as::binary{});
   f("failure", m.failure, as_error{});

@@ -45,7 +45,7 @@ struct turn_basis {
   [[nodiscard]] bool is_for_owner() const { return is_of_run() && revision != 0; }
 };
 
-enum class item_kind : std::uint8_t { message, request, response, timer, call, query, run };
+enum class item_kind : std::uint8_t { message, request, response, timer, call, query, run, check };
 
 struct turn_item {
   item_kind kind = item_kind::message;
@@ -76,7 +76,15 @@ struct turn {
   std::uint32_t attempt = 1;  ///< of the first item
   bool is_alone = false;
 
-  [[nodiscard]] bool is_query() const { return items.front().kind == item_kind::query; }
+  /// It asks a worker whether a start or a signal is valid. From level 5.
+  [[nodiscard]] bool is_check() const {
+    return !items.empty() && items.front().kind == item_kind::check;
+  }
+  /// Its result goes to the node that has handed it out, and not to a shard.
+  [[nodiscard]] bool is_query() const {
+    return items.front().kind == item_kind::query || is_check();
+  }
+  [[nodiscard]] bool needs_capacity() const { return !basis.is_for_owner() && !is_check(); }
   [[nodiscard]] std::size_t bytes() const;
 };
 

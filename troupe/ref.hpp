@@ -127,6 +127,20 @@ class ref {
         });
   }
 
+ protected:
+  /// For a workflow's run: starts it if needed, and signals it.
+  template <class Input, class Signal>
+  [[nodiscard]] std::future<outcome<void>> call_with_start(const Input& input, const Signal& queued,
+                                                           const call_options& options) const {
+    const auto both = durable::encode_start_signal(encode(input), encode(queued));
+    return future_of<void>([&](const auto& done) {
+      app_->call(address_, both, options, [done](outcome<durable::encoded_reading> r) {
+        if (!r) return done(raft::unexpected(std::move(r).error()));
+        done(durable::decode_value<void>(r->value));
+      });
+    });
+  }
+
  private:
   template <class Query>
   static void check_query() {

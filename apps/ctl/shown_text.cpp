@@ -76,4 +76,17 @@ std::string printable(std::string_view bytes, std::size_t columns_max) {
   return line;
 }
 
+std::string first_line(std::string_view bytes, std::size_t columns_max) {
+  return printable(bytes.substr(0, bytes.find('\n')), columns_max);
+}
+
+std::string indented_lines(std::string_view bytes) {
+  std::string lines;
+  for (auto end = bytes.find('\n'); end != std::string_view::npos; end = bytes.find('\n')) {
+    lines.append(printable(bytes.substr(0, end))).append("\n    ");
+    bytes.remove_prefix(end + 1);
+  }
+  return lines + printable(bytes);
+}
+
 }  // namespace troupe::apps

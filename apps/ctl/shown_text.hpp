@@ -14,4 +14,9 @@ std::size_t columns_of(std::string_view text);
 /// become \xNN; "…" marks truncation.
 std::string printable(std::string_view bytes, std::size_t columns_max = std::string::npos);
 
+/// Like printable(), up to the first line break.
+std::string first_line(std::string_view bytes, std::size_t columns_max);
+/// Like printable() for each line. Later lines are indented, so none can pass for other output.
+std::string indented_lines(std::string_view bytes);
+
 }  // namespace troupe::apps

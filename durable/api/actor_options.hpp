@@ -1,5 +1,5 @@
-// actor_options: the macros with which an actor type declares indexes, expiry and its shard
-// separator. Independent of how a shard applies them.
+// actor_options: the macros with which an actor type declares indexes, expiry, retries and its
+// shard separator. Independent of how a shard applies them.
 #pragma once
 
 #include <chrono>
@@ -29,6 +29,11 @@
                   "troupe: give TROUPE_EXPIRE_AFTER a positive duration"); \
     return duration;                                                       \
   }
+
+/// Put it in the public part of an actor, to run a message, request, response or timer again if its
+/// handler throws. The pause grows from 100 ms to a minute, and the rest of the inbox waits. A
+/// client's call still gets the error. It has no effect below feature level 5.
+#define TROUPE_RETRY_EXCEPTIONS() static constexpr bool troupe_retries_exceptions = true;
 
 /// Put it in an actor or a workflow, to choose the shard by the part of the key before the first
 /// `separator`, or by the whole key if it has none. Actors with equal parts share a shard, among
@@ -95,6 +100,7 @@ void define_options(actor_definition& actor) {
                                  prototype.troupe_indexed_fields());
   }
   if constexpr (requires { Actor::troupe_expiry(); }) actor.expiry = Actor::troupe_expiry();
+  actor.retries_exceptions = requires { Actor::troupe_retries_exceptions; };
   actor.shard_separator = declared_separator::of<Actor>();
 }
 

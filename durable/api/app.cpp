@@ -87,6 +87,7 @@ durable::schema schema_of_app(const durable::app_definition& app) {
     entry.indexes = actor.indexes;
     entry.expiry_ms = static_cast<std::uint64_t>(actor.expiry.count());
     entry.is_workflow = actor.is_workflow;
+    entry.retries_exceptions = actor.retries_exceptions;
     entry.shard_separator = actor.shard_separator;
     for (const auto& [message, handler] : actor.handlers) {
       entry.handlers[message] = {types.add(handler.message()), types.add(handler.result()),

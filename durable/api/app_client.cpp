@@ -6,6 +6,7 @@
 #include "durable/api/retries.hpp"
 #include "durable/api/shard_map.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 
@@ -151,6 +152,13 @@ void attempt_query(const std::shared_ptr<pending_query>& query) {
 }
 
 }  // namespace
+
+encoded_message encode_start_signal(encoded_message input, encoded_message signal) {
+  const start_signal both{raft::bytes(std::move(input.bytes)),
+                          raft::bytes(std::move(signal.bytes))};
+  return {start_signal_name(signal.name), encode_value(both),
+          input.failure.code != error_code::ok ? input.failure : signal.failure};
+}
 
 encoded_message encode_message(const type_info& type, const void* message) {
   try {

@@ -33,6 +33,7 @@ struct encoded_message {
 };
 
 encoded_message encode_message(const type_info& type, const void* message);
+encoded_message encode_start_signal(encoded_message input, encoded_message signal);
 
 using encoded_reading = reading<std::string>;
 using reading_callback = std::function<void(outcome<encoded_reading>)>;

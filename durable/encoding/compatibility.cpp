@@ -1,6 +1,7 @@
-// Implements check_compatible() and first_difference() of schema.hpp.
+// Implements check_compatible(), matching_structs() and first_difference() of schema.hpp.
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "durable/encoding/schema.hpp"
 #include "durable/encoding/value_codec.hpp"
@@ -14,19 +15,36 @@ namespace {
 class schema_comparison {
  public:
   schema_comparison(const schema& base, std::string base_name, const schema& extended,
-                    std::string extended_name)
-      : base_name_(std::move(base_name)), extended_name_(std::move(extended_name)) {
-    each("actor type ", base.actors, extended.actors,
-         [&](const auto& name, const auto& a, const auto& b) { compare_actor(name, a, b); });
+                    std::string extended_name, removals rule = removals::forbidden)
+      : base_name_(std::move(base_name)),
+        extended_name_(std::move(extended_name)),
+        may_remove_(rule == removals::allowed) {
+    for (const auto& [name, actor] : base.actors) {
+      if (const auto kept = extended.actors.find(name); kept != extended.actors.end()) {
+        compare_actor(name, actor, kept->second);
+      } else if (!may_remove_) {
+        differs("actor type " + name, "present", "missing");
+      }
+    }
     each("effect ", base.effects, extended.effects,
          [&](const auto& name, const auto& a, const auto& b) {
            compare_type("the request of effect " + name, a.request, b.request);
            compare_result("the result of effect " + name, a.result, b.result);
          });
-    each("struct ", base.structs, extended.structs,
-         [&](const auto& name, const auto& a, const auto& b) { compare_struct(name, a, b); });
+    for (const auto& [name, members] : base.structs) {
+      if (const auto kept = extended.structs.find(name); kept != extended.structs.end()) {
+        compare_struct(name, members, kept->second);
+      } else if (!may_remove_ && std::ranges::count(renamed_, name, &struct_pair::first) == 0) {
+        differs("struct " + name, "present", "missing");
+      }
+    }
+    while (!uncompared_.empty() && !difference_) {
+      const auto names = std::move(uncompared_.extract(uncompared_.begin()).value());
+      compare_struct(names.first, base.structs.at(names.first), extended.structs.at(names.second));
+    }
   }
 
+  [[nodiscard]] const std::set<struct_pair>& renamed() const { return renamed_; }
   [[nodiscard]] const std::optional<std::string>& difference() const { return difference_; }
 
  private:
@@ -40,6 +58,13 @@ class schema_comparison {
       } else {
         compare(name, entry, found->second);
       }
+    }
+  }
+
+  /// Values do not store the names of their structs, so only the fields must match.
+  void match_structs(const std::string& base, const std::string& extended) {
+    if (base != extended && renamed_.emplace(base, extended).second) {
+      uncompared_.emplace(base, extended);
     }
   }
 
@@ -57,7 +82,11 @@ class schema_comparison {
               text(base), text(extended));
     }
     compare_type("the state of " + actor, base.state, extended.state);
-    if (base.event.kind != type_kind::nothing) {
+    // A C++ workflow gets an event of its own when it declares progress.
+    if (base.state.name == "troupe_run" && base.event.name == "troupe_run_event" &&
+        extended.event.kind == type_kind::structure) {
+      match_structs(base.event.name, extended.event.name);
+    } else if (base.event.kind != type_kind::nothing) {
       compare_type("the event of " + actor, base.event, extended.event);
     }
     const auto table = "table " + actor + ".";
@@ -102,12 +131,17 @@ class schema_comparison {
   void compare_result(const std::string& what, const schema_type& base,
                       const schema_type& extended) {
     compare_type(what, base, extended);
+    if (may_remove_) return;  // a response to a worker has the name of its request
     if (name_of(base) != name_of(extended)) differs(what, name_of(base), name_of(extended));
   }
 
   /// Reports lost names. Returns false for any other difference.
   bool compare_parts(const std::string& what, const schema_type& base,
                      const schema_type& extended) {
+    if (may_remove_ && base.kind == type_kind::structure && extended.kind == base.kind) {
+      match_structs(base.name, extended.name);
+      return true;
+    }
     if (base.kind != extended.kind || base.bits != extended.bits || base.unit != extended.unit ||
         base.name != extended.name || base.length != extended.length) {
       return false;
@@ -149,6 +183,9 @@ class schema_comparison {
 
   std::string base_name_;
   std::string extended_name_;
+  bool may_remove_;
+  std::set<struct_pair> renamed_;
+  std::set<struct_pair> uncompared_;  ///< of those
   std::optional<std::string> difference_;
 };
 
@@ -159,6 +196,7 @@ by_name<std::string> versioned_options_of(const schema& described) {
                                {"workflow_retention", period(described.workflow_retention_ms)}};
   for (const auto& [name, actor] : described.actors) {
     options["the expiry of " + name] = actor.expiry_ms == 0 ? "unset" : period(actor.expiry_ms);
+    options["retrying exceptions in " + name] = actor.retries_exceptions ? "on" : "off";
     std::string fields;
     for (const auto& field : actor.indexes) fields += (fields.empty() ? "" : ", ") + field;
     options["the list of indexes of " + name] = "[" + fields + "]";
@@ -200,7 +238,18 @@ std::optional<std::string> first_difference(const schema& base, std::string base
       .difference();
 }
 
-error check_compatible(const schema& stored, const schema& own) {
+std::vector<struct_pair> matching_structs(const schema& earlier, const schema& later) {
+  const schema_comparison compared(earlier, {}, later, {}, removals::allowed);
+  std::vector<struct_pair> all;
+  for (const auto& [name, members] : earlier.structs) {
+    if (later.structs.contains(name)) all.emplace_back(name, name);
+  }
+  all.insert(all.end(), compared.renamed().begin(), compared.renamed().end());
+  return all;
+}
+
+error check_compatible(const schema& stored, const schema& own, removals rule) {
+  if (own.version == stored.version) rule = removals::forbidden;
   const auto stored_name = "the stored version " + std::to_string(stored.version);
   const auto own_name = "this program's version " + std::to_string(own.version);
   const auto failure = [&](const std::string& difference, std::string_view fix) {
@@ -209,7 +258,7 @@ error check_compatible(const schema& stored, const schema& own) {
                  {}};
   };
   if (own.version >= stored.version) {
-    const schema_comparison kept(stored, stored_name, own, own_name);
+    const schema_comparison kept(stored, stored_name, own, own_name, rule);
     if (kept.difference()) {
       return failure(*kept.difference(),
                      "undo this change: a new version may only add to the schema, or retire a "
@@ -217,7 +266,7 @@ error check_compatible(const schema& stored, const schema& own) {
     }
   }
   if (own.version <= stored.version) {
-    const schema_comparison added(own, own_name, stored, stored_name);
+    const schema_comparison added(own, own_name, stored, stored_name, rule);
     if (added.difference()) {
       return failure(*added.difference(), "undo this change, or give the app a version above " +
                                               std::to_string(stored.version));

@@ -114,6 +114,11 @@ std::string exact_merge::merge_map(const schema_type& element, std::string_view 
   return join_members(all);
 }
 
+const std::vector<struct_pair>& exact_merge::matches() {
+  if (matches_.empty()) matches_ = matching_structs(earlier_, newest_);
+  return matches_;
+}
+
 std::string exact_merge::merge_list(const schema_type& element, std::string_view stored,
                                     std::string_view changed) {
   const auto before = split_elements(stored);
@@ -125,6 +130,10 @@ std::string exact_merge::merge_list(const schema_type& element, std::string_view
   }
   for (std::size_t i = 0; i < all.size(); ++i) equal[visible(element, all[i])].second.push_back(i);
   const auto differ = [&](std::size_t a, std::size_t b) {
+    if (before[a] == before[b]) return false;
+    // After a rename, the element's type may lack fields that these values have.
+    const auto is_renamed = [](const struct_pair& one) { return one.first != one.second; };
+    if (std::ranges::any_of(matches(), is_renamed)) return true;
     return without_partial_structs(newest_, element, before[a]) !=
            without_partial_structs(newest_, element, before[b]);
   };
@@ -193,7 +202,9 @@ void exact_merge::remove_unread(const schema_type& type) {
   if (type.unit == json_unit) removes_unread_json_ = true;
   if (type.kind != type_kind::structure || !unread_structs_.insert(type.name).second) return;
   const auto& known = earlier_.structs.at(type.name);
-  if (newest_.structs.at(type.name).size() > known.size()) removed_.insert(type.name);
+  for (const auto& [own, later] : matches()) {
+    if (own == type.name && newest_.structs.at(later).size() > known.size()) removed_.insert(own);
+  }
   for (const auto& [name, field] : known) remove_unread(field.type);
 }
 

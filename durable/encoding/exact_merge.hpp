@@ -43,6 +43,7 @@ class exact_merge {
   [[nodiscard]] bool is_exact() const;
 
  private:
+  const std::vector<struct_pair>& matches();
   /// Of the JSON objects with one set of member names.
   struct object_counts {
     std::uint64_t added = 0;
@@ -65,6 +66,7 @@ class exact_merge {
 
   const schema& earlier_;
   const schema& newest_;
+  std::vector<struct_pair> matches_;  ///< empty until matches() is called
   // These three are by the name of a struct.
   by_name<std::set<std::string>> originals_;  ///< visible() of those with unknown fields
   std::set<std::string> removed_;             ///< only if it had unknown fields

@@ -63,8 +63,24 @@ constexpr std::array<std::pair<std::string_view, double>, 3> special_reals{
      {"Infinity", real_infinity},
      {"-Infinity", -real_infinity}}};
 
-/// Whether it has an integer beyond 64 bits outside its strings. Checks no other syntax.
-bool has_huge_integer(std::string_view text) {
+/// Whether a double has exactly this value, or is written with these digits, as JavaScript writes
+/// the numbers below 1e21.
+bool is_text_of_double(std::string_view integer) {
+  double value = 0;
+  std::from_chars(integer.data(), integer.data() + integer.size(), value);
+  std::array<char, 320> buffer{};
+  auto* const first = buffer.data();
+  auto* const last = first + buffer.size();
+  auto* end = std::to_chars(first, last, value, std::chars_format::fixed, 0).ptr;
+  if (std::string_view(first, end) == integer) return true;
+  end = std::to_chars(first, last, value, std::chars_format::scientific).ptr;
+  std::string shortest(first, std::find(first, end, 'e'));
+  std::erase(shortest, '.');
+  return shortest == integer.substr(0, integer.find_last_not_of('0') + 1);
+}
+
+/// Whether parsing loses digits of an integer outside its strings. Checks no other syntax.
+bool has_rounded_integer(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
     if (text[at] == '"') {
       for (++at; at < text.size() && text[at] != '"'; ++at) {
@@ -74,7 +90,7 @@ bool has_huge_integer(std::string_view text) {
       const auto number = text.substr(at, text.find_first_not_of("0123456789+-.eE", at) - at);
       const bool is_long_integer =
           number.size() >= 20 && number.find_first_of(".eE") == std::string_view::npos;
-      if (is_long_integer && !parse_decimal(number)) return true;
+      if (is_long_integer && !parse_decimal(number) && !is_text_of_double(number)) return true;
       at += number.size() - 1;
     }
   }
@@ -449,6 +465,13 @@ class json_exporter {
   retired_fields shown_;
 };
 
+raft::unexpected<error> text_too_long(std::string_view text) {
+  return raft::unexpected(error{error_code::too_large,
+                                "the JSON text has " + std::to_string(text.size()) +
+                                    " bytes; the limit is " + std::to_string(json_text_bytes_max),
+                                {}});
+}
+
 /// `tree` returns the JSON value, and may throw bad_value.
 raft::expected<std::string, error> import_json(const schema& active, const schema_type& type,
                                                const auto& tree, import_options options) {
@@ -487,14 +510,44 @@ raft::expected<std::string, error> export_json(const schema& active, const schem
 
 raft::expected<std::string, error> value_from_json(const schema& active, const schema_type& type,
                                                    std::string_view text, fidelity detail) {
-  if (text.size() > json_text_bytes_max) {
-    return raft::unexpected(error{error_code::too_large,
-                                  "the JSON text has " + std::to_string(text.size()) +
-                                      " bytes; the limit is " + std::to_string(json_text_bytes_max),
-                                  {}});
-  }
+  if (text.size() > json_text_bytes_max) return text_too_long(text);
   return import_json(active, type, [&] { return parse_json_text(text); },
-                     {detail, false, has_huge_integer(text)});
+                     {detail, false, has_rounded_integer(text)});
+}
+
+raft::expected<by_name<std::string>, error> members_from_json(const schema& active,
+                                                              const by_name<schema_type>& types,
+                                                              std::string_view text,
+                                                              fidelity detail) {
+  if (text.size() > json_text_bytes_max) return text_too_long(text);
+  try {
+    auto body = parse_json_text(text);
+    const value_path root;
+    if (!body.is_object()) root.fail("must be an object");
+    for (const auto& member : body.items()) {
+      if (types.contains(member.key())) continue;
+      root.field(member.key())
+          .fail("is unknown; the members are: " +
+                list_names(types, [](const schema_type& /*type*/) { return true; }));
+    }
+    const import_options options{detail, false, has_rounded_integer(text)};
+    by_name<std::string> values;
+    for (const auto& [name, type] : types) {
+      auto& given = body[name];
+      if (given.is_null()) given = nlohmann::json::object();
+      auto value =
+          import_json(active, type, [&]() -> const nlohmann::json& { return given; }, options);
+      if (!value) {
+        auto why = std::move(value).error();
+        why.message.insert(0, name + ": ");
+        return raft::unexpected(std::move(why));
+      }
+      values[name] = *std::move(value);
+    }
+    return values;
+  } catch (const bad_value& bad) {
+    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
+  }
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,

@@ -22,6 +22,12 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
                                                    std::string_view text,
                                                    fidelity detail = fidelity::plain);
 
+/// Likewise for each member of an object, which are structs. A missing one counts as {}.
+raft::expected<by_name<std::string>, error> members_from_json(const schema& active,
+                                                              const by_name<schema_type>& types,
+                                                              std::string_view text,
+                                                              fidelity detail);
+
 /// A struct with default fields takes one byte when encoded, but any size as JSON.
 inline constexpr std::size_t json_output_bytes_max = std::size_t{8} << 20U;
 

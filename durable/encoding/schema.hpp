@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/bytes.hpp"
@@ -63,8 +64,9 @@ struct schema_actor {
   std::string shard_separator{};  ///< see shard_of(); empty if the type has none
   /// Only a worker declares them. Each is a map, whose keys are strings or int64.
   by_name<schema_type> tables{};
+  bool retries_exceptions = false;  ///< only in C++; a worker asks for its own retries
   TROUPE_FIELDS(schema_actor, state, event, handlers, indexes, expiry_ms, is_workflow,
-                shard_separator, tables)
+                shard_separator, tables, retries_exceptions)
 };
 
 /// A message that an actor receives when the app starts.
@@ -134,11 +136,20 @@ inline constexpr std::size_t value_array_elements_max = std::size_t{1} << 22U;
 [[nodiscard]] error check_value(const schema& active, const schema_type& type,
                                 std::string_view bytes);
 
+/// From level 5, a worker app's version may also remove actor types and rename structs. That of a
+/// C++ app may not, because its program also applies the entries of earlier versions.
+enum class removals : std::uint8_t { forbidden, allowed };
+
 /// Whether a program with the schema `own` may run on state written under `stored`. Under the same
 /// version they must be equal. Otherwise the higher version may only add to the lower one,
 /// retire fields and change options other than is_workflow and shard_separator. Error:
 /// invalid_argument, naming the first difference and the fix.
-[[nodiscard]] error check_compatible(const schema& stored, const schema& own);
+[[nodiscard]] error check_compatible(const schema& stored, const schema& own,
+                                     removals rule = removals::forbidden);
+/// The name of a struct in one version, and that of a struct in its place in a later one.
+using struct_pair = std::pair<std::string, std::string>;
+/// For compatible schemas. It includes the structs that keep their names.
+std::vector<struct_pair> matching_structs(const schema& earlier, const schema& later);
 /// The first thing in `base` that `extended` does not keep. The names stand for the two in it.
 std::optional<std::string> first_difference(const schema& base, std::string base_name,
                                             const schema& extended, std::string extended_name);

@@ -6,6 +6,7 @@
 #include "actors/logging.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/shard/types/removed_types.hpp"
 #include "durable/shard/types/worker_versions.hpp"
 #include "durable/workers/version_changes.hpp"
 
@@ -29,6 +30,33 @@ void worker_host::versions(std::function<void(raft::expected<versions_reply, err
                 if (!stored) return done(raft::unexpected(stored.error()));
                 done(versions_reply{stored->version, {{stored->version, std::string(bytes)}}});
               });
+}
+
+void worker_host::check_unused_types(const versions_reply& stored, const schema& next,
+                                     std::function<void(error)> done) const {
+  const actors::gather<error> all(std::move(done));
+  if (!has_level_5()) return;
+  const auto newest = decode_schema(stored.schemas.rbegin()->second).value();
+  const auto active = decode_schema(stored.schemas.at(stored.active)).value();
+  const auto current = with_removed_parts(newest, active);
+  const auto kept = std::make_shared<const schema>(
+      next.version < newest.version ? with_removed_parts(next, newest) : next);
+  for (const auto& type : current.actors) {
+    if (kept->actors.contains(type.first)) continue;
+    const auto add = [kept, name = type.first](error& why, const result& r) {
+      if (!r) {
+        // With invalid_argument, the shard does not have the type.
+        if (r.error().code != error_code::invalid_argument) why = r.error();
+        return;
+      }
+      const auto page = decode_reply<actors_reply>(r->data.view());
+      if (page && !page->keys.empty()) why = type_in_use(*kept, {name, page->keys.front()});
+    };
+    const raft::bytes request(encode(actors_query{.type = type.first, .limit = 1}));
+    for (std::uint32_t shard = 0; shard < shard_count_; ++shard) {
+      node_.query(group_of(shard), request, {}, all.callback(add));
+    }
+  }
 }
 
 /// Finds the version's schema, stores it in shard 0 and then in the others, and moves the pin. A
@@ -82,7 +110,7 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
       schemas.insert(worker.schema_hash);
     }
     if (const auto known = stored_.schemas.find(version_); known != stored_.schemas.end()) {
-      return declare(known->second);
+      return check_types(known->second);
     }
     if (schemas.empty()) {
       return refuse("no worker of " + name() + " is connected, and its schema is not stored; " +
@@ -93,7 +121,7 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
     }
     host_->fetch(hex_of_number(*schemas.begin()), [self = shared_from_this()](const auto& json) {
       const auto found = parse_registration(self->host_->app_, json);
-      if (found) return self->declare(found->encoded_schema);
+      if (found) return self->check_types(found->encoded_schema);
       self->fail({error_code::unreachable, "no node has the workers' registration", {}});
     });
   }
@@ -102,10 +130,11 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
   void describe(const schema& current, const schema& wanted) {
     const auto newest = decode_schema(stored_.schemas.rbegin()->second).value();
     const bool goes_back = version_ < newest.version;
-    auto why = goes_back ? check_going_back(newest, wanted) : check_compatible(newest, wanted);
+    const auto rule = host_->removal_rule();
+    auto why =
+        goes_back ? check_going_back(newest, wanted, rule) : check_compatible(newest, wanted, rule);
     if (why.code != error_code::ok) return fail(std::move(why));
-    outcome_.may_lose_data =
-        goes_back && host_->node_.facts->nodes->agreed() < codec::group_level::level_5;
+    outcome_.may_lose_data = goes_back && !host_->has_level_5();
     outcome_.lacked = lacked_parts(wanted, newest);
     if (!goes_back || outcome_.may_lose_data) {
       outcome_.shortened = shortened_lifetimes(current, wanted);
@@ -146,8 +175,15 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
     });
   }
 
+  void check_types(const std::string& wanted) {
+    auto proceed = [self = shared_from_this(), wanted](const error& why) {
+      if (why.code != error_code::ok) return self->fail(why);
+      self->is_preview_ ? self->preview(wanted) : self->declare(wanted);
+    };
+    host_->check_unused_types(stored_, decode_schema(wanted).value(), std::move(proceed));
+  }
+
   void declare(const std::string& schema) {
-    if (is_preview_) return preview(schema);
     const auto& [newest, newest_schema] = *stored_.schemas.rbegin();
     schema_ = version_ < newest ? newest_schema : schema;
     if (version_ < newest) by_.earlier_schema = schema;

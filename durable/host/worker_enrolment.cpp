@@ -19,12 +19,12 @@ constexpr std::string_view registration_part = "#registration ";
 constexpr std::uint64_t enrolment_ms = 10'000;
 
 /// With the stored schema of the same version, or else with the newest.
-error compare_with_stored(const registration& own, const versions_reply& all) {
+error compare_with_stored(const registration& own, const versions_reply& all, removals rule) {
   const auto same = all.schemas.find(own.schema.version);
   const auto& bytes = same != all.schemas.end() ? same->second : all.schemas.rbegin()->second;
   const auto stored = decode_schema(bytes);
   if (!stored) return stored.error();
-  auto conflict = check_compatible(*stored, own.schema);
+  auto conflict = check_compatible(*stored, own.schema, rule);
   if (conflict.code != error_code::ok) return conflict;
   if (same == all.schemas.end() || bytes == own.encoded_schema) return {};
   return {error_code::invalid_argument,
@@ -102,7 +102,7 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
       e->app = e->app->without_live_runs;
     }
     if (all->schemas.empty()) return self->declare_first(e, 0);
-    const auto conflict = compare_with_stored(*e->app, *all);
+    const auto conflict = compare_with_stored(*e->app, *all, self->removal_rule());
     // A worker that is already running must still be able to return its results.
     if (e->app->schema.version < all->active && !e->from.is_running &&
         !(e->from.keeps_runs && e->app->has_live_runs)) {
@@ -114,7 +114,13 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
         all->active == newest && self->has_level_4()) {
       return self->change_schema(e, decode_schema(stored).value(), conflict);
     }
-    self->conclude(*e, conflict);
+    if (conflict.code != error_code::ok || e->app->schema.version <= newest) {
+      return self->conclude(*e, conflict);
+    }
+    self->check_unused_types(*all, e->app->schema, [self, e](const error& why) {
+      if (why.code == error_code::ok) return self->conclude(*e, why);
+      self->retry(e, why, [self, e] { self->compare(e); });
+    });
   });
 }
 

@@ -8,6 +8,7 @@
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
 #include "codec/group_name.hpp"
+#include "durable/host/clock_exchange.hpp"
 #include "durable/protocol_fields.hpp"
 
 namespace troupe::durable {
@@ -50,6 +51,10 @@ std::uint64_t worker_host::steady_ms() {
 
 bool worker_host::has_level_4() const {
   return node_.facts->nodes->agreed() >= codec::group_level::level_4;
+}
+
+bool worker_host::has_level_5() const {
+  return node_.facts->nodes->agreed() >= codec::group_level::level_5;
 }
 
 std::vector<std::uint64_t> worker_host::all_nodes() const {
@@ -244,6 +249,39 @@ void worker_host::read_query(std::uint32_t shard, const raft::bytes& request,
     if (done) done(host_is_stopping());
   };
   node_.query(group_of(shard), request, options, std::move(hold));
+}
+
+std::uint32_t worker_host::checking_version(std::string_view workflow, std::uint32_t newest) const {
+  const std::lock_guard lock(mutex_);
+  // A node without a replica does not know the active version.
+  for (const auto version : {active_version(), newest}) {
+    if (dispatcher_.has_checker(version, workflow)) return version;
+  }
+  return 0;
+}
+
+void worker_host::check(std::uint32_t version, actor_query sent,
+                        std::chrono::steady_clock::time_point deadline,
+                        std::function<void(error)> done) {
+  turn read{.basis = {.actor = std::move(sent.actor), .items = 1, .version = version},
+            .now_ms = read_local_time().wall_ms};
+  read.items.push_back({.kind = item_kind::check,
+                        .name = std::move(sent.name),
+                        .payload = std::move(sent.message),
+                        .caller = std::move(sent.caller),
+                        .time_ms = read.now_ms});
+  completion checked = [done = std::move(done)](const result& r) {
+    const auto reply = decode_reply<call_reply>(r ? r->data.view() : std::string_view());
+    const bool is_invalid = reply && reply->failure.code == error_code::invalid_argument &&
+                            reply->failure.reason == error_reason::rejected;
+    done(is_invalid ? reply->failure : error{});
+  };
+  update([&](std::uint64_t /*now_ms*/) {
+    if (is_stopped_) return;
+    queries_.emplace(++last_id_, held_query{{}, std::exchange(checked, {})});
+    dispatcher_.query(last_id_, std::move(read), ms_of(deadline));
+  });
+  if (checked) checked(host_is_stopping());
 }
 
 // ---- the loop ----------------------------------------------------------------------------------

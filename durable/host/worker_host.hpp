@@ -99,6 +99,7 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   void fetch(const std::string& key, std::function<void(std::string)> done) const;
   void fetch(const schema& of, std::function<void(std::string)> done) const;
   [[nodiscard]] bool has_level_4() const;
+  [[nodiscard]] bool has_level_5() const;
   /// For JSON that is to be stored.
   [[nodiscard]] fidelity stored_fidelity() const {
     return has_level_4() ? fidelity::exact : fidelity::plain;
@@ -109,6 +110,15 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   /// `done` gets one result for each read, in order.
   void read_tables(const schema& of, std::vector<table_read> reads,
                    std::function<void(std::vector<found_rows>)> done) const;
+
+  // For clients.
+
+  /// The version whose workers check the starts and signals of this workflow; 0 if none does.
+  [[nodiscard]] std::uint32_t checking_version(std::string_view workflow,
+                                               std::uint32_t newest) const;
+  /// `done` gets an error only if a worker has found the message invalid in time.
+  void check(std::uint32_t version, actor_query sent,
+             std::chrono::steady_clock::time_point deadline, std::function<void(error)> done);
 
   // For operators.
 
@@ -161,6 +171,14 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   void read_query(std::uint32_t shard, const raft::bytes& request, const query_options& options,
                   int repeats_max, completion done);
   void read_shard(pending_reads reads, consistency level) const;
+
+  [[nodiscard]] removals removal_rule() const {
+    return has_level_5() ? removals::allowed : removals::forbidden;
+  }
+  /// Asks all shards whether a type that activating `next` removes has an actor. Each shard checks
+  /// that again, but by then the others may have activated the version.
+  void check_unused_types(const versions_reply& stored, const schema& next,
+                          std::function<void(error)> done) const;
 
   void share_registrations();
   void compare(const std::shared_ptr<enrolment>& e);

@@ -13,6 +13,7 @@
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
+#include "durable/shard/types/removed_types.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/shard/types/worker_versions.hpp"
 #include "durable/workflow/live_schema.hpp"
@@ -88,8 +89,7 @@ reply entry_run::operator()(const call_command& call) {
   // Before the message is checked: a newer schema may reject what has already run.
   call_record record(w_, call, w_.mode.has_workers ? &active_ : nullptr);
   if (auto repeated = record.find_reply()) return *std::move(repeated);
-  auto target =
-      check_request(scope_.app, scope_.running(), call.actor, call.name, call.message, false);
+  auto target = check_call(scope_, call);
   if (!target) return failed_reply(std::move(target).error());
 
   begin_writing();
@@ -171,6 +171,7 @@ reply entry_run::operator()(const declare_command& declare) {
     w_.active = &declared_;
     w_.mode = shard_mode::of(w_.record.status.level, w_.mode.has_workers, has_live_runs(declared_));
     adopt(declared_);
+    drain_removed_types(w_, active_, declared_);
     if (w_.mode.has_live_runs) offer_inboxes_to_engine(w_, declared_);
   }
   if (w_.mode.has_workers) w_.record.status.version = w_.record.status.schema_version;

@@ -14,6 +14,7 @@
 #include "durable/shard/storage/decoded_actors.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/storage/schema_conflict.hpp"
+#include "durable/shard/types/removed_types.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/shard/types/table_history.hpp"
 #include "durable/shard/types/type_options.hpp"
@@ -95,8 +96,13 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
   if (declare.by && !defined.has_workers) {
     return raft::unexpected(error{error_code::invalid_argument, "by: the app has no workers", {}});
   }
-  // The stored schema then has the earlier version's options.
-  const auto as_declared = has_gone_back ? with_options_of(*stored, *declared) : schema{};
+  const bool may_remove = defined.has_workers && entry.level >= codec::group_level::level_5;
+  const auto rule = may_remove ? removals::allowed : removals::forbidden;
+  // The stored schema then has the earlier version's options and types.
+  auto as_declared = has_gone_back ? with_options_of(*stored, *declared) : schema{};
+  if (has_gone_back && may_remove && declared->version == stored->version) {
+    as_declared = without_removed_parts(std::move(as_declared), *declared);
+  }
   if (has_gone_back) stored = &as_declared;
   if (defined.has_workers && entry.level < codec::group_level::level_3) {
     return raft::unexpected(
@@ -132,14 +138,27 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
   auto conflict = check_separators_at(*declared, entry.level);
   if (conflict.code == error_code::ok) conflict = check_tables_at(*declared, entry.level);
   if (conflict.code == error_code::ok && stored != nullptr) {
-    conflict = check_compatible(*stored, *declared);
+    conflict = check_compatible(*stored, *declared, rule);
   }
   if (conflict.code == error_code::ok && declare.by && !declare.by->earlier_schema.empty()) {
     const auto earlier = decode_schema(declare.by->earlier_schema);
-    conflict = earlier ? check_going_back(*declared, *earlier) : earlier.error();
+    conflict = earlier ? check_going_back(*declared, *earlier, rule) : earlier.error();
   }
   if (conflict.code != error_code::ok) return raft::unexpected(std::move(conflict));
   return declared;
+}
+
+/// For a command that has passed check_declared().
+error check_removals(const shard_write& w, const declare_command& declare, const schema& declared) {
+  const bool may_activate =
+      declared.version > w.active->version || (declare.by && declare.by->is_by_operator);
+  if (!w.mode.has_workers || !w.mode.has_level_5 || !may_activate) return {};
+  const bool goes_back = declare.by && !declare.by->earlier_schema.empty();
+  const auto earlier = goes_back ? decode_schema(declare.by->earlier_schema).value() : schema{};
+  auto why = check_removed_types(w.batch, *w.active, with_removed_parts(declared, earlier));
+  // Shard 0 has accepted the version and needs its workers, so they must stay registered.
+  if (why.code != error_code::ok && declare.place.index != 0) why.code = error_code::refused;
+  return why;
 }
 
 /// An entry's data, and what an operator has decided about it.
@@ -250,6 +269,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     if (stored != nullptr && place_.count > 1) {
       problem = check_new_separators(batch, *stored, *declared);
     }
+    if (problem.code == error_code::ok) problem = check_removals(w, *declare, *declared);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     const auto conflict = conflict_with(*declared, declare->place);
     if (conflict.code != error_code::ok) {

@@ -42,6 +42,7 @@ class detached_backend final : public context_backend {
                         std::string) override {
     return new_id();
   }
+  void respond(const work_item&) override {}
   void send_at(std::int64_t, const actor_definition&, std::string_view, const handler_definition&,
                std::string) override {}
   void set_deadline(std::uint64_t, std::int64_t) override {}

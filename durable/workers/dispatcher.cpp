@@ -205,8 +205,14 @@ void dispatcher::query(std::uint64_t id, turn read, std::uint64_t deadline_ms) {
                                "no worker of version " + std::to_string(added.read.basis.version) +
                                    " is running; start one"));
   } else {
-    queries_.push_back(std::move(added));
+    auto& waiting = queue_for(added.read);
+    waiting.push_back(std::move(added));
   }
+}
+
+bool dispatcher::has_checker(std::uint32_t version, std::string_view workflow) const {
+  return std::ranges::any_of(workers_.all(),
+                             [&](const auto& one) { return one.second.checks(version, workflow); });
 }
 
 void dispatcher::end_query(const held_query& query, raft::expected<call_reply, error> outcome) {
@@ -233,7 +239,8 @@ dispatcher::lease_table::iterator dispatcher::end_lease(lease_table::iterator at
 dispatcher::lease_table::iterator dispatcher::take_back(lease_table::iterator at,
                                                         std::uint64_t now_ms) {
   if (auto& query = at->second.query) {
-    queries_.push_front(*std::move(query));
+    auto& waiting = queue_for(query->read);
+    waiting.push_front(*std::move(query));
   } else if (at->second.basis.is_of_run()) {
     shards_.at(at->second.shard).runs.give_back(at->second.basis.actor, at->first, now_ms);
   } else {
@@ -276,11 +283,13 @@ void dispatcher::expire(std::uint64_t now_ms) {
   for (auto& [index, shard] : shards_) {
     if (served.contains(shard.version.schema_hash)) shard.served_ms = now_ms;
   }
-  std::erase_if(queries_, [&](const held_query& one) {
+  const auto end_if_late = [&](const held_query& one) {
     if (one.deadline_ms > now_ms && versions.contains(one.read.basis.version)) return false;
     end_query(one, no_result(error_code::unreachable, "no worker has taken the query in time"));
     return true;
-  });
+  };
+  std::erase_if(queries_, end_if_late);
+  std::erase_if(checks_, end_if_late);
 }
 
 /// Returns the next lease.
@@ -438,6 +447,27 @@ dispatcher::lease& dispatcher::hand_out(waiting_take& take, turn read, std::uint
   return added;
 }
 
+void dispatcher::hand_out_query(waiting_take& take, held_query query, std::uint64_t now_ms) {
+  query.read.lease = ++leases_;
+  auto& added = hand_out(take, query.read, now_ms);
+  added.deadline_ms = std::min(added.deadline_ms, query.deadline_ms);
+  added.query = std::move(query);
+}
+
+void dispatcher::fill_with_checks(waiting_take& take, std::uint64_t now_ms) {
+  if (take.worker->checked_types.empty() || !take.worker->gets_turns()) return;
+  auto at = checks_.begin();
+  while (at != checks_.end() && take.reply.turns.size() < read_turns_max &&
+         take.bytes < take_bytes_max) {
+    if (take.worker->checks(at->read.basis.version, at->read.basis.actor.type)) {
+      hand_out_query(take, std::move(*at), now_ms);
+      at = checks_.erase(at);
+    } else {
+      ++at;
+    }
+  }
+}
+
 void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
   const auto has_space = [&] { return take.places() != 0 && space_of(take) != 0; };
   const auto add_queries = [&](std::size_t count_max) {
@@ -446,10 +476,7 @@ void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
         ++at;
         continue;
       }
-      at->read.lease = ++leases_;
-      auto& added = hand_out(take, at->read, now_ms);
-      added.deadline_ms = std::min(added.deadline_ms, at->deadline_ms);
-      added.query = std::move(*at);
+      hand_out_query(take, std::move(*at), now_ms);
       at = queries_.erase(at);
       --count_max;
     }
@@ -501,7 +528,10 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
   for (auto at = takes_.begin(); at != takes_.end();) {
     describe_versions(*at);
     if (!is_barred(*at)) fill(*at, now_ms);
-    if (!is_barred(*at) && is_answered(*at)) fill_with_own_runs(*at, now_ms);
+    if (!is_barred(*at) && is_answered(*at)) {
+      fill_with_own_runs(*at, now_ms);
+      fill_with_checks(*at, now_ms);
+    }
     at = is_answered(*at) ? reply_to(at) : std::next(at);
   }
   // Before a worker's own runs end its take, or they could keep all other work from being read.
@@ -509,6 +539,7 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
   read_runs(now_ms);
   for (auto at = takes_.begin(); at != takes_.end();) {
     fill_with_own_runs(*at, now_ms);
+    fill_with_checks(*at, now_ms);
     if (is_answered(*at)) {
       at = reply_to(at);
     } else {
@@ -521,7 +552,7 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
     out_.wake_ms = std::min(out_.wake_ms, shard.runs.next_expiry_ms());
     if (!shard.read.empty()) out_.wake_ms = std::min(out_.wake_ms, shard.read.front().expires_ms);
   }
-  if (!leased_.empty() || !queries_.empty()) {
+  if (!leased_.empty() || !queries_.empty() || !checks_.empty()) {
     out_.wake_ms = std::min(out_.wake_ms, expire_ms_);
   } else if (!workers_.all().empty() || !cancelled_.empty()) {
     out_.wake_ms = std::min(out_.wake_ms, now_ms + take_wait_ms);

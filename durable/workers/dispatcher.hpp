@@ -80,7 +80,9 @@ class dispatcher {
 
   /// Each ID comes back once in the output.
   void take(std::uint64_t id, take_request request, std::uint64_t now_ms);
+  /// Also for a check.
   void query(std::uint64_t id, turn read, std::uint64_t deadline_ms);
+  [[nodiscard]] bool has_checker(std::uint32_t version, std::string_view workflow) const;
 
   /// Call it after any inputs.
   [[nodiscard]] dispatcher_output take_output(std::uint64_t now_ms);
@@ -152,6 +154,9 @@ class dispatcher {
   /// Returns the next take.
   take_queue::iterator reply_to(const take_queue::iterator& at);
   void describe_versions(waiting_take& take) const;
+  std::deque<held_query>& queue_for(const turn& read) {
+    return read.is_check() ? checks_ : queries_;
+  }
   void end_query(const held_query& query, raft::expected<call_reply, error> outcome);
 
   /// Ends a lease whose result has arrived. Returns false if there is none.
@@ -170,6 +175,9 @@ class dispatcher {
   [[nodiscard]] std::size_t space_of(const waiting_take& take) const;
   void read_for_takes(std::uint64_t now_ms);
   void fill(waiting_take& take, std::uint64_t now_ms);
+  /// A check takes no time, so even a full worker gets it.
+  void fill_with_checks(waiting_take& take, std::uint64_t now_ms);
+  void hand_out_query(waiting_take& take, held_query query, std::uint64_t now_ms);
   lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
   [[nodiscard]] static bool is_barred(const waiting_take& take);
 
@@ -204,6 +212,7 @@ class dispatcher {
   worker_table workers_;
   bool has_full_worker_ = false;  ///< a take waits for its worker's leases to end
   std::deque<held_query> queries_;
+  std::deque<held_query> checks_;  ///< they count as queries
   std::size_t query_count_ = 0;  ///< also those with a lease
   std::size_t query_bytes_ = 0;
   lease_table leased_;

@@ -102,15 +102,17 @@ class result_reader {
     }
     in.allow({"value", "state", "actions", "reject", "error", "retry_ms", "span"});
     item_result out;
+    bool is_query = id_.is_query;
     if (const auto& name = id_.handlers[index]; !name.empty()) {
-      out.value =
-          in.value("value", active_, handler_of(id_.basis.actor.type, name).result, detail_);
+      const auto& handler = handler_of(id_.basis.actor.type, name);
+      out.value = in.value("value", active_, handler.result, detail_);
+      is_query = is_query || handler.is_query;
     }
     if (in.find("state") != nullptr) out.state = in.value("state", active_, type_.state, detail_);
     for (const auto& action : in.list("actions", result_actions_max)) {
       out.actions.push_back(action_in({action, "actions", &in}));
     }
-    if (id_.is_query && (!out.state.empty() || !out.actions.empty())) {
+    if (is_query && (!out.state.empty() || !out.actions.empty())) {
       in.fail({}, "a query has neither state nor actions");
     }
     // The shard checks the exact limit. This keeps the result within an entry.
@@ -296,12 +298,15 @@ named_turn named_in(const nlohmann::json& text, const char* where) {
 
 void append_item(std::string& out, const schema& active, const turn& of, const turn_item& item,
                  fidelity detail) {
-  constexpr std::array kinds{"message", "request", "response", "timer", "call", "query"};
+  constexpr std::array kinds{"message", "request", "response", "timer",
+                             "call",    "query",   "run",      "check"};
   const bool is_response = item.kind == item_kind::response;
   const auto handler =
       find_handler(active, is_response ? item.sender.type : of.basis.actor.type, item.name);
   if (!handler) throw bad_member{handler.error()};
-  out.append(R"({"kind":")").append(kinds.at(static_cast<std::size_t>(item.kind))).append(1, '"');
+  const bool is_query = item.kind == item_kind::request && (*handler)->is_query;
+  const auto kind = is_query ? item_kind::query : item.kind;
+  out.append(R"({"kind":")").append(kinds.at(static_cast<std::size_t>(kind))).append(1, '"');
   member_writer add(out, active, detail);
   add.text("name", item.name);
   if (!is_response) {
@@ -311,14 +316,14 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
   } else {
     add.pair("error", "code", name_of(item.failure.code), "message", item.failure.message);
   }
-  if (item.kind >= item_kind::call) add.text("caller", item.caller);
+  if (kind >= item_kind::call) add.text("caller", item.caller);
   if (!item.sender.type.empty()) {
     add.pair("sender", "type", item.sender.type, "key", item.sender.key);
   }
   if (is_response || item.kind == item_kind::timer) {
     add.text(is_response ? "tag" : "timer", item.label);
   }
-  if (item.kind != item_kind::query) add.text("idempotency_key", item.key);
+  if (kind < item_kind::query) add.text("idempotency_key", item.key);
   add.number("time_ms", item.time_ms);
   add.number("attempt", &item == &of.items.front() ? of.attempt : 1);
   if (const auto parent = traceparent_in(item.trace); !parent.empty()) {

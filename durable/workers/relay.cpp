@@ -62,6 +62,7 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   }
   own.blocked = std::move(request.blocked);
   const bool waits = request.capacity != 0 || request.wants_own_runs;
+  if (waits) own.checked_types = std::move(request.checked_types);
   if (redirects(own, waits, now_ms)) {
     const auto* const how_many = reachable_shards_ == 0 ? "no leader" : "not all leaders";
     return reject(error_code::no_leader, std::string("this node reaches ") + how_many +
@@ -140,7 +141,7 @@ void relay::respond(session& own, std::uint64_t id, std::optional<std::uint32_t>
   std::size_t bytes = 0;
   std::deque<spare_turn> left;
   for (auto& one : own.spare) {
-    const bool is_counted = !one.read.basis.is_for_owner();
+    const bool is_counted = one.read.needs_capacity();
     if (!capacity || (is_counted && *capacity == 0) || bytes >= exchange_bytes_max) {
       left.push_back(std::move(one));
       continue;
@@ -322,15 +323,14 @@ void relay::serve(session& own, std::uint64_t now_ms) {
   wake_at(own.gone_ms);
   std::erase_if(own.spare, [&](const spare_turn& one) {
     // A worker that keeps its runs goes on asking, and gets all turns again after going back.
-    const bool is_wanted =
-        own.superseded_by == 0 || own.keeps_runs || one.read.basis.is_for_owner();
+    const bool is_wanted = own.superseded_by == 0 || own.keeps_runs || !one.read.needs_capacity();
     if (one.until_ms > now_ms && is_wanted) return false;
     news_for(own, one.read.node).returned.push_back(one.read.lease);
     return true;
   });
   const bool is_blocked = own.blocked.ms != 0;
   const auto fits = [&own](const spare_turn& one) {
-    return own.waiting->capacity != 0 || one.read.basis.is_for_owner();
+    return own.waiting->capacity != 0 || !one.read.needs_capacity();
   };
   if (own.waiting && (std::ranges::any_of(own.spare, fits) || own.has_news || is_blocked ||
                       own.waiting->until_ms <= now_ms)) {
@@ -385,6 +385,7 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
     request.capacity = std::max(own.waiting->capacity, 1U);
     request.only_own_runs = to.asked_for_own_runs = only_own_runs;
     request.timeouts = own.app->timeouts;
+    if (has_level_5_ && own.app->has_live_runs) request.checked_types = own.checked_types;
     to.waiting_take = requests_;
     to.asked_ms = now_ms;
     to.asked_for = own.waiting->id;

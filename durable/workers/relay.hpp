@@ -48,6 +48,7 @@ struct worker_exchange {
   blocked_loop blocked{};
   bool wants_own_runs = false;  ///< it waits for them even without `capacity`
   bool keeps_runs = false;
+  std::string checked_types{};  ///< see take_request
 };
 
 struct exchange_reply {
@@ -85,7 +86,10 @@ class relay {
   explicit relay(std::uint32_t shard_count) : shard_count_(shard_count) {}
 
   /// The feature level that all nodes support.
-  void set_level(codec::group_level level) { has_level_4_ = level >= codec::group_level::level_4; }
+  void set_level(codec::group_level level) {
+    has_level_4_ = level >= codec::group_level::level_4;
+    has_level_5_ = level >= codec::group_level::level_5;
+  }
 
   /// The ID comes back once in the output.
   void exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms);
@@ -136,6 +140,7 @@ class relay {
     std::uint64_t held_bytes_max = 0;
     blocked_loop blocked{};
     bool keeps_runs = false;
+    std::string checked_types{};
     std::uint32_t superseded_by = 0;
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;
@@ -189,6 +194,7 @@ class relay {
   std::uint64_t reachable_shards_ = 0;
   std::uint64_t incomplete_since_ms_ = never_ms;
   bool has_level_4_ = false;
+  bool has_level_5_ = false;
   std::size_t committing_bytes_ = 0;
   relay_output out_;
 };

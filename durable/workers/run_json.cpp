@@ -13,6 +13,8 @@
 #include "durable/workflow/journal.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/permits.hpp"
+#include "durable/workflow/run_engine.hpp"
+#include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/run_record.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 
@@ -56,6 +58,7 @@ class record_reader {
       : active_(active), type_(type), detail_(detail) {}
 
   std::string read(const json_object& in) {
+    if (in.text("kind") == progress_name) return read_progress(in);
     run_record out{.kind = static_cast<record_kind>(choice_in(in, "kind", record_names) + 1)};
     out.step = static_cast<step_number>(in.number("step", 1, UINT32_MAX, 0));
     switch (out.kind) {
@@ -151,7 +154,9 @@ class record_reader {
     } else if (kind != step_kind::signal) {
       out.type = in.text("type");
       out.key = in.text("key");
-      out.value = message_in(in, "params", out.type, kind == step_kind::child ? "start" : out.name);
+      const auto handler = kind == step_kind::child ? "start" : out.name;
+      out.value = awaits_other_run({kind, out.name}) ? encoded_defaults
+                                                     : message_in(in, "params", out.type, handler);
     }
   }
 
@@ -183,6 +188,15 @@ class record_reader {
       steps.insert(static_cast<step_number>(number));
     }
     out.check = key_ = encode_fields(steps);
+  }
+
+  /// It travels as an event without a step, which all releases reject alike below level 5.
+  std::string read_progress(const json_object& in) {
+    in.allow({"kind", "value"});
+    const auto* const type = status_field_type(active_, type_, progress_name);
+    if (type == nullptr) in.fail("value", "the workflow declares no progress");
+    return encode_record(
+        {.kind = record_kind::event, .name = progress_name, .value = value_in(in, "value", type)});
   }
 
   void read_event(const json_object& in, run_record& out) {

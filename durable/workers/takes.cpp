@@ -47,6 +47,9 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("keeps_runs", m.keeps_runs);
   f("only_own_runs", m.only_own_runs);
   f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
+  if (!final_part(f, !m.checked_types.empty())) return;
+  f("checked_types", m.checked_types, codec::as::binary{checked_types_bytes_max});
+  f.require(!m.checked_types.empty(), "checked_types: must be left out if it is empty");
 }
 
 void fields(auto& f, codec::is<take_reply> auto& m) {

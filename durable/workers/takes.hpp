@@ -22,6 +22,7 @@ inline constexpr std::uint64_t take_wait_ms = 1'000;
 /// Of the turns that one worker has, as they are stored. They take several times that in memory.
 inline constexpr std::size_t held_bytes_default = std::size_t{16} << 20U;
 inline constexpr std::size_t blocked_place_bytes_max = 256;
+inline constexpr std::size_t checked_types_bytes_max = 1024;
 
 struct type_timeout {
   std::string type{};
@@ -63,6 +64,9 @@ struct take_request {
   bool has_live_runs = false;
   bool keeps_runs = false;     ///< it takes the runs of its version, even if that is not active
   bool only_own_runs = false;  ///< `capacity` only makes it wait
+  /// From level 5: the workflows whose starts and signals it checks, between commas, or "*".
+  /// It counts only with a `capacity`.
+  std::string checked_types{};
 };
 
 struct take_reply {

@@ -46,10 +46,9 @@ std::vector<std::string> lacked_parts(const schema& earlier, const schema& newes
       out.push_back((type.is_workflow ? "workflow " : "actor type ") + name);
     }
   }
-  for (const auto& [type, members] : newest.structs) {
-    const auto known = earlier.structs.find(type);
-    if (known == earlier.structs.end()) continue;
-    for (const auto& [name, field] : members) {
+  for (const auto& [earlier_name, type] : matching_structs(earlier, newest)) {
+    const auto known = earlier.structs.find(earlier_name);
+    for (const auto& [name, field] : newest.structs.at(type)) {
       auto place = ("field " + type).append(".").append(name);
       if (const auto same = known->second.find(name); same != known->second.end()) {
         add_enum_values(out, place, same->second.type, field.type);

@@ -14,6 +14,12 @@ bool known_worker::is_serving() const {
   return !is_gone && blocked.ms < reported_block_ms && !is_suspect && !is_superseded;
 }
 
+bool known_worker::checks(std::uint32_t wanted_version, std::string_view workflow) const {
+  if (checked_types.empty() || version != wanted_version || !is_serving()) return false;
+  return checked_types == "*" ||
+         (',' + checked_types + ',').find(',' + std::string(workflow) + ',') != std::string::npos;
+}
+
 std::string known_worker::problem() const {
   if (blocked.ms >= reported_block_ms) {
     return "its event loop has been blocked for " + std::to_string(blocked.ms / 1'000) + " s" +
@@ -42,6 +48,7 @@ known_worker* worker_table::hear(const take_request& from, std::uint64_t now_ms)
   worker.is_gone = from.is_gone;
   worker.is_superseded = from.is_superseded && !from.keeps_runs;
   worker.keeps_runs = from.keeps_runs;
+  if (from.capacity != 0) worker.checked_types = from.checked_types;
   worker.held_bytes_max = from.held_bytes_max == 0 ? held_bytes_default : from.held_bytes_max;
   worker.blocked = from.is_gone ? blocked_loop{} : from.blocked;
   return &worker;

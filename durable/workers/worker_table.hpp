@@ -25,6 +25,7 @@ struct known_worker {
   std::size_t held_bytes_max = 0;
   blocked_loop blocked{};
   worker_load load{};
+  std::string checked_types{};  ///< see take_request
 
   /// Its turns time out, and those of another worker do not. This also finds a worker that hangs
   /// without noticing it.
@@ -36,6 +37,8 @@ struct known_worker {
   [[nodiscard]] bool gets_turns() const { return !is_gone && blocked.ms == 0 && !is_suspect; }
   /// It gets turns, or has been blocked only for a moment.
   [[nodiscard]] bool is_serving() const;
+  /// Whether it can be asked to check a start or a signal for that version.
+  [[nodiscard]] bool checks(std::uint32_t wanted_version, std::string_view workflow) const;
   /// Why it does not serve although it is connected; otherwise empty.
   [[nodiscard]] std::string problem() const;
   /// A timeout says nothing about a worker that has meanwhile finished the same handler.

@@ -5,6 +5,7 @@
 
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/json.hpp"
+#include "durable/workflow/run_engine.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
@@ -102,6 +103,7 @@ class step_lister {
       if (effect == schema_.effects.end()) return {};
       return {&effect->second.request, &effect->second.result};
     }
+    if (awaits_other_run(request)) return {nullptr, result_type_of(schema_, request.type)};
     const bool is_signal = request.kind == step_kind::signal;
     const bool is_child = request.kind == step_kind::child;
     const auto* const handler =

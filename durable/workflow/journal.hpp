@@ -46,7 +46,8 @@ constexpr journal_limits limits_of(journal_form form) {
 }
 
 /// A status with it must fit into a response.
-inline constexpr std::size_t run_result_bytes_max = std::size_t{960} << 10U;
+inline constexpr std::size_t run_result_bytes_max = std::size_t{1000} << 10U;
+inline constexpr std::size_t level_4_result_bytes_max = std::size_t{960} << 10U;
 /// A value up to this size may use the reserve.
 inline constexpr std::size_t short_value_bytes_max = 8;
 /// Longer arguments are kept only while their step may be sent again.

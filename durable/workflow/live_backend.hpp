@@ -11,8 +11,6 @@ class live_backend : public context_backend {
  public:
   /// As for a worker's result, but unchecked.
   virtual void perform(const worker_action& action) = 0;
-  /// Sends the response to a request that an earlier handler has left open.
-  virtual void respond(work_item response) = 0;
   /// At most once. It reaches the dispatcher if the handler commits.
   virtual void report(run_change change) = 0;
   /// The link that the handler's messages and timers get; see trace_link.hpp.

@@ -16,6 +16,11 @@ constexpr std::size_t repeated_bytes_max = std::size_t{4} << 20U;
 /// A run's error may have only the start of a long one.
 constexpr std::size_t quoted_error_bytes = 256;
 
+/// Later lines have the stack, which changes with any edit of the program.
+std::uint64_t hash_of_first_line(std::string_view why) {
+  return codec::checksum64(why.substr(0, why.find('\n')));
+}
+
 }  // namespace
 
 void live_run::note_named_steps(const run_record& end) {
@@ -77,7 +82,7 @@ void live_run::continue_run(bool undoes) {
   if (state_.phase != run_phase::stuck) return review_steps();
   auto numbers = steps_to_repair();
   if (are_caught(numbers)) {
-    if (!undoes && !numbers.empty()) live_.resumed_error = codec::checksum64(state_.error);
+    if (!undoes && !numbers.empty()) live_.resumed_error = hash_of_first_line(state_.error);
     numbers.clear();
   }
   if (undoes) keep_stopped_effects(numbers);
@@ -103,7 +108,7 @@ void live_run::replay_again() {
 bool live_run::repeat_caught_steps(std::string_view why) {
   const auto resumed = std::exchange(live_.resumed_error, 0);
   const auto stored = as_final({error_code::refused, std::string(why), {}}).message;
-  if (resumed == 0 || resumed != codec::checksum64(stored) ||
+  if (resumed == 0 || resumed != hash_of_first_line(stored) ||
       !repeat_steps(steps_to_repair(), false)) {
     return false;
   }

@@ -10,6 +10,8 @@
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/inspection.hpp"
+#include "durable/workflow/run_progress.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe::durable {
@@ -198,6 +200,10 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
   if (item.kind == work_kind::response) return respond(item);
   if (item.name == live_child_name) return start_as_child(item, input_hash);
   if (item.name == live_wake_name && item.kind == work_kind::request) return report_again(item);
+  if (item.name == run_result_name) {
+    responds_later_ = true;
+    return await_result(item.id, item.tag, live_child_name);  // that handler has the result's type
+  }
   if (item.name.starts_with(live_prefix)) return handle_note(item);
   // The engine of an SDK has sent it to an earlier run with this key.
   if (item.name.starts_with("troupe_")) {
@@ -208,7 +214,11 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
   if (item.name == "cancel") return cancel();
   if (item.name == "resume") return resume();
   if (item.name == "status") {
-    return encode_status(summary_of(state_, journal_, steps_to_repeat()), journal_.result());
+    auto status = encode_status(summary_of(state_, journal_, steps_to_repeat()), journal_.result());
+    if (status_field_type(backend_.active_schema(), run_.type, progress_name) == nullptr) {
+      return status;
+    }
+    return with_encoded_field(std::move(status), progress_name, load_progress(backend_));
   }
   if (item.name == "steps") {
     return list_steps(backend_.active_schema(), run_.type, state_, journal_, item.payload);
@@ -292,7 +302,8 @@ encoded_outcome live_run::handle_note(const work_item& item) {
 
 encoded_outcome live_run::respond(const work_item& response) {
   const auto number = pending_step_of(response.tag);
-  if (response.failure.code != error_code::ok && !response.tag.starts_with(tag_of(0))) {
+  if (response.failure.code != error_code::ok && !response.tag.starts_with(tag_of(0)) &&
+      response.name != run_result_name) {
     report_late_failure(response.failure.message);
   }
   if (number == 0) return unchanged();
@@ -471,7 +482,7 @@ void live_run::end_step(run_record result) {
   const auto how = static_cast<step_state>(result.how);
   if (how != step_state::failed && how != step_state::uncertain) return;
   live_.undelivered.insert(number);
-  if (!is_unfinished()) report_unread(number);
+  if (!is_unfinished() && !is_await(journal_.step(number).request)) report_unread(number);
 }
 
 }  // namespace troupe::durable

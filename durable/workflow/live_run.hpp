@@ -124,6 +124,9 @@ class live_run final : public run_engine {
   /// The oldest version whose workers may take the run.
   [[nodiscard]] std::uint32_t needed_version() const;
   [[nodiscard]] bool is_owned() const;
+  [[nodiscard]] bool is_await(const step_request& request) const {
+    return backend_.has_level_5() && awaits_other_run(request);
+  }
   void remove_owner();
   [[nodiscard]] bool needs_owner();
   [[nodiscard]] bool has_permits();
@@ -170,6 +173,7 @@ class live_run final : public run_engine {
   void start_step(run_record record);
   void check_step(const run_record& record) const;
   [[nodiscard]] std::string reason_to_fail(const run_record& step);
+  void record_progress(std::string_view value);
   void record_attempt(run_record record);
   void record_failure(run_record record);
   void record_result(const run_record& record);

@@ -7,6 +7,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/workflow/messages.hpp"
 #include "durable/workflow/schema_lookup.hpp"
+#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 
@@ -142,6 +143,7 @@ bool is_for_engine(const schema& newest, const schema& running, const work_item&
                       : item.kind == work_kind::response ? item.tag
                                                          : item.name;
   if (item.actor.type == limit_type || label.starts_with(live_prefix)) return true;
+  if (!signal_after_start(item.name).empty()) return true;
   if (!state.empty()) {
     const auto stored = decode_value<live_state>(state);
     if (!stored || !stored->phase.empty()) return stored && stored->journal.size() != 0;
@@ -152,19 +154,22 @@ bool is_for_engine(const schema& newest, const schema& running, const work_item&
   return is_public && is_live_type(running, item.actor.type);
 }
 
-std::string encode_status(const run_summary& summary, std::string_view result) {
-  auto status = encode_value(live_status{summary});
-  if (result.empty()) return status;
+std::string with_encoded_field(std::string encoded, std::string_view name, std::string_view value) {
+  if (value.empty()) return encoded;
   // Fields are in the order of their names, and so few that the first byte has their count.
-  constexpr std::string_view name = "result";
-  value_reader in(status);
+  value_reader in(encoded);
   std::size_t offset = 1;
   for (auto left = in.map({}); left > 0 && in.text({}) < name; --left) {
-    const auto value = in.skip({});
-    offset = static_cast<std::size_t>(value.data() + value.size() - status.data());
+    const auto skipped = in.skip({});
+    offset = static_cast<std::size_t>(skipped.data() + skipped.size() - encoded.data());
   }
-  ++status.front();
-  return status.insert(offset, encode_value(std::string(name)).append(result));
+  ++encoded.front();
+  encoded.insert(offset, encode_value(std::string(name)).append(value));
+  return encoded;
+}
+
+std::string encode_status(const run_summary& summary, std::string_view result) {
+  return with_encoded_field(encode_value(live_status{summary}), "result", result);
 }
 
 }  // namespace troupe::durable

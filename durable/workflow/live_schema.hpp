@@ -66,6 +66,8 @@ struct live_event : run_event {
 [[nodiscard]] bool is_for_engine(const schema& newest, const schema& running, const work_item& item,
                                  std::string_view state);
 
+/// Adds a field to an encoded struct that has fewer than 15. An empty value adds nothing.
+std::string with_encoded_field(std::string encoded, std::string_view name, std::string_view value);
 /// The response to the query `status`. `result` is empty unless the run has completed.
 std::string encode_status(const run_summary& summary, std::string_view result);
 

@@ -7,6 +7,7 @@
 #include "durable/trace_link.hpp"
 #include "durable/workflow/live_run.hpp"
 #include "durable/workflow/permits.hpp"
+#include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
@@ -236,6 +237,9 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
   if (record.kind != record_kind::deliver) record.time_ms = backend_.now_ms();
   require_rule(record.value.size() <= value_bytes_max, "a value has more than 1048576 bytes");
   if (record.kind == record_kind::step) return start_step(record);
+  if (record.kind == record_kind::event && record.name == progress_name && backend_.has_level_5()) {
+    return record_progress(record.value);
+  }
   require_rule(record.step <= journal_.totals().steps,
                "a record names a step that has not started");
   require_rule(record.step != 0 || record.kind == record_kind::options ||
@@ -296,11 +300,15 @@ void live_run::check_step(const run_record& record) const {
   const auto kind = static_cast<step_kind>(record.how);
   const auto what = describe_step(record.step, {kind, record.name, record.type, record.key});
   const bool is_message = kind == step_kind::call || kind == step_kind::send;
-  if (is_message || kind == step_kind::child) {
+  if (is_await({kind, record.name})) {
+    require_rule(handler_in(backend_.active_schema(), record.type, live_child_name) != nullptr,
+                 "a step awaits the result of a type that is not a workflow");
+  } else if (is_message || kind == step_kind::child) {
     const auto* const handler = handler_in(backend_.active_schema(), record.type,
                                            is_message ? record.name : live_child_name);
-    const bool is_command = handler != nullptr && !handler->is_query;
-    check_part(what, is_command ? &handler->message : nullptr, record.value);
+    const bool may_query = kind == step_kind::call && backend_.has_level_5();
+    const bool is_allowed = handler != nullptr && (may_query || !handler->is_query);
+    check_part(what, is_allowed ? &handler->message : nullptr, record.value);
   } else {
     require_rule(record.type.empty() && record.value.size() <= shown_bytes_max,
                  "a step shows more than 4096 bytes");
@@ -354,6 +362,15 @@ void live_run::start_step(run_record record) {
   live_.undelivered.insert(number);
 }
 
+void live_run::record_progress(std::string_view value) {
+  if (state_.phase != run_phase::running) return;
+  const auto& active = backend_.active_schema();
+  check_part("the progress", status_field_type(active, run_.type, progress_name), value);
+  check_part("the progress event", &active.actors.at(run_.type).event, progress_event(value));
+  require_rule(value.size() <= progress_bytes_max, "the progress has more than 16384 bytes");
+  store_progress(backend_, value);
+}
+
 void live_run::record_attempt(run_record record) {
   const auto& step = journal_.step(record.step);
   require_rule(step.request.kind == step_kind::effect && step.stage == effect_stage::ready,
@@ -390,7 +407,7 @@ void live_run::record_failure(run_record record) {
   journal_.append(record);
   change_.has_progress = true;
   change_.failure = describe_step(number, {step.request.kind, step.request.name}) + ", attempt " +
-                    std::to_string(step.attempts) + ": " + why;
+                    std::to_string(step.attempts) + ": " + why.substr(0, why.find('\n'));
   if (live_.timers >= step_timers_max) return arm(number);
   journal_.change_step(number).stage = effect_stage::pausing;
   ++live_.timers;
@@ -400,7 +417,8 @@ void live_run::record_failure(run_record record) {
 void live_run::record_result(const run_record& record) {
   const auto kind = journal_.step(record.step).request.kind;
   const auto how = static_cast<step_state>(record.how);
-  const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal;
+  const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal ||
+                       is_await(journal_.step(record.step).request);
   require_rule(is_wait ? how == step_state::abandoned
                        : kind == step_kind::effect && how != step_state::pending,
                "only the engine ends this step");
@@ -478,7 +496,8 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
 }
 
 void live_run::report_undelivered() {
-  const auto unread = live_.undelivered.first(SIZE_MAX);
+  auto unread = live_.undelivered.first(SIZE_MAX);
+  std::erase_if(unread, [&](auto number) { return is_await(journal_.step(number).request); });
   if (!unread.empty()) report_unread(unread.front(), unread.size() - 1);
 }
 

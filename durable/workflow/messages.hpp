@@ -35,6 +35,9 @@ inline constexpr std::string_view pause = "pause";
 inline constexpr std::string_view unpause = "unpause";
 }  // namespace run_order
 
+/// A request that a run responds to when it has ended. It is in no schema. From level 5.
+inline constexpr std::string_view run_result_name = "troupe_run_result";
+
 inline constexpr std::string_view terminated_with_parent = "its parent was terminated";
 
 struct run_state {

@@ -6,6 +6,7 @@
 
 #include "durable/encoding/value_reader.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/workflow/run_waiters.hpp"
 #include "durable/workflow/signal_queue.hpp"
 #include "troupe/outcome.hpp"
 
@@ -66,9 +67,10 @@ encoded_outcome run_engine::reject_finished() const {
 // ---- commands ----------------------------------------------------------------------------------
 
 encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_hash,
-                                  const run_parent& parent) {
+                                  const run_parent& parent, const first_signal& first) {
   if (!backend_.has_level_3()) return reject(level_3_message("a workflow"));
   if (!state_.phase.empty()) {
+    if (!first.name.empty()) return signal(first.name, first.message);
     if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
     if (journal_.header().is_deleted && backend_.has_level_5()) {
       return rejection(error_reason::run_exists,
@@ -84,6 +86,10 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
   journal_.header() = {
       .first_input_hash = input_hash, .started_ms = backend_.now_ms(), .parent = parent};
   begin_journal(input);
+  if (!first.name.empty()) {
+    auto is_queued = add_signal(journal_, backend_, first.name, first.message);
+    if (!is_queued) return raft::unexpected(std::move(is_queued).error());
+  }
   set_phase(run_phase::running);
   proceed(record_kind::start, {});
   return save();
@@ -94,6 +100,26 @@ encoded_outcome run_engine::signal(std::string_view name, std::string_view paylo
   auto is_queued = add_signal(journal_, backend_, name, payload);
   if (!is_queued) return raft::unexpected(std::move(is_queued).error());
   if (*is_queued) proceed(record_kind::signal, name);
+  return save();
+}
+
+encoded_outcome run_engine::await_result(std::uint64_t request_id, std::string_view tag,
+                                         std::string_view response_name) {
+  if (!backend_.has_level_5()) return reject(level_5_message("awaiting another run"));
+  if (state_.phase.empty()) return reject_finished();
+  const auto* const waiter = backend_.sender();
+  if (waiter == nullptr || (waiter->type == type_ && waiter->key == backend_.key())) {
+    return reject(name() + " cannot await itself");
+  }
+  if (is_unfinished() && count_waiters(backend_) >= run_waiters_max) {
+    return reject("at most " + std::to_string(run_waiters_max) + " steps may await " + name());
+  }
+  add_waiter(backend_, {.kind = work_kind::response,
+                        .id = request_id,
+                        .actor = *waiter,
+                        .name = std::string(response_name),
+                        .tag = std::string(tag)});
+  if (!is_unfinished()) report_to_waiters();
   return save();
 }
 
@@ -140,6 +166,10 @@ encoded_outcome run_engine::wake(std::string_view message) {
 encoded_outcome run_engine::wake_finished() {
   const auto& header = journal_.header();
   if (header.review_from != 0) return save();
+  if (count_waiters(backend_) != 0) {
+    report_to_waiters();
+    return save();
+  }
   if (journal_.totals().is_terminated && has_pending_work()) do_timed_work();
   if (has_signals_to_report()) {
     report_waiting_signals(journal_, backend_);
@@ -166,7 +196,9 @@ encoded_outcome run_engine::erase() {
     stop_remaining_steps();
   }
   const bool holds_permits = journal_.totals().is_terminated && has_pending_work();
-  if (journal_.header().review_from != 0 || holds_permits) return save();
+  if (journal_.header().review_from != 0 || holds_permits || count_waiters(backend_) != 0) {
+    return save();
+  }
   before_destroying();
   backend_.destroy();
   return unchanged();
@@ -239,9 +271,9 @@ void run_engine::become_stuck(std::string why) {
 }
 
 void run_engine::complete(std::string_view result) {
-  if (result.size() > run_result_bytes_max && journal_.form() != journal_form::single_field) {
-    return become_stuck("the run's result has more than " + std::to_string(run_result_bytes_max) +
-                        " bytes");
+  const auto bytes_max = backend_.has_level_5() ? run_result_bytes_max : level_4_result_bytes_max;
+  if (result.size() > bytes_max && journal_.form() != journal_form::single_field) {
+    return become_stuck("the run's result has more than " + std::to_string(bytes_max) + " bytes");
   }
   if (journal_.form() == journal_form::single_field && result.size() > short_value_bytes_max &&
       !journal_.has_room(result.size())) {
@@ -263,6 +295,13 @@ void run_engine::finish() {
   header.ended_ms = backend_.now_ms();
   if (header.parent.id != 0) report_to_parent();
   if (backend_.has_level_5() && !header.is_deleted) report_queued_signals(journal_, backend_);
+}
+
+void run_engine::report_to_waiters() {
+  if (state_.phase == run_phase::failed) {
+    return respond_to_waiters(backend_, {}, {error_code::refused, state_.error, {}});
+  }
+  respond_to_waiters(backend_, journal_.result(), {});
 }
 
 void run_engine::begin_journal(std::string_view input) {
@@ -369,8 +408,9 @@ bool run_engine::has_pending_work() {
   for (auto batch = pending.first(batch_steps); !batch.empty();
        batch = pending.first(batch_steps, batch.back() + 1)) {
     for (const auto number : batch) {
-      const auto kind = journal_.step(number).request.kind;
-      if (kind == step_kind::effect || kind == step_kind::call) return true;
+      const auto& request = journal_.step(number).request;
+      if (awaits_other_run(request)) continue;
+      if (request.kind == step_kind::effect || request.kind == step_kind::call) return true;
     }
   }
   return false;
@@ -386,6 +426,7 @@ bool run_engine::has_signals_to_report() {
 std::optional<std::int64_t> run_engine::next_wake_ms() {
   const auto& header = journal_.header();
   if (header.review_from != 0) return 0;
+  if (run_phase::is_final(state_.phase) && count_waiters(backend_) != 0) return 0;
   if (journal_.totals().is_terminated && has_pending_work()) return next_work_ms();
   if (header.is_deleted) return 0;
   if (run_phase::is_final(state_.phase)) {

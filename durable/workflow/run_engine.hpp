@@ -21,6 +21,10 @@ namespace troupe::durable {
 std::string describe_request(const step_request& request);
 /// Such as "step 3 (effect charge)".
 std::string describe_step(step_number number, const step_request& request);
+/// Such a step changes nothing, so a run may leave it pending or unread.
+inline bool awaits_other_run(const step_request& request) {
+  return request.kind == step_kind::call && request.name == run_result_name;
+}
 /// The error for `what`, which does not fit into the run.
 std::string run_is_full(const journal& full, const std::string& what);
 /// The error of a child's step if another run has its key.
@@ -36,8 +40,12 @@ class run_engine {
   run_engine& operator=(const run_engine&) = delete;
   virtual ~run_engine() = default;
 
-  /// Equal inputs have equal hashes.
-  encoded_outcome start(std::string_view input, std::uint64_t input_hash, const run_parent& parent);
+  /// Equal inputs have equal hashes. With a signal, a run that exists only gets the signal.
+  encoded_outcome start(std::string_view input, std::uint64_t input_hash, const run_parent& parent,
+                        const first_signal& first = {});
+  /// For a request named run_result_name. Unless it is rejected, the engine sends its response.
+  encoded_outcome await_result(std::uint64_t request_id, std::string_view tag,
+                               std::string_view response_name);
   encoded_outcome signal(std::string_view name, std::string_view payload);
   encoded_outcome cancel();
   encoded_outcome resume();
@@ -121,6 +129,7 @@ class run_engine {
   [[nodiscard]] encoded_outcome reject_finished() const;
   void begin_journal(std::string_view input);
   void finish();
+  void report_to_waiters();
   encoded_outcome erase();
   void stop_remaining_steps();
   encoded_outcome wake_finished();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "codec/checksum.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/workflow/cpp_run.hpp"
 #include "durable/workflow/inspection.hpp"
@@ -18,7 +19,9 @@ child_message child_message_in(const run_call& call) {
 
 encoded_outcome handle_start(const run_call& call) {
   run_store store(call);
-  return cpp_run(store).start_with(call.input.message, {});
+  const auto& given = call.input;
+  if (given.signal.name.empty()) return cpp_run(store).start_with(given.message, {});
+  return cpp_run(store).start(given.message, codec::checksum64(given.message), {}, given.signal);
 }
 
 encoded_outcome handle_signal(const run_call& call, std::string_view name) {
@@ -43,6 +46,9 @@ encoded_outcome handle_result(const run_call& call) {
 
 encoded_outcome handle_wake(const run_call& call) {
   run_store store(call);
+  if (call.input.message == run_result_name) {
+    return cpp_run(store).await_result(call.input.request_id, {}, any_response_name);
+  }
   return cpp_run(store).wake(call.input.message);
 }
 

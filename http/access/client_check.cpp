@@ -7,6 +7,7 @@
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
+#include "durable/workflow/start_signal.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "http/access/service_token.hpp"
 #include "processors/configuration/narrow_actions.hpp"
@@ -31,13 +32,17 @@ bool may_connect(const account_table& accounts, const std::string& user) {
 struct actor_use {
   durable::actor_address actor;
   std::string action;
+  std::string second_action{};  ///< of a start with a signal
 };
 
 /// Nullopt unless the request is a call, a query, a poll or a list.
 std::optional<actor_use> actor_requested_by(const codec::request& r) {
   namespace auth = processors::auth;
   const auto calling = [](const auto& sent) {
-    return actor_use{sent.actor, std::string(auth::action_call_prefix) + sent.name};
+    const std::string prefix(auth::action_call_prefix);
+    const std::string signal(durable::signal_after_start(sent.name));
+    if (signal.empty()) return actor_use{sent.actor, prefix + sent.name};
+    return actor_use{sent.actor, prefix + "start", prefix + signal};
   };
   if (r.kind == codec::request_kind::propose) {
     const auto sent = durable::decode_command(r.data.view());
@@ -89,15 +94,17 @@ error check_client_request(
         {}};
   }
   const bool writes = r.kind == codec::request_kind::propose;
-  const resource touched{.namespace_id = std::string(actor_namespace),
-                         .group = app,
-                         .name = use->actor.type + '/' + use->actor.key,
-                         .is_actor = true,
-                         .action = use->action.substr(0, durable::key_bytes_max)};
+  resource touched{.namespace_id = std::string(actor_namespace),
+                   .group = app,
+                   .name = use->actor.type + '/' + use->actor.key,
+                   .is_actor = true};
   // Matching a wildcard takes time, and no actor has a longer address or handler name.
   const bool is_address = touched.name.size() <= 2 * durable::key_bytes_max + 1;
   if (!is_address) return durable::check_key("actor type and key", touched.name);
-  if (!accounts.permits(user, touched, writes ? access_mode::write : access_mode::read)) {
+  for (const auto* const action : {&use->action, &use->second_action}) {
+    if (action->empty()) continue;
+    touched.action = action->substr(0, durable::key_bytes_max);
+    if (accounts.permits(user, touched, writes ? access_mode::write : access_mode::read)) continue;
     return {error_code::refused,
             std::string("authorization failed: this needs the permission ") + (writes ? "w" : "r") +
                 " on @actor:" + touched.group + ':' + touched.name + ", or " + touched.action,

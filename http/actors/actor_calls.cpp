@@ -5,8 +5,10 @@
 #include "durable/encoding/json.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workflow/start_signal.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "http/access/guard.hpp"
+#include "http/actors/run_checks.hpp"
 #include "http/actors/run_wait.hpp"
 #include "http/wire/on_strand.hpp"
 #include "http/wire/request_trace.hpp"
@@ -163,21 +165,34 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
       options.trace == nullptr || has_workers
           ? traceparent_of(call->request())
           : codec::encode_traceparent(options.trace->context()));
-  app->propose(shard, std::move(command), options,
-               has_workers ? respond_by_newest_schema(call, app, path, called, *form)
-                           : respond_to_call(call, called, *form));
+  check_and_propose(app, *called.active, shard, std::move(command), options,
+                    has_workers ? respond_by_newest_schema(call, app, path, called, *form)
+                                : respond_to_call(call, called, *form));
 }
 
 durable::encoded_outcome message_in(const request& r, const durable::hosted_app& app,
-                                    const called_handler& called) {
+                                    const actor_path& path, const called_handler& called) {
   constexpr std::string_view blanks = " \t\r\n";
   const auto body = r.body.substr(std::min(r.body.size(), r.body.find_first_not_of(blanks)));
   // Generated clients send this for an optional body.
   const bool is_null = body.substr(0, body.find_last_not_of(blanks) + 1) == "null";
   const auto workers = app.workers();
-  return durable::value_from_json(*called.active, called.described->message,
-                                  is_null ? std::string_view() : r.body,
-                                  workers ? workers->stored_fidelity() : durable::fidelity::plain);
+  const auto text = is_null ? std::string_view() : r.body;
+  const auto detail = workers ? workers->stored_fidelity() : durable::fidelity::plain;
+  const auto& active = *called.active;
+  if (durable::signal_after_start(path.name).empty()) {
+    return durable::value_from_json(active, called.described->message, text, detail);
+  }
+  if (workers && !workers->has_level_5()) {
+    return raft::unexpected(
+        error{error_code::refused, durable::level_5_message("a start with a signal"), {}});
+  }
+  const auto& input = active.actors.at(path.actor.type).handlers.at("start").message;
+  const auto values = durable::members_from_json(
+      active, {{"input", input}, {"signal", called.described->message}}, text, detail);
+  if (!values) return raft::unexpected(values.error());
+  return durable::encode_value(
+      durable::start_signal{raft::bytes(values->at("input")), raft::bytes(values->at("signal"))});
 }
 
 /// An app's schema may differ from the program's, by which the request was admitted.
@@ -216,7 +231,10 @@ void send_actor_call(const exchange_ptr& call, const app_ptr& app, const actor_p
 void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                     late_checks late) {
   auto active = app->active_schema(app->shard_of(path.actor));
-  const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
+  const auto signal = durable::signal_after_start(path.name);
+  const auto described = signal.empty()
+                             ? durable::find_public_handler(*active, path.actor.type, path.name)
+                             : durable::find_signal(*active, path.actor.type, signal);
   if (!described && late.may_be_behind) return reject_call(call, app, path, late, {});
   const bool is_query = described && (*described)->is_query;
   if (late.may_differ && !late.door->confirm(call, need_of_call(is_query))) return;
@@ -224,11 +242,11 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
   const called_handler called{std::move(active), *described};
   if (call->request().body.size() <= inline_json_bytes_max) {
     return send_actor_call(call, app, path, called, late,
-                           message_in(call->request(), *app, called));
+                           message_in(call->request(), *app, path, called));
   }
   post_aside(call, [call, app, path, called, late] {
     call->post([call, app, path, called, late,
-                message = message_in(call->request(), *app, called)]() mutable {
+                message = message_in(call->request(), *app, path, called)]() mutable {
       send_actor_call(call, app, path, called, late, std::move(message));
     });
   });

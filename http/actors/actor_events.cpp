@@ -21,7 +21,7 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
   const auto to_json = [app, shard, active, name = path.actor.type, form = given->form](
                            std::string_view value, std::size_t bytes_max) {
     auto current = output_schema(app, shard);
-    if (current->version < active->version) current = active;
+    if (current->version < active->version || !current->actors.contains(name)) current = active;
     return json_of_value(*current, current->actors.at(name).event, value, bytes_max, form);
   };
   serve_events(call,

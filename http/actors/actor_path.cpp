@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "durable/workflow/start_signal.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::http {
@@ -17,12 +18,19 @@ bool asks_for_states(const request& r) {
 std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/) {
   namespace auth = processors::auth;
   const auto path = parse_actor_path(r).value();
-  return {{.namespace_id = std::string(actor_namespace),
-           .group = path.app,
-           .name = path.actor.type + '/' + path.actor.key,
-           .is_actor = true,
-           .action = r.method == "POST" ? std::string(auth::action_call_prefix) + path.name
-                                        : std::string(auth::action_watch)}};
+  std::vector<resource> all{{.namespace_id = std::string(actor_namespace),
+                             .group = path.app,
+                             .name = path.actor.type + '/' + path.actor.key,
+                             .is_actor = true,
+                             .action = r.method == "POST"
+                                           ? std::string(auth::action_call_prefix) + path.name
+                                           : std::string(auth::action_watch)}};
+  const auto signal = durable::signal_after_start(path.name);
+  if (r.method != "POST" || signal.empty()) return all;
+  all.push_back(all.front());
+  all.front().action = std::string(auth::action_call_prefix).append("start");
+  all.back().action = std::string(auth::action_call_prefix).append(signal);
+  return all;
 }
 
 /// Only a permission that ends in a wildcard matches the final '*', and it then covers every key

@@ -196,8 +196,10 @@ or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   const auto blocked_ms = read_number(*query, "blocked_ms", 1, UINT64_MAX, 0);
   if (!bytes || !blocked_ms) return raft::unexpected((bytes ? blocked_ms : bytes).error());
   into.held_bytes_max = *bytes;
-  if (*blocked_ms == 0) return true;
   const auto text = [&](const char* name) { return query->values.find(name).value_or(""); };
+  into.checked_types = text("check");
+  if (into.checked_types.size() > durable::checked_types_bytes_max) into.checked_types = "*";
+  if (*blocked_ms == 0) return true;
   into.blocked = {*blocked_ms, durable::lease_in(std::string(text("blocked_turn"))),
                   durable::printable(text("blocked_at"))};
   return true;

@@ -102,6 +102,18 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
               .starts_with("nacos;ann;") == (granted.first == "call:pay"));
     accounts.permission_erased(one);
   }
+  const auto start_and_pay = encode(durable::call_command{{"order", "a1"}, "start.pay"});
+  for (const auto& actions :
+       {std::pair{"call:start*", "call:pay"}, std::pair{"call:pay", "call:start"}}) {
+    const processors::auth::permission first{"developer", "@actor:shop:order/a*", actions.first};
+    const processors::auth::permission second{"developer", "@actor:shop:order/a*", actions.second};
+    accounts.permission_put(first);
+    CHECK_FALSE(allowed(kind::propose, "shop", start_and_pay).starts_with("nacos;ann;"));
+    accounts.permission_put(second);
+    CHECK(allowed(kind::propose, "shop", start_and_pay).starts_with("nacos;ann;"));
+    accounts.permission_erased(first);
+    accounts.permission_erased(second);
+  }
   for (const auto how : {kind::propose_session, kind::transfer, kind::change, kind::members}) {
     CHECK(allowed(how, "shop", call) + allowed(how, "shop", query) == "nacos;nacos;");
   }

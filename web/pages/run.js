@@ -141,6 +141,8 @@ export function runPage([app = "", type = "", ...rest], context) {
         "input",
         page.input ? formatExact(parseExact(page.input), "  ") : t("step.truncated"),
       ),
+      (status.progress ?? null) !== null &&
+        valueOf(t("run.progress"), "progress", formatExact(status.progress, "  ")),
       status.result !== null &&
         valueOf(t("run.result"), "result", formatExact(status.result, "  ")),
     ),

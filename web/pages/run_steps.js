@@ -39,9 +39,9 @@ function targetLink(app, { kind, target, number: at }) {
 const valueOf = (json) => json && json !== "{}" && shortJson(parseExact(json));
 
 /** @param {Step} step */
-const outcomeOf = ({ state, result, error, truncated, due_ms: due }) => [
+const outcomeOf = ({ number: at, state, result, error, truncated, due_ms: due }) => [
   valueOf(result),
-  error && h("span", { class: "why" }, long(error)),
+  error && h("div", { class: "why stack", tabindex: "0", "data-focus": `error ${at}` }, error),
   state === "pending" && due && h("span", { class: "dim" }, t("step.due", { time: date(due) })),
   truncated && h("div", { class: "dim" }, t("step.truncated")),
 ];

@@ -113,9 +113,15 @@ export const crumbsOf = (app, type) =>
     type && [" / ", h("a", { href: linkTo("runs", [app, type]) }, type)],
   );
 
+/**
+ * An error's first line. Further lines have its causes and stack.
+ * @param {string} error
+ */
+export const errorSummary = (error) => long(error.replace(/\n[^]*/, ""));
+
 /** @param {any} status */
 function progressOf({ phase, error, result, waiting_for: waits = [] }) {
-  if (error) return long(error);
+  if (error) return errorSummary(error);
   if (phase === "completed") return result !== null && shortJson(result);
   const more = waits.length - 1;
   return (

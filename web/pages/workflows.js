@@ -1,10 +1,10 @@
 // The workflows of all apps, with the unfinished runs of each version.
 import { apps, runs } from "../api.js";
 import { t } from "../language.js";
-import { h, long, notice, number, place, table, tag, wordsOf } from "../page.js";
+import { h, notice, number, place, table, tag, wordsOf } from "../page.js";
 import { session } from "../session.js";
 import { actorLink, appLink } from "./apps.js";
-import { workflowsTable } from "./runs.js";
+import { errorSummary, workflowsTable } from "./runs.js";
 
 /** Of each type. Its own page lists them all. */
 const STUCK_SHOWN = 5;
@@ -45,7 +45,7 @@ const stuckTable = (app, stuck) =>
   table(
     t("runs.stuck"),
     [t("runs"), t("runs.error")],
-    stuck.map((run) => ({ cells: [actorLink(app, run, "run"), long(run.error)] })),
+    stuck.map((run) => ({ cells: [actorLink(app, run, "run"), errorSummary(run.error)] })),
     "",
   );
 

@@ -358,6 +358,7 @@ export const chinese = {
   "run.repeats": "修复将重复",
   "run.waitingFor": "正在等待",
   "run.input": "输入",
+  "run.progress": "进度",
   "run.result": "结果",
   "run.signal": "发送信号",
   "run.signalName": "信号",

@@ -357,6 +357,7 @@ export const english = {
   "run.repeats": "A repair repeats",
   "run.waitingFor": "Waiting for",
   "run.input": "Input",
+  "run.progress": "Progress",
   "run.result": "Result",
   "run.signal": "Send a signal",
   "run.signalName": "Signal",

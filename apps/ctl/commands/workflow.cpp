@@ -74,7 +74,7 @@ outcome list_runs(session& s, const run_arguments& given) {
     if (shows_times) {
       cells.push_back(run["started_ms"].is_null() ? "-" : utc_cell(run["started_ms"]));
     }
-    cells.push_back(printable(cell(run["error"]), 80));
+    cells.push_back(first_line(cell(run["error"]), 80));
     lines.add(std::move(cells));
   };
   for (const auto& type : *types) {
@@ -164,6 +164,7 @@ std::string step_duration_cell(const json& step) {
 }
 
 void print_run(const json& run) {
+  constexpr std::size_t outcome_columns_max = 60;
   std::cout << "phase: " << cell(run.at("phase"))
             << (run.at("cancel_requested").get<bool>() ? ", cancellation requested" : "")
             << "\nversion: " << cell(run.at("version"))
@@ -171,7 +172,11 @@ void print_run(const json& run) {
   if (!run.at("result").is_null()) {
     std::cout << "result: " << printable(run.at("result").dump()) << '\n';
   }
-  if (run.at("error") != "") std::cout << "error: " << printable(cell(run.at("error"))) << '\n';
+  if (!run.value("progress", json()).is_null()) {
+    std::cout << "progress: " << printable(run.at("progress").dump()) << '\n';
+  }
+  if (run.at("error") != "")
+    std::cout << "error: " << indented_lines(cell(run.at("error"))) << '\n';
   for (const auto& step : run.at("waiting_for")) {
     if (run.at("phase") != "running") {
       std::cout << (run.at("phase") == "stuck" ? "resume" : "retry") << " repeats: step "
@@ -183,16 +188,20 @@ void print_run(const json& run) {
               << '\n';
   }
   for (const auto& step : run.at("steps")) {
-    if (step.at("state") != "pending" || step.at("error") == "") continue;
+    // The table has only the start of an error.
+    const auto why = step.at("error").get<std::string>();
+    const bool is_whole = first_line(why, outcome_columns_max) == printable(why);
+    if (why.empty() || (is_whole && step.at("state") != "pending")) continue;
     std::cout << "step " << step.at("number") << " (" << step_cell(step)
-              << "): " << printable(cell(step.at("error"))) << '\n';
+              << "): " << indented_lines(why) << '\n';
   }
   if (run.at("steps").empty()) return;
   table lines({"STEP", "WHAT", "STATE", "STARTED", "TOOK", "RESULT"});
   for (const auto& step : run.at("steps")) {
     lines.add({cell(step.at("number")), step_cell(step), cell(step.at("state")),
                utc_cell(step.at("started_ms")), step_duration_cell(step),
-               printable(cell(step.at(step.at("error") == "" ? "result" : "error")), 60)});
+               first_line(cell(step.at(step.at("error") == "" ? "result" : "error")),
+                          outcome_columns_max)});
   }
   std::cout << '\n';
   lines.print(std::cout);
@@ -267,8 +276,8 @@ outcome report_phase(session& s, const run_arguments& given, const std::string& 
   const auto status = send_to_run(s, given, "status");
   if (!status) return report(s, json(), printable(run + " has accepted " + given.name));
   const auto why = status->at("error") == "" ? "" : ": " + cell(status->at("error"));
-  const auto phase = run + " is " + cell(status->at("phase")) + why;
-  return report(s, *status, printable(confirmation + phase));
+  const auto phase = run + " is " + cell(status->at("phase"));
+  return report(s, *status, printable(confirmation + phase) + indented_lines(why));
 }
 
 outcome command_run(session& s, const run_arguments& given) {

@@ -8,6 +8,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/handlers/key_periods.hpp"
 #include "durable/shard/types/result_check.hpp"
+#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 
@@ -145,16 +146,21 @@ std::optional<reply> call_record::find_by_key() {
 /// Which structs of the same JSON are partial depends on the level and on the app's version.
 std::uint64_t call_record::hash_of_call() const {
   const auto name = call_.name + '\0';
-  if (active_ != nullptr && w_.mode.has_level_4 &&
-      call_.message.find(partial_struct_mark) != std::string::npos) {
-    const auto handler = find_handler(*active_, call_.actor.type, call_.name);
+  if (active_ == nullptr || !w_.mode.has_level_4 ||
+      call_.message.find(partial_struct_mark) == std::string::npos) {
+    return codec::checksum64(name, call_.message);
+  }
+  auto parts = parts_of_call(call_.name, call_.message);
+  for (auto& part : parts) {
+    const auto handler = find_handler(*active_, call_.actor.type, part.name);
     if (handler &&
-        check_value(*active_, (*handler)->message, call_.message).code == error_code::ok) {
-      return codec::checksum64(
-          name, without_partial_structs(*active_, (*handler)->message, call_.message));
+        check_value(*active_, (*handler)->message, part.message).code == error_code::ok) {
+      part.message = without_partial_structs(*active_, (*handler)->message, part.message);
     }
   }
-  return codec::checksum64(name, call_.message);
+  if (parts.size() == 1) return codec::checksum64(name, parts.front().message);
+  const start_signal both{raft::bytes(parts.front().message), raft::bytes(parts.back().message)};
+  return codec::checksum64(name, encode_value(both));
 }
 
 /// At level 3, only pending calls and keys from level 2 have a row outside the periods.

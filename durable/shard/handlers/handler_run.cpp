@@ -14,6 +14,7 @@
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/start_signal.hpp"
 #include "persistence/shortage.hpp"
 
 namespace troupe::durable {
@@ -21,6 +22,12 @@ namespace {
 
 run_result failed_run(error_code code, std::string message) {
   return {handler_report::result::failed, as_final({code, std::move(message), {}})};
+}
+
+run_result thrown_run(std::string message) {
+  auto result = failed_run(error_code::refused, std::move(message));
+  result.is_exception = true;
+  return result;
 }
 
 constexpr std::size_t log_lines_max = 100;
@@ -103,9 +110,9 @@ run_result handler_run::run_or_fail(const actor_definition& type, const handler_
     return failed_run(e.code(), e.what());
   } catch (const std::exception& e) {
     if (persistence::is_shortage(e)) throw;
-    return failed_run(error_code::refused, std::string("the handler threw: ") + e.what());
+    return thrown_run(std::string("the handler threw: ") + e.what());
   } catch (...) {
-    return failed_run(error_code::refused, "the handler threw");
+    return thrown_run("the handler threw");
   }
 }
 
@@ -438,8 +445,14 @@ void handler_run::erase_row(std::string_view table, std::string_view key) {
   change_row(table, key, std::nullopt);
 }
 
+bool awaits_cpp_run(const app_definition& app, const work_item& item) {
+  if (item.kind != work_kind::request || item.name != run_result_name) return false;
+  const auto* const type = app.find_actor(item.actor.type);
+  return type != nullptr && type->is_workflow;
+}
+
 const std::string* response_name_for(const app_definition& app, const work_item& request) {
-  if (app.has_workers) return &request.name;
+  if (app.has_workers || awaits_cpp_run(app, request)) return &request.name;
   const auto* const type = app.find_actor(request.actor.type);
   const auto* const handler = type == nullptr ? nullptr : type->find_handler(request.name);
   return handler == nullptr ? nullptr : &handler->response_name;
@@ -476,6 +489,26 @@ raft::expected<public_handler, error> check_request(const app_definition& app, c
   const auto* handler = type == nullptr ? nullptr : type->find_handler(name);
   if (handler == nullptr) return invalid(" is missing from this node's program");
   return public_handler{type, handler};
+}
+
+raft::expected<public_handler, error> check_call(const run_scope& scope, const call_command& call) {
+  const auto check = [&](std::string_view name, std::string_view message) {
+    return check_request(scope.app, scope.running(), call.actor, name, message, false);
+  };
+  const auto signal = signal_after_start(call.name);
+  if (signal.empty() || !scope.mode.has_level_5) return check(call.name, call.message);
+  if (auto found = find_signal(scope.running(), call.actor.type, signal); !found) {
+    return raft::unexpected(std::move(found).error());
+  }
+  if (scope.mode.has_workers && !is_live_type(scope.running(), call.actor.type)) {
+    return raft::unexpected(
+        error{error_code::refused,
+              "a start with a signal needs live runs; upgrade the SDK, and raise the app's version",
+              {}});
+  }
+  const auto parts = parts_of_call(call.name, call.message);
+  if (auto checked = check(signal, parts.back().message); !checked) return checked;
+  return check("start", parts.front().message);
 }
 
 }  // namespace troupe::durable

@@ -45,6 +45,7 @@ struct run_result {
   std::string response{};
   std::uint64_t revision = 0;   ///< the actor's, after the commit
   bool responds_later = false;  ///< to a request
+  bool is_exception = false;    ///< the C++ handler threw, and broke no rule or limit
 };
 
 /// The result's failure as a client gets it: with its reason, from level 5.
@@ -139,7 +140,7 @@ class handler_run final : public live_backend {
   void put_row(std::string_view table, std::string_view key, std::string value) override;
   void erase_row(std::string_view table, std::string_view key) override;
   void perform(const worker_action& action) override;
-  void respond(work_item response) override { post(std::move(response)); }
+  void respond(const work_item& response) override { post(response); }
   void report(run_change change) override { run_change_ = std::move(change); }
 
  private:
@@ -214,6 +215,10 @@ raft::expected<public_handler, error> check_request(const app_definition& app, c
                                                     const actor_address& actor,
                                                     std::string_view name, std::string_view message,
                                                     bool is_query);
+/// Likewise for a command, which may be a start with a signal. It then returns the start's handler.
+raft::expected<public_handler, error> check_call(const run_scope& scope, const call_command& call);
+/// Whether it is a request for the result of a C++ run.
+[[nodiscard]] bool awaits_cpp_run(const app_definition& app, const work_item& item);
 /// The name of the response to this request; null if its receiver has no such handler. In a worker
 /// app it is the request's own.
 const std::string* response_name_for(const app_definition& app, const work_item& request);

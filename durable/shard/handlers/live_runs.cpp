@@ -16,6 +16,7 @@
 #include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_handlers.hpp"
 #include "durable/workflow/schema_lookup.hpp"
+#include "durable/workflow/start_signal.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe::durable {
@@ -60,6 +61,9 @@ std::uint64_t hash_of_input(const schema& active, const work_item& item) {
 
 encoded_outcome handle_foreign(const work_item& item) {
   const auto name = "run " + item.actor.type + '/' + printable(item.actor.key);
+  if (item.name == run_result_name || !signal_after_start(item.name).empty()) {
+    return reject(name + " was started on its SDK's own engine, which lacks " + item.name);
+  }
   if (item.kind == work_kind::request) {
     return reject(name + " already exists; give the child another key");
   }
@@ -102,6 +106,7 @@ found_turns list_queued_runs(const run_scope& scope, run_queue queue, const std:
 }  // namespace
 
 bool is_for_engine(const run_scope& scope, const work_item& item) {
+  if (is_removed_type(scope.mode, scope.active, item.actor.type)) return true;  // which fails it
   return scope.mode.has_live_runs && is_live_type(scope.active, item.actor.type) &&
          is_for_engine(scope.active, scope.running(), item,
                        load_actor(scope.view, scope.shard, item.actor).state);
@@ -129,8 +134,18 @@ run_result handler_run::run_engine(const Command& command) {
 }
 
 run_result handler_run::invoke_engine(const work_item& item) {
+  if (is_removed_type(scope_.mode, scope_.active, actor_.type)) {
+    return {handler_report::result::failed,
+            {error_code::refused, "the app no longer has the type " + actor_.type, {}}};
+  }
   return run_engine([&](loaded_run* run) -> encoded_outcome {
     if (run != nullptr && run->is_foreign()) return handle_foreign(item);
+    if (run != nullptr && !signal_after_start(item.name).empty()) {
+      const auto parts = parts_of_call(item.name, item.payload);
+      const work_item start{.actor = actor_, .name = "start", .payload = parts.front().message};
+      return run->engine.start(start.payload, hash_of_input(scope_.active, start), {},
+                               {parts.back().name, parts.back().message});
+    }
     // A start that a later version has sent begins a run of the newest, unless the active one fits.
     if (run != nullptr && run->state.phase.empty() && has_level_5() && scope_.earlier != nullptr &&
         (item.name == "start" || item.name == live_child_name) &&

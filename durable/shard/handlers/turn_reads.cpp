@@ -10,6 +10,7 @@
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/held_items.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -50,10 +51,18 @@ turn_item item_for_worker(const state_view& view, work_item item) {
           std::move(item.trace)};
 }
 
+/// A workflow's query waits in the inbox like any request, but a worker gets it like a client's.
+bool requests_query(const run_scope& scope, const work_item& item) {
+  if (item.kind != work_kind::request) return false;
+  const auto* const handler = handler_in(scope.active, item.actor.type, item.name);
+  return handler != nullptr && handler->is_query;
+}
+
 std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
                               std::size_t payload_bytes_max, std::vector<held_work>& held) {
   const auto own = find_backlog(scope.view, wanted.actor);
   if (!own || !may_have_turn(*own)) return std::nullopt;
+  if (is_removed_type(scope.mode, scope.active, wanted.actor.type)) return std::nullopt;
   auto out = turn_without_items(scope, wanted.actor);
   if (own->turn != 0 && scope.mode.has_live_runs &&
       is_for_engine(scope, first_in_inbox(scope.view, *own))) {
@@ -76,7 +85,10 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
         !lacked_for_item(scope.view, scope.mode, *scope.earlier, item).empty()) {
       break;
     }
+    const bool is_query = requests_query(scope, item);
+    if (is_query && !out.items.empty()) break;
     bytes += out.items.emplace_back(item_for_worker(scope.view, std::move(item))).payload.size();
+    if (is_query) break;
   }
   out.basis.first = own->first;
   out.basis.items = static_cast<std::uint32_t>(out.items.size());

@@ -8,11 +8,13 @@
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/item_retries.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_handlers.hpp"
+#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -131,6 +133,26 @@ run_result work_run::invoke_engine(handler_run& run, const work_item& item) {
   return is_skipped_ ? skipped_run(w_) : run.invoke_engine(item);
 }
 
+run_result work_run::invoke_call(handler_run& run, const call_command& call,
+                                 const public_handler& target) {
+  if (w_.mode.has_workers) {
+    return invoke_engine(run, {.actor = call.actor, .name = call.name, .payload = call.message});
+  }
+  if (signal_after_start(call.name).empty()) {
+    return invoke(run, *target.type, *target.handler, {.message = call.message});
+  }
+  const auto parts = parts_of_call(call.name, call.message);
+  return invoke(
+      run, *target.type, *target.handler,
+      {.message = parts.front().message, .signal = {parts.back().name, parts.back().message}});
+}
+
+/// By the stored schema, because the replicas' programs may differ.
+bool work_run::retries_exceptions(const std::string& type) const {
+  const auto found = active_.actors.find(type);
+  return w_.mode.has_level_5 && found != active_.actors.end() && found->second.retries_exceptions;
+}
+
 void work_run::conclude(handler_run& run, const run_result& result, handler_report report) {
   report.how = result.how;
   report.log = run.take_log();
@@ -158,10 +180,7 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
   const auto span = span_of_next_handler(call.trace);
   handler_run run(scope_, call.actor, call.caller, handlers_++);
   run.set_trace(link_after(call.trace, span));
-  auto result =
-      w_.mode.has_workers
-          ? invoke_engine(run, {.actor = call.actor, .name = call.name, .payload = call.message})
-          : invoke(run, *target.type, *target.handler, {.message = call.message});
+  auto result = invoke_call(run, call, target);
   if (result.how == handler_report::result::returned) {
     problem = admit_call(w_, run);
     if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
@@ -179,6 +198,7 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
 const handler_definition* work_run::handler_of(const work_item& item) const {
   const auto* type = scope_.app.find_actor(item.actor.type);
   if (type == nullptr) return nullptr;
+  if (awaits_cpp_run(scope_.app, item)) return type->find_handler(wake_name);
   const auto* named = type->find_handler(item.name);
   if (named != nullptr || item.kind != work_kind::response) return named;
   return type->find_handler(any_response_name);
@@ -197,7 +217,11 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   run.set_trace(link_after(item.trace, span));
   run.set_sender(item.sender);
   run_result result;
-  if (!w_.mode.has_workers) {
+  if (awaits_cpp_run(scope_.app, item)) {
+    result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
+                    {.message = run_result_name, .request_id = item.id});
+    result.responds_later = result.how == handler_report::result::returned;
+  } else if (!w_.mode.has_workers) {
     result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
                     {.message = item.payload,
                      .request_id = item.id,
@@ -234,6 +258,10 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
        .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
        .trace = item.trace,
        .span = span});
+  if (result.is_exception && handler != nullptr && !handler->is_query &&
+      retries_exceptions(item.actor.type)) {
+    return raft::unexpected(pause_reason::exception);
+  }
   result.revision = run.revision();
   return result;
 }
@@ -339,7 +367,10 @@ void work_run::run_turn(const actor_address& actor) {
     const auto first = first_in_inbox(w_.batch, own);
     if (is_purged) {
       discard(first, own.first < own.deleted_to);
+    } else if (waits_for_retry(w_, first)) {
+      return;
     } else if (const auto reason = try_first_in_inbox(first); reason != pause_reason::none) {
+      if (reason == pause_reason::exception) return retry_first_item(w_, first);
       return set_pause(w_, actor, reason);
     }
     ++rows_;
@@ -446,6 +477,10 @@ void work_run::fire_delayed(const timer_ref& due) {
   if (!item) return;
   ++rows_;
   written_bytes_ += size_of(*item);
+  if (item->kind == work_kind::timer) {  // see item_retries.hpp
+    remove_delayed(w_, *item);
+    return add_turn(w_, item->actor);
+  }
   if (item->kind == work_kind::response) {
     unindex_timer(w_, *item);  // the row stays until one response has been handled
   } else {

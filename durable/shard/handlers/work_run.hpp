@@ -77,6 +77,8 @@ class work_run {
   run_result invoke(handler_run& run, const actor_definition& type,
                     const handler_definition& handler, handler_input input);
   run_result invoke_engine(handler_run& run, const work_item& item);
+  run_result invoke_call(handler_run& run, const call_command& call, const public_handler& target);
+  [[nodiscard]] bool retries_exceptions(const std::string& type) const;
   void conclude(handler_run& run, const run_result& result, handler_report report);
   [[nodiscard]] const handler_definition* handler_of(const work_item& item) const;
   raft::expected<run_result, pause_reason> run_item(const work_item& item, std::uint64_t span,

@@ -221,7 +221,10 @@ void add_to_inbox(shard_write& w, const work_item& item) {
   }
   // The shard's own turn finds out whether the item is for the engine.
   const bool is_live = w.mode.has_live_runs && is_live_type(*w.active, item.actor.type);
-  if (!w.mode.has_workers || is_live || is_obsolete(w.batch, item)) return add_turn(w, item.actor);
+  if (!w.mode.has_workers || is_live || is_removed_type(w.mode, *w.active, item.actor.type) ||
+      is_obsolete(w.batch, item)) {
+    return add_turn(w, item.actor);
+  }
   w.summary.turns.woken.push_back(item.actor);
 }
 

@@ -15,6 +15,12 @@
 
 namespace troupe::durable {
 
+/// For the type of work that was valid when it was sent; see types/removed_types.hpp.
+[[nodiscard]] inline bool is_removed_type(const shard_mode& mode, const schema& active,
+                                          std::string_view type) {
+  return mode.has_workers && mode.has_level_5 && !active.actors.contains(type);
+}
+
 class decoded_actors;
 class table_history;
 class unrecorded_row_types;
@@ -53,12 +59,19 @@ struct shard_write {
   [[nodiscard]] bool has_level_3() const { return mode.has_level_3; }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
   [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const {
-    return active == nullptr ? 0 : durable::shard_of(*active, actor, record.status.place.count);
+    if (active == nullptr) return 0;
+    // Its work fails wherever it is, and its shard separator is no longer known.
+    if (is_removed_type(mode, *active, actor.type)) return record.status.place.index;
+    return durable::shard_of(*active, actor, record.status.place.count);
   }
   /// Whether shard_of() may be wrong for this type until a newer schema is stored. Nothing that
   /// names the type may be stored before.
   [[nodiscard]] bool awaits_type(std::string_view type) const {
     if (type.empty() || active->actors.contains(type)) return false;
+    // A type that has been removed keeps its row of options.
+    if (is_removed_type(mode, *active, type)) {
+      return !batch.get(row_key(row_kind::type_options).append(type));
+    }
     return mode.has_workers ? mode.has_level_4 : !separator_of(*program, type).empty();
   }
   std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }

@@ -25,11 +25,11 @@ bool lacks_enum_value(const schema& earlier, const schema& newest, const schema_
     return lacks_enum_value(earlier, newest, known.element.front(), extended.element.front(), seen);
   }
   if (known.kind != type_kind::structure) return known.names.size() < extended.names.size();
-  if (!seen.insert(known.name).second) return false;
+  if (!seen.insert(known.name + ' ' + extended.name).second) return false;
   return std::ranges::any_of(earlier.structs.at(known.name), [&](const auto& field) {
     return !field.second.is_retired &&
            lacks_enum_value(earlier, newest, field.second.type,
-                            newest.structs.at(known.name).at(field.first).type, seen);
+                            newest.structs.at(extended.name).at(field.first).type, seen);
   });
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "durable/shard/types/removed_types.hpp"
+
 namespace troupe::durable {
 namespace {
 
@@ -42,6 +44,7 @@ schema with_lasting_options(const schema& newest, const schema& current, const s
         std::max(out.idempotency_key_ttl_ms, other->idempotency_key_ttl_ms);
     out.workflow_retention_ms = std::max(out.workflow_retention_ms, other->workflow_retention_ms);
     for (const auto& [name, type] : other->actors) {
+      if (!out.actors.contains(name)) continue;
       auto& expiry_ms = out.actors.at(name).expiry_ms;
       const bool is_unlimited = expiry_ms == 0 || type.expiry_ms == 0;
       expiry_ms = is_unlimited ? 0 : std::max(expiry_ms, type.expiry_ms);
@@ -63,7 +66,7 @@ std::string row_after_going_back(const shard_write& w, const schema& newest,
   const auto running = decode_schema(earlier).value();
   if (!w.mode.has_level_5) return encode_schema(with_options_of(newest, running));
   const auto& current = w.record.schema_hash == 0 ? newest : *w.active;
-  return encode_schema(with_lasting_options(newest, current, running));
+  return encode_schema(with_lasting_options(with_removed_parts(newest, running), current, running));
 }
 
 }  // namespace
@@ -80,14 +83,16 @@ schema with_options_of(schema newest, const schema& earlier) {
   return newest;
 }
 
-error check_going_back(const schema& newest, const schema& earlier) {
+error check_going_back(const schema& newest, const schema& earlier, removals rule) {
   if (earlier.app != newest.app || earlier.version >= newest.version) {
     return {error_code::invalid_argument, "earlier schema: is not an earlier one of this app", {}};
   }
-  if (auto why = check_compatible(newest, earlier); why.code != error_code::ok) return why;
-  for (const auto& [type, fields] : earlier.structs) {
-    for (const auto& [name, field] : fields) {
-      if (field.is_retired || !newest.structs.at(type).at(name).is_retired) continue;
+  auto conflict = check_compatible(newest, earlier, rule);
+  if (conflict.code == error_code::ok) conflict = check_schema(with_removed_parts(newest, earlier));
+  if (conflict.code != error_code::ok) return conflict;
+  for (const auto& [type, later] : matching_structs(earlier, newest)) {
+    for (const auto& [name, field] : earlier.structs.at(type)) {
+      if (field.is_retired || !newest.structs.at(later).at(name).is_retired) continue;
       auto why = "app " + newest.app + " cannot go back to version ";
       why.append(std::to_string(earlier.version)).append(": its field ").append(type);
       why.append(".").append(name).append(" has been retired, so values of it may be lost. ");

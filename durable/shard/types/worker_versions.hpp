@@ -2,7 +2,8 @@
 // (docs/specification/actor-format.md#versions). Independent of pins and of who may ask.
 //
 // The stored schema never goes back, so every stored value and every message between shards fits
-// it. After going back, a second row has the *earlier* schema, which the workers use.
+// it. After going back, a second row has the *earlier* schema, which the workers use. The first
+// then also has the types and structs that have been removed since.
 #pragma once
 
 #include <string>
@@ -17,7 +18,8 @@ schema with_options_of(schema newest, const schema& earlier);
 
 /// Whether workers of `earlier` can run on what `newest` has stored. Errors: invalid_argument;
 /// refused if a field was retired.
-[[nodiscard]] error check_going_back(const schema& newest, const schema& earlier);
+[[nodiscard]] error check_going_back(const schema& newest, const schema& earlier,
+                                     removals rule = removals::forbidden);
 
 /// Whether `extended` could be the next version of `stored`. Error: invalid_argument.
 [[nodiscard]] error check_extension(const schema& stored, schema extended);

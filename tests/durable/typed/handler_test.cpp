@@ -25,6 +25,7 @@ class recording_backend final : public context_backend {
   const schema& active_schema() const override { throw std::logic_error("not recorded"); }
   const actor_address* sender() const override { return nullptr; }
   void log(std::string_view) override {}
+  void respond(const work_item& /*response*/) override {}
   void send_at(std::int64_t, const actor_definition&, std::string_view, const handler_definition&,
                std::string) override {}
   void set_deadline(std::uint64_t, std::int64_t) override {}

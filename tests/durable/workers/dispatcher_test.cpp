@@ -461,4 +461,26 @@ TEST_CASE("a relay splits results so that no entry exceeds its budget with large
   CHECK(s.status().backlogs.inboxes.count == 0);
 }
 
+TEST_CASE("a check goes only to a worker that offers it, even to a full one") {
+  leading_node n;
+  n.send({.worker = "other", .capacity = 1, .checked_types = "Logs"});
+  CHECK_FALSE(n.turns.has_checker(1, "Log"));
+  turn check{.basis = {.actor = {"Log", "a"}, .items = 1, .version = 1}};
+  check.items.push_back({.kind = item_kind::check, .name = "add"});
+  n.turns.query(1, check, n.now_ms + 500);
+  CHECK(n.settle().turns.empty());
+  SECTION("its result ends the check") {
+    const auto taken = n.send({.capacity = 1, .only_own_runs = true, .checked_types = "A,Log"});
+    CHECK(n.turns.has_checker(1, "Log"));
+    CHECK_FALSE(n.turns.has_checker(2, "Log"));
+    const item_result invalid{result_kind::rejected, {error_code::invalid_argument, "no", {}}};
+    n.send({.results = {query_result{taken.turns.at(0).lease, invalid}}});
+    CHECK(n.queries.at(0).value().failure.code == error_code::invalid_argument);
+  }
+  SECTION("so does its deadline") {
+    n.wait(500);
+    CHECK(n.queries.at(0).error().code == error_code::unreachable);
+  }
+}
+
 }  // namespace troupe::durable::worker_test

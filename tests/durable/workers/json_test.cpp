@@ -58,7 +58,11 @@ TEST_CASE("an integer in a client's untyped value is kept exactly, or rejected b
                            R"(1767225600000000000,"123456789012345678901",1e+30)"}) {
     CHECK_THAT(after(kept), Catch::Contains(kept));
   }
-  for (const auto* rounded : {"18446744073709551616", "-9223372036854775809"}) {
+  for (const auto* of_double :
+       {"100000000000000000000", "-123456789012345680000", "18446744073709551616"}) {
+    CHECK(json::parse(after(of_double)).at("f").at(0) == json::parse(of_double));
+  }
+  for (const auto* rounded : {"18446744073709551617", "-9223372036854775809"}) {
     CHECK_THAT(after(rounded), Catch::Contains("'f'") && Catch::Contains("beyond 64 bits"));
   }
 }

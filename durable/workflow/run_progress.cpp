@@ -1,0 +1,34 @@
+#include "durable/workflow/run_progress.hpp"
+
+#include "durable/workflow/live_schema.hpp"
+
+namespace troupe::durable {
+namespace {
+
+constexpr std::string_view progress_table = "troupe_progress";
+
+}  // namespace
+
+void store_progress(context_backend& backend, std::string_view encoded) {
+  if (!backend.has_level_5()) {
+    throw handler_failure(error_code::refused, level_5_message("a run's progress"));
+  }
+  if (encoded.size() > progress_bytes_max) {
+    throw handler_failure(error_code::too_large, "the run's progress has more than " +
+                                                     std::to_string(progress_bytes_max) + " bytes");
+  }
+  if (encoded == load_progress(backend)) return;
+  backend.put_row(progress_table, progress_name, std::string(encoded));
+  backend.publish(progress_event(encoded));
+}
+
+std::string load_progress(const context_backend& backend) {
+  return backend.get_row(progress_table, progress_name).value_or("");
+}
+
+std::string progress_event(std::string_view encoded) {
+  return with_encoded_field(encode_value(run_event{std::string(run_phase::running), {}}),
+                            progress_name, encoded);
+}
+
+}  // namespace troupe::durable

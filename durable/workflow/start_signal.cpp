@@ -1,0 +1,47 @@
+#include "durable/workflow/start_signal.hpp"
+
+#include "durable/encoding/value_codec.hpp"
+#include "durable/workflow/schema_lookup.hpp"
+
+namespace troupe::durable {
+namespace {
+
+constexpr std::string_view start_signal_prefix = "start.";
+
+}  // namespace
+
+std::string start_signal_name(std::string_view signal) {
+  return std::string(start_signal_prefix).append(signal);
+}
+
+std::string_view signal_after_start(std::string_view name) {
+  if (!name.starts_with(start_signal_prefix)) return {};
+  return name.substr(start_signal_prefix.size());
+}
+
+std::vector<call_part> parts_of_call(std::string_view name, std::string_view message) {
+  const auto signal = signal_after_start(name);
+  if (signal.empty()) return {call_part{std::string(name), std::string(message)}};
+  const auto decoded = decode_value<start_signal>(message);
+  const auto both = decoded ? *decoded : start_signal{};  // an empty message passes no check
+  return {call_part{"start", std::string(both.input.view())},
+          call_part{std::string(signal), std::string(both.signal.view())}};
+}
+
+raft::expected<const schema_handler*, error> find_signal(const schema& active,
+                                                         std::string_view type,
+                                                         std::string_view name) {
+  auto found = find_public_handler(active, type, name);
+  if (!found) return found;
+  const bool can_start =
+      active.actors.find(type)->second.is_workflow && handler_in(active, type, "start") != nullptr;
+  if (can_start && !(*found)->is_query && name != "start" && name != "cancel" && name != "resume") {
+    return found;
+  }
+  return raft::unexpected(
+      error{error_code::invalid_argument,
+            std::string(type).append(".").append(name).append(" is not a signal of a workflow"),
+            {}});
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,64 @@
+// C++ actors with TROUPE_RETRY_EXCEPTIONS.
+#include <catch2/catch.hpp>
+
+#include "tests/durable/shard/test_shard.hpp"
+
+namespace troupe::durable::shard_test {
+namespace {
+
+struct retrying_actor {
+  TROUPE_FIELDS(retrying_actor)
+  TROUPE_RETRY_EXCEPTIONS()
+  using api = list<notice>;
+  static void on(context& /*c*/, const notice& /*m*/) {}
+};
+
+std::shared_ptr<const app_definition> retrying_probes() {
+  auto defined = std::make_shared<app_definition>(*probe_app());
+  defined->schema.actors.at("probe").retries_exceptions = true;
+  return defined;
+}
+
+/// Throws during the first second.
+std::vector<step> late_note() {
+  return {step{verb::fail_before, "", start_ms + 1000}, step{verb::note, "first"}};
+}
+
+}  // namespace
+
+TEST_CASE("TROUPE_RETRY_EXCEPTIONS is part of the schema") {
+  const auto defined = app("retries").actors<retrying_actor>().definition().value();
+  CHECK(defined->schema.actors.at("retrying_actor").retries_exceptions);
+  CHECK(check_compatible(probe_app()->schema, retrying_probes()->schema).code ==
+        error_code::invalid_argument);
+}
+
+TEST_CASE("a message or timer whose handler throws runs again after growing pauses, in order") {
+  const auto how = GENERATE(verb::send, verb::set_timer);
+  test_shard s({}, retrying_probes());
+  s.call("a", {step{how, "a", 0, late_note()}});
+  s.drain();
+  s.call("b", {step{verb::send, "a", 0, {step{verb::note, "second"}}}});
+  for (const std::uint64_t pause_ms : {100, 100, 200, 400, 800}) {
+    s.drain();
+    s.restart(retrying_probes());
+    CHECK(s.notes("a").empty());
+    CHECK(s.status().next_tick_ms == s.stamp.time_ms + pause_ms);
+    s.tick(pause_ms);
+  }
+  s.drain();
+  CHECK(s.notes("a") == "first second");
+  CHECK(s.dead_letters().empty());
+  CHECK(s.status().timers == 0);
+}
+
+TEST_CASE("a rejection is not retried, nor is an exception below level 5") {
+  const bool is_new = GENERATE(true, false);
+  test_shard s({}, retrying_probes(), true, 0,
+               is_new ? codec::group_level::level_5 : codec::group_level::level_4);
+  s.call("b", {step{verb::send, "a", 0, {step{is_new ? verb::reject : verb::fail, "no"}}}});
+  s.drain();
+  CHECK(s.dead_letters().size() == 1);
+}
+
+}  // namespace troupe::durable::shard_test

@@ -1,0 +1,120 @@
+"""Checked starts and signals, a start with a signal, and errors in troupectl, on three nodes."""
+
+import concurrent.futures
+import json
+import unittest
+from typing import Any
+
+from cluster import Cluster
+from ctl import ctl
+from scripted_worker import ScriptedWorker
+from waiting import PATIENCE_S, wait_until
+
+
+def fields(**types: object) -> dict[str, Any]:
+    return {name: {"type": each} for name, each in types.items()}
+
+
+TIME, TEXT = {"optional": "int64"}, {"optional": "string"}
+EVENT = fields(phase="string", error="string")
+WAIT = fields(number="uint32", kind="string", name="string", target="string", due_ms=TIME)
+APP = {
+    "live_runs": True,
+    "structs": {
+        "Event": EVENT, "Wait": WAIT,
+        "Step": WAIT | fields(state="string", started_ms="int64", ended_ms=TIME, error="string",
+                              arguments=TEXT, result=TEXT, truncated="bool"),
+        "Page": fields(input=TEXT, steps={"list": {"struct": "Step"}}, next={"optional": "uint32"}),
+        "Status": EVENT | fields(result=TEXT, version="uint32", started_ms=TIME, ended_ms=TIME,
+                                 cancel_requested="bool", steps="uint32", queued_signals="uint32",
+                                 waiting_for={"list": {"struct": "Wait"}})},
+    "actors": {"order": {
+        "is_workflow": True, "event": {"struct": "Event"}, "indexes": ["phase"],
+        "fields": EVENT | fields(version="uint32"),
+        "handlers": {
+            "start": {"kind": "api", "params": fields(count="int32")},
+            "pay": {"kind": "api", "params": fields(count="int32")},
+            "cancel": {"kind": "api"}, "resume": {"kind": "api"},
+            "status": {"kind": "query", "result": {"struct": "Status"}},
+            "steps": {"kind": "query", "result": {"struct": "Page"},
+                      "params": {"from": {"type": "uint32", "default": 1}}}}}}}
+
+
+class RunRequestsTest(unittest.TestCase):
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(3))
+        cls.cluster.start()
+        wait_until(lambda: all(group["level"] >= 5 for node in cls.cluster.nodes
+                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
+
+    def setUp(self) -> None:
+        self.app = self._testMethodName.removeprefix("test_")[:40]
+        self.worker = ScriptedWorker(self.cluster.nodes[0], self.app, "w", APP)
+
+    def send(self, method: str, target: str, body: object) -> Any:
+        client = self.cluster.nodes[-1].client()
+        try:
+            return client.request(method, target, json.dumps(body))
+        finally:
+            client.close()
+
+    def call(self, path: str, body: object = None) -> Any:
+        target = f"/actors/v1/{self.app}/order/{path}?timeout_ms={PATIENCE_S * 1000}"
+        return self.send("POST", target, body)
+
+    def serve_checks(self) -> None:
+        """As a full worker that rejects negative counts."""
+        request = {"worker": "w", "registration": self.worker.registration, "own_runs": True,
+                   "wait_ms": 200}
+        for turn in self.worker.request("POST", "/turns?check=order", request)["turns"]:
+            [item] = turn["items"]
+            self.assertEqual(item["kind"], "check")
+            is_valid = item["params"]["count"] >= 0
+            result = {} if is_valid else {"reject": "is negative", "code": "invalid_argument"}
+            self.worker.exchange(finished=[{"id": turn["id"], "results": [result]}])
+
+    def checked_status(self, path: str, body: object) -> Any:
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            response = pool.submit(self.call, path, body)
+            while not response.done():
+                self.serve_checks()
+            return response.result().status
+
+    def test_an_invalid_start_or_signal_stores_nothing(self) -> None:
+        good, bad = {"count": 1}, {"count": -1}
+        self.assertEqual(self.call("unchecked/start", bad).status, 200)
+        wait_until(lambda: self.checked_status("unchecked/start", bad) == 400, "the worker")
+        for path, body, status in [("start", bad, 400),
+                                   ("start.pay", {"input": bad, "signal": good}, 400),
+                                   ("start.pay", {"input": good, "signal": bad}, 400),
+                                   ("start.pay", {"inputs": good}, 400),
+                                   ("start.cancel", {}, 400),
+                                   ("pay", good, 422),
+                                   ("start.pay", {"input": good, "signal": good}, 200),
+                                   ("pay", bad, 400)]:
+            self.assertEqual(self.checked_status("a/" + path, body), status, (path, body))
+        self.assertEqual(self.call("a/status").json()["queued_signals"], 1)
+
+    def test_a_workflow_with_a_run_cannot_be_removed(self) -> None:
+        without = {"version": 2, "actors": {"Other": {}}}
+        self.assertEqual(self.send("PUT", "/workers/v1/" + self.app, without).status, 200)
+        self.call("a/start")
+        rejected = self.send("PUT", "/workers/v1/" + self.app, without)
+        self.assertEqual(rejected.status, 400)
+        self.assertIn("order/a", rejected.json()["message"])
+
+    def test_troupectl_shows_a_stack_as_indented_text(self) -> None:
+        self.call("a/start")
+        [turn] = wait_until(lambda: self.worker.exchange(capacity=1, wait_ms=200)["turns"], "a run")
+        end = {"kind": "end", "phase": "stuck", "error": "fetch failed\ncaused by: \x1b[2Jreset"}
+        append = {"position": turn["run"]["position"], "records": [end]}
+        self.worker.exchange(finished=[{"id": turn["id"], "append": append}])
+        wait_until(lambda: self.call("a/status").json()["phase"] == "stuck", "the append")
+        shown = ctl(self.cluster.endpoints(), "workflow", "show", self.app, "order", "a").stdout
+        self.assertIn(b"error: fetch failed\n    caused by: ", shown)
+        self.assertNotIn(b"\x1b", shown)
+        listed = ctl(self.cluster.endpoints(), "workflow", "list", self.app, "order").stdout
+        self.assertIn(b"fetch failed\n", listed)
