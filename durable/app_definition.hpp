@@ -67,7 +67,7 @@ struct decoded_actor {
   std::size_t memory_bytes = 0;  ///< an estimate
 };
 
-/// The signal of a call that also starts a run; see workflow/start_signal.hpp.
+/// The signal of a call that also starts a run; see encoding/start_signal.hpp.
 struct first_signal {
   std::string_view name{};  ///< empty if there is none
   std::string_view message{};

@@ -5,8 +5,8 @@
 #include "durable/api/define_actor.hpp"
 #include "durable/api/retries.hpp"
 #include "durable/api/shard_map.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/trace_link.hpp"
-#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 

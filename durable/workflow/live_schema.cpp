@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/workflow/messages.hpp"
 #include "durable/workflow/schema_lookup.hpp"
-#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 

@@ -6,8 +6,8 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/protocol.hpp"
-#include "durable/workflow/start_signal.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "http/access/service_token.hpp"
 #include "processors/configuration/narrow_actions.hpp"

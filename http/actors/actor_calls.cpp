@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/trace_link.hpp"
-#include "durable/workflow/start_signal.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/run_checks.hpp"

@@ -3,7 +3,7 @@
 #include <array>
 #include <utility>
 
-#include "durable/workflow/start_signal.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::http {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "actors/gather.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workflow/live_schema.hpp"
-#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::http {
 

@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/handlers/key_periods.hpp"
 #include "durable/shard/types/result_check.hpp"
-#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 

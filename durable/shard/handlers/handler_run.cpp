@@ -5,6 +5,7 @@
 #include "actors/applying/handler_call.hpp"
 #include "codec/checksum.hpp"
 #include "codec/utf8.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/event_log.hpp"
@@ -14,7 +15,6 @@
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
-#include "durable/workflow/start_signal.hpp"
 #include "persistence/shortage.hpp"
 
 namespace troupe::durable {

@@ -5,6 +5,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/api/define_actor.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/handlers/admission.hpp"
@@ -16,7 +17,6 @@
 #include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_handlers.hpp"
 #include "durable/workflow/schema_lookup.hpp"
-#include "durable/workflow/start_signal.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe::durable {

@@ -5,6 +5,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/effects/failure_facts.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -14,7 +15,6 @@
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_handlers.hpp"
-#include "durable/workflow/start_signal.hpp"
 
 namespace troupe::durable {
 namespace {

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "durable/encoding/json.hpp"
-#include "durable/workflow/start_signal.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "tests/durable/workers/live_shard.hpp"
 
 namespace troupe::durable::worker_test {

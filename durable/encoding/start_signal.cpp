@@ -1,7 +1,6 @@
-#include "durable/workflow/start_signal.hpp"
+#include "durable/encoding/start_signal.hpp"
 
 #include "durable/encoding/value_codec.hpp"
-#include "durable/workflow/schema_lookup.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -33,8 +32,8 @@ raft::expected<const schema_handler*, error> find_signal(const schema& active,
                                                          std::string_view name) {
   auto found = find_public_handler(active, type, name);
   if (!found) return found;
-  const bool can_start =
-      active.actors.find(type)->second.is_workflow && handler_in(active, type, "start") != nullptr;
+  const auto& actor = active.actors.find(type)->second;
+  const bool can_start = actor.is_workflow && actor.handlers.contains("start");
   if (can_start && !(*found)->is_query && name != "start" && name != "cancel" && name != "resume") {
     return found;
   }
