@@ -18,11 +18,23 @@
 #include "durable/effect_options.hpp"
 #include "troupe/outcome.hpp"
 
+namespace troupe {
+
+/// What `cancel` does to a run. A workflow chooses it with
+/// `static constexpr auto cancellation = troupe::cancellation_rule::stop;`, or an app in its
+/// options.
+enum class cancellation_rule : std::uint8_t {
+  interrupt,  ///< the default: one wait for a sleep, a signal or a child throws `cancelled`
+  stop,       ///< steps in flight end, and all later ones throw run_cancelled; needs level 4
+};
+
+}  // namespace troupe
+
 namespace troupe::durable {
 
 // Completed by workflow.hpp.
 template <class Workflow>
-actor_definition define_workflow();
+actor_definition define_workflow(cancellation_rule rule_of_app);
 template <class T>
 inline constexpr bool is_workflow_type = false;
 
@@ -39,6 +51,8 @@ struct app_options {
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
   /// How long a finished run of a workflow is kept: 1 s to 3,650 days.
   std::chrono::milliseconds workflow_retention = std::chrono::days{7};
+  /// For the workflows that declare no `cancellation`. Choosing `stop` needs a new version.
+  cancellation_rule cancellation = cancellation_rule::interrupt;
 };
 
 /// One run of an effect handler.
@@ -86,7 +100,7 @@ class app {
   /// Adds workflow types; see workflow.hpp.
   template <class... Workflows>
   app& workflows() {
-    (actors_.push_back(durable::define_workflow<Workflows>()), ...);
+    (actors_.push_back(durable::define_workflow<Workflows>(options_.cancellation)), ...);
     return *this;
   }
 

@@ -94,12 +94,21 @@ class any_step {
 
   friend bool operator==(const any_step&, const any_step&) = default;
 
+  /// Gives up on an effect, at the next wait without a result or the end of the function. It gets
+  /// no further attempt, and a running one sees attempt::is_cancelled(). get() still gives its real
+  /// outcome, or step_failed if it never began. If it may have run and the function does not get
+  /// its value, it is undone even if the run completes. Needs feature level 5.
+  ///
+  ///     const auto room = w.effect(reserve{guest}).undo(release{guest});
+  ///     if (!room.get_for(std::chrono::minutes{1})) room.cancel();
+  void cancel() const;
+
  protected:
   void wait() const;
   [[nodiscard]] bool wait_for(durable::any_duration time) const;
   void read(const durable::type_info& type, void* value) const;
   void add_undo(const durable::type_info* actor, std::string_view key,
-                const durable::type_info& type, const void* message) const;
+                const durable::type_info& type, const void* message, bool is_cleanup) const;
 
  private:
   friend class workflow;
@@ -120,7 +129,7 @@ class step : public any_step {
   /// step whose outcome is unknown, but not one that has failed.
   template <class Request>
   step undo(const Request& request) const {
-    add_undo(nullptr, {}, durable::type_of<Request>(), std::addressof(request));
+    add_undo(nullptr, {}, durable::type_of<Request>(), std::addressof(request), false);
     return *this;
   }
   /// Likewise with a call.
@@ -128,7 +137,25 @@ class step : public any_step {
   step undo(std::string_view key, const Message& message) const {
     static_assert(durable::accepts<Actor, Message>,
                   "troupe: add this message to the receiver's `api`, `internal` or `signals` list");
-    add_undo(&durable::type_of<Actor>(), key, durable::type_of<Message>(), std::addressof(message));
+    add_undo(&durable::type_of<Actor>(), key, durable::type_of<Message>(), std::addressof(message),
+             false);
+    return *this;
+  }
+  /// Like undo(), but the effect also runs after the function has returned, and before a restart.
+  ///
+  ///     w.effect(lock{file}).cleanup(unlock{file}).get();
+  template <class Request>
+  step cleanup(const Request& request) const {
+    add_undo(nullptr, {}, durable::type_of<Request>(), std::addressof(request), true);
+    return *this;
+  }
+  /// Likewise with a call.
+  template <class Actor, class Message>
+  step cleanup(std::string_view key, const Message& message) const {
+    static_assert(durable::accepts<Actor, Message>,
+                  "troupe: add this message to the receiver's `api`, `internal` or `signals` list");
+    add_undo(&durable::type_of<Actor>(), key, durable::type_of<Message>(), std::addressof(message),
+             true);
     return *this;
   }
   // NOLINTEND(modernize-use-nodiscard)
@@ -175,11 +202,21 @@ class workflow {
   template <class Workflow>
   using status_of = durable::run_status<Workflow>;
   using event = durable::run_event;  ///< published at each change of phase
+  /// `event`, with the further field `progress` if the workflow declares one.
+  template <class Workflow>
+  using event_of = durable::run_event_t<Workflow>;
+  /// A workflow declares the type for set_progress() with
+  /// `using progress = troupe::workflow::progress<T>;`.
+  template <class T>
+  using progress = durable::declared_progress<T>;
 
   /// Internal.
   explicit workflow(durable::replay& replay) : replay_(replay) {}
   workflow(const workflow&) = delete;
   workflow& operator=(const workflow&) = delete;
+
+  /// For a library: the workflow whose function this thread is running, or null. Do not keep it.
+  [[nodiscard]] static workflow* current();
 
   [[nodiscard]] const std::string& key() const;
   /// The app's active version when the run was started, restarted or resumed.
@@ -190,6 +227,15 @@ class workflow {
   std::uint64_t random();
   /// Like context::log(), and silent during a replay.
   void log(std::string_view text);
+  /// Whether the function has been here before, so that log() is silent. It is for logs and
+  /// metrics: steps and results must not depend on it.
+  [[nodiscard]] bool is_replaying() const;
+  /// Stores up to 16 KiB of the declared type, which `status` returns and watchers get. It is not
+  /// a step, and only the last value before the run waits or ends counts. Needs feature level 5.
+  template <class T>
+  void set_progress(const T& value) {
+    set_progress(durable::type_of<T>(), std::addressof(value));
+  }
   /// Whether the journal is 80% full. Below feature level 4, only its steps count.
   [[nodiscard]] bool should_restart();
 
@@ -201,6 +247,7 @@ class workflow {
   }
 
   /// Sends a message to an actor or run of this app, exactly once. The result is its handler's.
+  /// The message may be a query, and for a run also a signal, `cancel` or `status`.
   template <class Actor, class Message>
   [[nodiscard]] step<durable::result_t<Actor, Message>> call(std::string_view key,
                                                              const Message& message) {
@@ -250,6 +297,16 @@ class workflow {
                              std::addressof(input)));
   }
 
+  /// The result of another run, once that has ended. The step fails if that run fails or does not
+  /// exist. A cancellation interrupts the wait, and does not reach that run. Needs feature level 5.
+  template <class Workflow>
+  [[nodiscard]] auto result_of(std::string_view key) {
+    static_assert(durable::workflow_type<Workflow>,
+                  "troupe: pass a workflow to result_of<>(); use call<>() for an actor");
+    return step<durable::run_result_t<Workflow>>(replay_,
+                                                 await_run(durable::type_of<Workflow>(), key));
+  }
+
   /// Waits until one of the steps has ended, well or badly, and returns the one that ended first.
   /// The others go on. It is a step<T> if all are; otherwise compare it with ==.
   template <class T, class... Others>
@@ -266,8 +323,9 @@ class workflow {
   }
 
   /// Runs the function again with this input, an empty journal and the active version. Queued
-  /// signals and a pending cancellation are kept. Results of unfinished steps are ignored, and undo
-  /// steps are forgotten. Throws run_cancelled where a new step would.
+  /// signals and a pending cancellation are kept. Results of unfinished steps are ignored.
+  /// Cleanup steps run first, as after a return, and undo steps are then forgotten. Throws
+  /// run_cancelled where a new step would.
   template <class Input>
   [[noreturn]] void restart(const Input& input) {
     restart_with(durable::type_of<Input>(), std::addressof(input));
@@ -297,6 +355,8 @@ class workflow {
                             const durable::type_info& type, const void* input);
   std::uint32_t start_effect(const durable::type_info& type, const void* request,
                              const durable::type_info& returned, const step_limit* limit);
+  std::uint32_t await_run(const durable::type_info& type, std::string_view key);
+  void set_progress(const durable::type_info& type, const void* value);
   std::uint32_t expect_signal(const durable::type_info& type);
   std::uint32_t first_of(const std::vector<std::uint32_t>& numbers);
   [[noreturn]] void restart_with(const durable::type_info& type, const void* input);
@@ -315,6 +375,18 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
   [[nodiscard]] std::future<outcome<void>> start(const durable::run_input_t<Workflow>& input,
                                                  const call_options& options = {}) const {
     return this->call(input, options);
+  }
+  /// Starts the run unless it exists, and signals it, in one command. An unfinished run keeps its
+  /// own input, and a finished one rejects the command. Needs feature level 5.
+  template <class Signal>
+  [[nodiscard]] std::future<outcome<void>> start_and_signal(
+      const durable::run_input_t<Workflow>& input, const Signal& queued,
+      const call_options& options = {}) const {
+    if constexpr (durable::is_listed<Signal, typename durable::signals_of<Workflow>::type>) {
+      return this->call_with_start(input, queued, options);
+    } else {
+      return signal(queued, options);  // which reports the mistake
+    }
   }
   /// This and the next two are rejected before the start and after the end.
   template <class Signal>
@@ -347,7 +419,8 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
     this->wait_until(
         workflow::status{},
         [](const durable::run_summary& now) { return durable::run_phase::is_final(now.phase); },
-        timeout, [promised](outcome<workflow::status_of<Workflow>> ended) {
+        timeout,
+        [promised](outcome<workflow::status_of<Workflow>> ended) {
           promised->set_value(result_in(std::move(ended)));
         });
     return future;

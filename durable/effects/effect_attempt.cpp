@@ -3,17 +3,23 @@
 #include <exception>
 #include <utility>
 
+#include "actors/logging.hpp"
+#include "durable/effects/exception_causes.hpp"
 #include "durable/protocol_fields.hpp"
 #include "troupe/app.hpp"
 
 namespace troupe::durable {
 
 void catch_permanent_errors(effect_definition& effect) {
-  effect.run = [run = std::move(effect.run)](std::string_view request,
-                                             const attempt& current) -> encoded_outcome {
+  effect.run = [name = effect.name, run = std::move(effect.run)](
+                   std::string_view request, const attempt& current) -> encoded_outcome {
     try {
       return run(request, current);
     } catch (const permanent_error& e) {
+      // Callers compare a rejection's text, so its causes only go to the log.
+      if (const auto causes = causes_of(e); !causes.empty()) {
+        actors::log_info("effect {} with key {} failed: {}", name, current.key, e.what() + causes);
+      }
       return reject(e.what());
     } catch (const handler_failure& e) {
       return raft::unexpected(error{e.code(), e.what(), {}});
@@ -33,7 +39,9 @@ attempt_result run_attempt(const app_definition& app, const effect_attempt& effe
     if (!outcome) return {.failure = as_final(std::move(outcome).error()), .is_rejection = true};
     return {.value = *std::move(outcome)};
   } catch (const std::exception& e) {
-    return retry(e.what());
+    auto thrown = retry(e.what());
+    thrown.causes = causes_of(e);
+    return thrown;
   } catch (...) {
     return retry("the effect handler threw");
   }

@@ -33,6 +33,7 @@ struct attempt_result {
   error failure{};
   std::string value{};
   bool is_rejection = false;  ///< `failure` is the handler's own result
+  std::string causes{};       ///< of the exception that calls for a retry; see causes_of()
 };
 
 /// Makes `run` return the failures that a retry cannot fix, instead of throwing them.

@@ -276,7 +276,8 @@ effect_done_command effect_schedule::result_of(const effect_type& type, std::uin
   if (effect.is_of_run && status.level >= codec::group_level::level_5) {
     const auto& past = histories_[id];
     const bool is_inherited = id < first_own_id_ && !past.is_claimed;
-    const failure_facts facts{past.attempts > 1 || is_inherited, type.options.at_most_once};
+    const failure_facts facts{past.attempts > 1 || is_inherited, type.options.at_most_once,
+                              past.attempts == 0 && !is_inherited};
     done.value = facts.encode();
   }
   return done;
@@ -338,6 +339,7 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
   auto& failure = effect.outcome.failure;
   if (failure.code == error_code::ok) return true;
   auto& past = histories_[id];
+  if (effect.is_of_run) failure.message += effect.outcome.causes;
   past.last_error = start_of_error(failure.message);
   if (!effect.outcome.should_retry) return true;
 

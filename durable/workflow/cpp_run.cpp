@@ -6,7 +6,9 @@
 
 #include "codec/checksum.hpp"
 #include "durable/effects/failure_facts.hpp"
+#include "durable/workflow/earlier_steps.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 #include "troupe/context.hpp"
 #include "troupe/outcome.hpp"
@@ -51,7 +53,16 @@ void cpp_run::begin_again(std::string_view input, bool keeps_cancellation) {
   if (!backend_.has_level_4() && has_stop_rule()) {
     return become_stuck(needs_level_4(stop_rule_text));
   }
+  keep_earlier_steps(store_);
   if (restart(input, keeps_cancellation)) record_options();
+}
+
+void cpp_run::before_saving() {
+  stop_earlier_effects(store_);
+}
+
+void cpp_run::before_destroying() {
+  stop_earlier_effects(store_);
 }
 
 // ---- passes ------------------------------------------------------------------------------------
@@ -77,6 +88,9 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
   using end = pass_result::end;
   auto& header = journal_.header();
   if (!result.has_diverged) header.progress = pass.progress();
+  if (!result.has_diverged && !pass.progress_value().empty()) {
+    store_progress(backend_, pass.progress_value());
+  }
   header.awaited = std::move(result.awaited);
   switch (result.how) {
     case end::waiting:
@@ -98,10 +112,26 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
   if (!is_unfinished()) report_failures(pass.unread_steps());
 }
 
+void cpp_run::report_cancelled(step_number unread) {
+  const auto& step = journal_.step(unread);
+  const bool has_completed = step.state == step_state::completed;
+  const bool is_unknown = step.has(record_flag::may_have_run) ||
+                          (step.state == step_state::uncertain && !step.has_never_run());
+  if (!has_completed && !is_unknown) return;
+  backend_.add_dead_letter(step.request.name,
+                           describe_step(unread, step.request) + " was cancelled but " +
+                               (has_completed ? "has completed" : "may have run") +
+                               ", and has no undo step");
+}
+
 void cpp_run::report_failures(const std::vector<step_number>& unread) {
   if (!backend_.has_level_4()) return;
+  for (const auto number : unread) {
+    if (journal_.step(number).is_cancelled) report_cancelled(number);
+  }
   const auto is_failure = [&](step_number number) {
     const auto& step = journal_.step(number);
+    if (step.is_cancelled || awaits_other_run(step.request)) return false;
     const auto cancelled_at = journal_.cancellation().number;
     const bool is_uncertain = step.state == step_state::uncertain;
     // A cancellation is meant to fail children, and to end retries.
@@ -216,8 +246,11 @@ bool cpp_run::has_step(std::uint64_t id) {
 
 encoded_outcome cpp_run::respond(const handler_input& response) {
   const auto number = find_pending(response.request_id);
-  if (response.failure.code != error_code::ok && !has_step(response.request_id)) {
-    report_late_failure(response.failure.message);
+  if (number == 0 && !has_step(response.request_id)) {
+    const bool was_wait = end_earlier_step(store_, response.request_id);
+    if (response.failure.code != error_code::ok && !was_wait) {
+      report_late_failure(response.failure.message);
+    }
   }
   if (number == 0) return unchanged();
   const auto kind = journal_.step(number).request.kind;
@@ -229,6 +262,11 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
     return unchanged();
   }
   if (code == error_code::ok) return end_step(number, step_state::completed, response.message);
+  if (const auto& step = journal_.step(number);
+      step.is_cancelled && !step.was_uncertain &&
+      failure_facts::decode(response.message).has_not_begun) {
+    return end_step(number, step_state::failed, cancelled_before_start);
+  }
   // An effect has run before its result can be too large.
   const bool is_uncertain = code == error_code::outcome_unknown ||
                             (code == error_code::too_large && kind == step_kind::effect);

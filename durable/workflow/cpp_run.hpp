@@ -40,6 +40,8 @@ class cpp_run final : public run_engine {
   void stop_step(step_number number) override;
   void review_step(step_number number) override;
   void report_to_parent() override;
+  void before_saving() override;
+  void before_destroying() override;
 
   /// The pending step with this ID, or 0.
   [[nodiscard]] step_number find_pending(std::uint64_t id);
@@ -54,6 +56,7 @@ class cpp_run final : public run_engine {
   void begin_again(std::string_view input, bool keeps_cancellation);
   /// For steps that the function has not waited for.
   void report_failures(const std::vector<step_number>& unread);
+  void report_cancelled(step_number unread);
   void conclude(const replay& pass, pass_result result);
   void ask_pending_children();
   [[nodiscard]] bool has_step(std::uint64_t id);

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <type_traits>
 
+#include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/workflow_traits.hpp"
 
 namespace troupe::durable {
@@ -24,7 +25,7 @@ encoded_outcome invoke_workflow(workflow& w, std::string_view bytes) {
 template <class W, encoded_outcome (*Handle)(const run_call&)>
 encoded_outcome invoke_run_handler(void* state, context& c, const handler_input& input) {
   constexpr workflow_definition definition{W::troupe_name(), &type_of<run_input_t<W>>,
-                                           &invoke_workflow<W>};
+                                           &invoke_workflow<W>, &type_of<run_progress_t<W>>};
   return Handle({definition, *static_cast<run_state*>(state), c, input});
 }
 
@@ -39,6 +40,12 @@ encoded_outcome handle_status_of(const run_call& call) {
   const auto result = summarize_run(call, status);
   if (!result.empty()) {
     decode_or_fail("the result", type_of<decltype(status.result)>(), result, &status.result);
+  }
+  if constexpr (declares_progress<W>) {
+    if (const auto stored = load_progress(call.c.backend()); !stored.empty()) {
+      decode_or_fail("the progress", type_of<decltype(status.progress)>(), stored,
+                     &status.progress);
+    }
   }
   return encode_or_fail("the response", type_of<run_status<W>>(), &status);
 }
@@ -84,7 +91,7 @@ void define_signals([[maybe_unused]] actor_definition& actor, list<Signals...> /
 }
 
 template <class W>
-actor_definition define_workflow() {
+actor_definition define_workflow([[maybe_unused]] cancellation_rule rule_of_app) {
   actor_definition actor;
   if constexpr (!has_fields<W>) {
     static_assert(never<W>, "troupe: add TROUPE_FIELDS(type) to this workflow");
@@ -103,6 +110,7 @@ actor_definition define_workflow() {
     static_assert(never<W>, "troupe: declare `cancellation` as static constexpr");
   } else {
     actor = define_run(W::troupe_name());
+    actor.event = &type_of<run_event_t<W>>;
     actor.shard_separator = declared_separator::of<W>();
     define_public_handler<W, run_input_t<W>, &handle_start>(actor);
     define_public_handler<W, cancel_run, &handle_cancel>(actor);
@@ -115,7 +123,7 @@ actor_definition define_workflow() {
     define_internal_handler<W, child_message, &handle_start_child>(actor, start_child_name);
     define_internal_handler<W, child_message, &handle_cancel_child>(actor, cancel_child_name);
     define_internal_handler<W, child_message, &handle_child_ended>(actor, child_ended_name);
-    if constexpr (stops_on_cancellation<W>) {
+    if (cancellation_rule_of<W>(rule_of_app) == cancellation_rule::stop) {
       define_internal_handler<W, void, &handle_wake>(actor, stop_rule_name);
     }
   }

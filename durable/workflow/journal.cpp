@@ -265,6 +265,10 @@ void journal::apply(const run_record& record, record_place place) {
                            return one.arrived.number == record.number;
                          }));
     case record_kind::cancellation:
+      if (record.step != 0) {
+        change_step(record.step).is_cancelled = true;
+        return;
+      }
       totals_.cancellation = now;
       totals_.steps_before_cancellation = totals_.steps;
       return;

@@ -104,6 +104,7 @@ struct journal_step {
   std::uint32_t rejections = 0;  ///< after which it was repeated
   bool was_permitted = false;    ///< it has had a permit, perhaps before a repeat
   bool was_uncertain = false;    ///< before a repeat with the same key
+  bool is_cancelled = false;     ///< by step::cancel()
 
   effect_stage stage = effect_stage::ready;
 
@@ -126,6 +127,7 @@ struct journal_step {
   /// Whether `resume`, or else `retry`, can repeat it. A call with an unknown outcome must not run
   /// twice.
   [[nodiscard]] bool is_repeatable(bool is_retry) const {
+    if (is_cancelled) return false;
     if (state == step_state::failed) return is_retry || has(record_flag::threw);
     return state == step_state::uncertain && request.kind == step_kind::effect;
   }
@@ -169,7 +171,7 @@ struct journal_header {
   std::int64_t ended_ms = 0;
   run_parent parent{};
   // Of a C++ function's last pass.
-  std::uint64_t progress = 0;  ///< see replay::log()
+  std::uint64_t progress = 0;          ///< see replay::log()
   std::vector<step_number> awaited{};  ///< if it is stuck or has failed: replay::steps_to_repair()
   // From format 2.
   step_number review_from = 0;  ///< see run_engine::review_steps(); 0 if it has finished

@@ -6,9 +6,12 @@
 #include <iterator>
 #include <utility>
 
+#include "durable/effects/exception_causes.hpp"
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/workflow/escape.hpp"
 #include "durable/workflow/permits.hpp"
+#include "durable/workflow/run_progress.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 #include "persistence/shortage.hpp"
 #include "troupe/workflow.hpp"
 
@@ -61,7 +64,21 @@ bool is_handling_shortage() {
   }
 }
 
+thread_local workflow* workflow_of_thread = nullptr;
+
+struct workflow_scope {
+  explicit workflow_scope(workflow& w) : outer(std::exchange(workflow_of_thread, &w)) {}
+  workflow_scope(const workflow_scope&) = delete;
+  workflow_scope& operator=(const workflow_scope&) = delete;
+  ~workflow_scope() { workflow_of_thread = outer; }
+  workflow* outer;
+};
+
 }  // namespace
+
+workflow* replay::current_workflow() {
+  return workflow_of_thread;
+}
 
 replay::replay(run_store& store)
     : store_(store),
@@ -85,10 +102,8 @@ pass_result replay::run() {
     result = cancelled_pass();
     escaped_.clear();
   }
-  const bool is_undone =
-      result.how == end::failed || (result.how == end::completed && has_thrown_cancelled_);
-  if (is_undone && !undos_.empty()) {
-    result = result_of([&] { return undo_steps(std::move(result)); });
+  if (result.how != end::stuck) {
+    result = result_of([&] { return run_final_steps(cancel_steps(std::move(result))); });
   }
   result.has_diverged = uses_.size() < recorded_steps_;
   if (!result.has_diverged) return result;
@@ -102,9 +117,10 @@ pass_result replay::run() {
 }
 
 pass_result replay::call_workflow() {
+  workflow w(*this);
+  const workflow_scope scope(w);  // outside the frames that an escape skips
   const auto code = [&]() -> pass_result {
     using end = pass_result::end;
-    workflow w(*this);
     auto returned = store_.definition.run(w, journal_.input());
     if (!returned) return {.how = end::failed, .text = std::move(returned).error().message};
     return {.how = end::completed, .text = *std::move(returned)};
@@ -140,6 +156,9 @@ void replay::drop_held_steps() {
 
 pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
   using end = pass_result::end;
+  const auto with_causes = [&](const std::exception& e) {
+    return e.what() + (store_.backend.has_level_5() ? causes_of(e) : "");
+  };
   try {
     return code();
   } catch (const end_of_pass&) {
@@ -155,16 +174,18 @@ pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
     return stuck_pass(call + " failed: " + e.what());
   } catch (const step_failed& e) {
     note_escaped(e);
+    // Clients and parents compare a failed run's error, so its causes only go to the log.
+    if (const auto text = with_causes(e); text != e.what()) log("the workflow failed: " + text);
     return {.how = end::failed, .text = e.what()};
   } catch (const step_uncertain& e) {
     note_escaped(e);
-    return stuck_pass(e.what());
+    return stuck_pass(with_causes(e));
   } catch (const handler_failure& e) {
     return stuck_pass(e.what());
   } catch (const std::exception& e) {
     if (persistence::is_shortage(e)) throw;
     note_escaped(e);
-    return stuck_pass(std::string("the workflow threw: ") + e.what());
+    return stuck_pass("the workflow threw: " + with_causes(e));
   } catch (...) {
     return stuck_pass("the workflow threw");
   }
@@ -184,7 +205,10 @@ void replay::leave_function() {
 std::vector<step_number> replay::unread_steps() const {
   std::vector<step_number> unread;
   for (step_number number = 1; number <= uses_.size(); ++number) {
-    if (!uses_[number - 1].is_returned) unread.push_back(number);
+    const auto& use = uses_[number - 1];
+    const bool is_handled =
+        use.is_cancelled ? use.is_read || use.thrown_at != 0 || use.has_undo : use.is_returned;
+    if (!is_handled) unread.push_back(number);
   }
   return unread;
 }
@@ -197,6 +221,33 @@ bool replay::is_beyond_earlier_passes() const {
 /// An earlier pass has printed the lines up to the wait at which it ended.
 void replay::log(std::string_view text) {
   if (is_beyond_earlier_passes()) store_.backend.log(text);
+}
+
+void replay::require_level_5(std::string_view what) const {
+  if (!store_.backend.has_level_5()) misuse(level_5_message(what));
+}
+
+/// Until the version that declares it is active, other replicas may run code without this call.
+void replay::set_progress(const type_info& type, const void* value) {
+  const auto& declared = store_.definition.progress();
+  const auto* const active =
+      status_field_type(store_.backend.active_schema(), store_.definition.name, progress_name);
+  if (declared.kind != type_kind::nothing && active == nullptr) return;
+  start([&]() -> step_number {
+    if (&type != &declared) {
+      misuse(
+          "set_progress() got a " + type_text(type) +
+          "; pass the type T of the workflow's `using progress = troupe::workflow::progress<T>;`");
+    }
+    require_level_5("set_progress()");
+    auto encoded = encode_or_fail("the progress", type, value);
+    if (encoded.size() > progress_bytes_max) {
+      misuse("the progress has " + std::to_string(encoded.size()) + " bytes; it may have at most " +
+             std::to_string(progress_bytes_max));
+    }
+    progress_value_ = std::move(encoded);
+    return 0;
+  });
 }
 
 /// The journal's size differs in each pass, so the first pass that finds it large records where.
@@ -332,6 +383,16 @@ step_number replay::post(step_kind kind, const type_info& actor, std::string_vie
   });
 }
 
+step_number replay::await_run(const type_info& type, std::string_view key) {
+  return start([&] {
+    require_level_5("result_of()");
+    auto request = message_request(step_kind::call, type, key, type_of<get_run_status>());
+    request.name = run_result_name;
+    request.arguments = encoded_defaults;
+    return repeat_or_start(request);
+  });
+}
+
 void replay::add_limit(step_request& request, const step_limit& limit) {
   if (uses_.size() < recorded_steps_) return;
   if (journal_.form() == journal_form::single_field) {
@@ -363,15 +424,34 @@ step_number replay::effect(const type_info& type, const void* message, const typ
 }
 
 void replay::undo(step_number undone, const type_info* actor, std::string_view key,
-                  const type_info& type, const void* message) {
+                  const type_info& type, const void* message, bool is_cleanup) {
   if (undone == 0) return;
   start([&] {
     auto request = actor == nullptr ? effect_request(type, type_of<void>())
                                     : message_request(step_kind::call, *actor, key, type);
     const auto arguments = encode_or_fail("the undo step", type, message);
     request.arguments = arguments;
-    undos_.push_back({undone, keep(request)});
+    undos_.push_back({undone, keep(request), is_cleanup});
+    uses_[undone - 1].has_undo = true;
     return undone;
+  });
+}
+
+void replay::cancel(step_number step) {
+  if (step == 0) return;
+  start([&] {
+    require_level_5("a step's cancel()");
+    if (journal_.form() == journal_form::single_field) {
+      misuse("a step's cancel() needs a run that has started at feature level 4");
+    }
+    const auto started = journal_.totals().steps;
+    const auto& request =
+        step <= started ? journal_.step(step).request : held_[step - started - 1].request;
+    if (request.kind != step_kind::effect) {
+      misuse(describe_step(step, request) + " cannot be cancelled, because it is not an effect");
+    }
+    uses_[step - 1].is_cancelled = true;
+    return step;
   });
 }
 
@@ -405,9 +485,12 @@ void replay::restart(const type_info& type, const void* input) {
              type_text(expected));
     }
     if (refuses_steps()) return 0;
-    // Only this journal can start them.
+    // Only this journal can start a step without a permit, or report a cancelled one.
     auto waiting = journal_.totals().pending.first(SIZE_MAX);
-    std::erase_if(waiting, [&](auto number) { return !journal_.step(number).awaits_permit(); });
+    std::erase_if(waiting, [&](auto number) {
+      const bool is_cancelled = number <= uses_.size() && uses_[number - 1].is_cancelled;
+      return !is_cancelled && !journal_.step(number).awaits_permit();
+    });
     if (!waiting.empty()) {
       result_ = {.awaited = std::move(waiting)};
       return 0;
@@ -531,6 +614,7 @@ void replay::read(step_number step, const type_info& type, void* value) {
   if (recorded.has(record_flag::threw)) throw handler_threw(std::string(payload), step);
   if (recorded.state == step_state::failed) throw step_failed(std::string(payload));
   if (recorded.state == step_state::uncertain) throw step_uncertain(error_of(step));
+  uses_[step - 1].is_read = true;
   if (value == nullptr) return;
   const auto failure = decode_value(type, payload, value);
   if (failure.code == error_code::ok) return;

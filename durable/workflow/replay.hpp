@@ -41,6 +41,9 @@ class replay {
  public:
   explicit replay(run_store& store);
 
+  /// Null unless this thread is inside a workflow's function.
+  static workflow* current_workflow();
+
   /// Call it once. Throws only if this machine is out of memory or file descriptors.
   pass_result run();
   /// After a run() that ended stuck or failed: the steps that have stopped it, and the unread ones
@@ -53,7 +56,9 @@ class replay {
   [[nodiscard]] std::int64_t time_reads() const { return time_reads_; }
   [[nodiscard]] std::uint64_t progress() const { return progress_; }
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
-  /// Those that no wait has returned.
+  /// Encoded; empty if the function has set none.
+  [[nodiscard]] const std::string& progress_value() const { return progress_value_; }
+  /// Those that no wait has returned, and cancelled ones that were neither read nor undone.
   [[nodiscard]] std::vector<step_number> unread_steps() const;
 
   [[nodiscard]] const std::string& key() const { return store_.backend.key(); }
@@ -61,6 +66,9 @@ class replay {
   std::int64_t now_ms();
   std::uint64_t random() { return store_.derive('r', random_numbers_++); }
   void log(std::string_view text);
+  /// Whether no earlier pass has come this far.
+  [[nodiscard]] bool is_beyond_earlier_passes() const;
+  void set_progress(const type_info& type, const void* value);
 
   bool should_restart();
   void enter_shield() { ++shields_; }
@@ -74,10 +82,12 @@ class replay {
                      const step_limit* limit);
   step_number sleep(std::chrono::milliseconds time, std::string_view name = {});
   step_number signal(const type_info& type);
+  step_number await_run(const type_info& type, std::string_view key);
   [[noreturn]] void restart(const type_info& type, const void* input);
   /// Registers a call, or an effect if `actor` is null.
   void undo(step_number undone, const type_info* actor, std::string_view key, const type_info& type,
-            const void* message);
+            const void* message, bool is_cleanup);
+  void cancel(step_number step);
 
   /// Returns the step whose result arrived first.
   step_number wait(std::span<const step_number> steps);
@@ -91,6 +101,9 @@ class replay {
     std::uint64_t progress = 0;  ///< when it started
     bool is_returned = false;    ///< by a wait
     bool is_shielded = false;
+    bool is_read = false;       ///< the function has got its value
+    bool is_cancelled = false;  ///< by step::cancel()
+    bool has_undo = false;      ///< or a cleanup step
     /// How many steps had started when it first threw; 0 if it has not.
     std::size_t thrown_at = 0;
   };
@@ -105,6 +118,7 @@ class replay {
   struct undo_step {
     step_number undone = 0;
     step_request request;
+    bool is_cleanup = false;
   };
 
   /// The first of some steps to have a result.
@@ -114,9 +128,8 @@ class replay {
     const journal_signal* signal = nullptr;  ///< which the step has not taken yet
   };
 
-  /// Whether no earlier pass has come this far.
-  [[nodiscard]] bool is_beyond_earlier_passes() const;
   [[nodiscard]] bool is_unwinding() const;
+  void require_level_5(std::string_view what) const;
   void start_held_steps();
   void drop_held_steps();
   void start_new_step(const held_step& step);
@@ -160,7 +173,16 @@ class replay {
   /// Under the rule `stop`, it first waits for the steps in flight.
   void see_cancellation();
   [[noreturn]] void throw_cancellation();
+  /// Carries out the function's calls of step::cancel().
+  pass_result cancel_steps(pass_result ended);
+  /// Runs the undo and cleanup steps that this end of the function calls for.
+  pass_result run_final_steps(pass_result ended);
   pass_result undo_steps(pass_result ended);
+  void clean_up();
+  /// Waits for the outcome of a step that does work.
+  [[nodiscard]] bool may_have_run(step_number number);
+  /// Returns the step's number if it was rejected, otherwise 0.
+  step_number run_undo_step(const undo_step& undo);
   void stop_waiting_effects();
 
   run_store& store_;
@@ -178,7 +200,8 @@ class replay {
   std::uint64_t progress_ = 0;       ///< counts waits and reads
   std::uint64_t random_numbers_ = 0;
   bool has_thrown_cancelled_ = false;
-  std::vector<undo_step> undos_;
+  std::string progress_value_;
+  std::vector<undo_step> undos_;     ///< and cleanup steps
   std::size_t shields_ = 0;          ///< the scopes that the function is in
   bool has_unseen_refusal_ = false;  ///< of a step, since the last run_cancelled
   bool can_escape_ = false;          ///< see escape.hpp

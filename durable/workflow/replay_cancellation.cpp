@@ -1,4 +1,4 @@
-// The parts of a replay that stop a cancelled function, and run its undo steps.
+// The parts of a replay that stop a cancelled function or step, and run undo and cleanup steps.
 #include <algorithm>
 #include <array>
 #include <ranges>
@@ -15,7 +15,9 @@ namespace {
 /// A function that catches this many does not mean to stop.
 constexpr std::size_t cancellation_errors_max = 100;
 
-bool does_work(step_kind kind) {
+bool does_work(const step_request& request) {
+  if (awaits_other_run(request)) return false;
+  const auto kind = request.kind;
   return kind == step_kind::call || kind == step_kind::effect || kind == step_kind::child;
 }
 
@@ -37,8 +39,8 @@ bool replay::outlasts_cancellation(step_number number) const {
   if (number == 0) return false;
   const auto& use = uses_[number - 1];
   if (shields_ != 0 || use.is_shielded || use.is_returned) return true;
-  const auto kind = journal_.step(number).request.kind;
-  return does_work(kind) && (kind != step_kind::child || store_.is_stopping());
+  const auto& request = journal_.step(number).request;
+  return does_work(request) && (request.kind != step_kind::child || store_.is_stopping());
 }
 
 bool replay::is_interruptible(std::span<const step_number> steps) const {
@@ -58,7 +60,7 @@ void replay::see_cancellation() {
     std::vector<step_number> in_flight;
     for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
       if (number > uses_.size() || uses_[number - 1].is_shielded) continue;
-      if (does_work(journal_.step(number).request.kind)) in_flight.push_back(number);
+      if (does_work(journal_.step(number).request)) in_flight.push_back(number);
     }
     if (!in_flight.empty()) end_pass({.awaited = std::move(in_flight)});
   }
@@ -75,7 +77,19 @@ void replay::throw_cancellation() {
   throw run_cancelled();
 }
 
-// ---- undo steps --------------------------------------------------------------------------------
+/// If the journal has further steps, the pass has diverged, or an earlier one has done this.
+pass_result replay::cancel_steps(pass_result ended) {
+  if (uses_.size() < recorded_steps_) return ended;
+  for (step_number number = 1; number <= uses_.size(); ++number) {
+    if (!uses_[number - 1].is_cancelled) continue;
+    // Such a step ends at once. The timer continues a run that awaits nothing.
+    if (journal_.step(number).awaits_permit()) ended.awaited.clear();
+    store_.cancel_step(number);
+  }
+  return ended;
+}
+
+// ---- undo and cleanup steps --------------------------------------------------------------------
 
 /// No forward step may begin once undoing has.
 void replay::stop_waiting_effects() {
@@ -91,12 +105,63 @@ void replay::stop_waiting_effects() {
   }
 }
 
+pass_result replay::run_final_steps(pass_result ended) {
+  using end = pass_result::end;
+  if (ended.how == end::waiting || undos_.empty()) return ended;
+  shields_ = 1;
+  // A destructor's step may not have started, and a sleep or signal counts once it is returned.
+  std::erase_if(undos_, [&](const undo_step& undo) {
+    return undo.undone > uses_.size() ||
+           (!does_work(journal_.step(undo.undone).request) && !uses_[undo.undone - 1].is_returned);
+  });
+  const bool has_returned = ended.how == end::completed;
+  if (ended.how == end::failed || (has_returned && has_thrown_cancelled_)) {
+    return undo_steps(std::move(ended));
+  }
+  const auto bytes_max =
+      store_.backend.has_level_5() ? run_result_bytes_max : level_4_result_bytes_max;
+  const bool will_be_stuck = has_returned && ended.text.size() > bytes_max;
+  if (!will_be_stuck) clean_up();
+  return ended;
+}
+
+bool replay::may_have_run(step_number number) {
+  const auto& step = journal_.step(number);
+  // Even after a wait has returned it, it may be pending again after `resume`.
+  if (step.state == step_state::pending) end_pass({.awaited = {number}});
+  if (step.state == step_state::failed) return step.has(record_flag::may_have_run);
+  return !step.has_never_run();
+}
+
+step_number replay::run_undo_step(const undo_step& undo) {
+  const auto number = start([&] { return repeat_or_start(undo.request); });
+  wait(std::array{number});
+  try {
+    read(number, type_of<void>(), nullptr);
+    return 0;
+  } catch (const step_failed&) {
+    if (journal_.step(number).has(record_flag::threw)) throw;
+    return number;
+  }
+}
+
+/// The run keeps its result, so failures stay unread here, and become dead letters.
+void replay::clean_up() {
+  for (const auto& undo : undos_ | std::views::reverse) {
+    const auto& use = uses_[undo.undone - 1];
+    const bool is_due = undo.is_cleanup || (use.is_cancelled && !use.is_read);
+    if (!is_due || !may_have_run(undo.undone)) continue;
+    // This counts as a wait, so a repair of the next step repeats no earlier one.
+    consume(journal_.step(undo.undone).ended);
+    if (const auto rejected = run_undo_step(undo); rejected != 0) {
+      uses_[rejected - 1].is_returned = false;
+    }
+  }
+}
+
 pass_result replay::undo_steps(pass_result ended) {
   const auto why = ended.how == pass_result::end::failed ? ended.text : cancelled_pass().text;
   std::string failures;
-  shields_ = 1;
-  // A destructor's step may not have started.
-  std::erase_if(undos_, [&](const undo_step& undo) { return undo.undone > uses_.size(); });
   // All at once, so that none starts while the later ones are undone.
   for (const auto& undo : undos_) {
     if (uses_.size() >= recorded_steps_ && journal_.totals().pending.contains(undo.undone)) {
@@ -105,24 +170,16 @@ pass_result replay::undo_steps(pass_result ended) {
   }
   bool has_begun = false;
   for (const auto& undo : undos_ | std::views::reverse) {
-    const auto& undone = journal_.step(undo.undone);
-    if (!does_work(undone.request.kind) && !uses_[undo.undone - 1].is_returned) continue;
     wait(std::array{undo.undone});
-    // It may be pending again after `resume`.
-    if (undone.state == step_state::pending) end_pass({.awaited = {undo.undone}});
-    const bool is_rejected =
-        undone.state == step_state::failed && !undone.has(record_flag::may_have_run);
-    if (is_rejected || undone.has_never_run()) continue;
+    if (!may_have_run(undo.undone)) continue;
     if (!std::exchange(has_begun, true)) stop_waiting_effects();
-    const auto number = start([&] { return repeat_or_start(undo.request); });
-    wait(std::array{number});
-    try {
-      read(number, type_of<void>(), nullptr);
-    } catch (const step_failed& e) {
-      if (journal_.step(number).has(record_flag::threw)) throw;
-      escaped_.insert(number);
-      failures += "; " + describe_step(number, undo.request) + " failed: " + e.what();
-    }
+    const auto rejected = run_undo_step(undo);
+    if (rejected == 0) continue;
+    escaped_.insert(rejected);
+    // As in an exception's what(), the text ends at a null character.
+    const auto text = error_of(rejected);
+    failures += "; " + describe_step(rejected, undo.request) +
+                " failed: " + text.substr(0, text.find('\0'));
   }
   if (failures.empty()) return ended;
   return {.how = pass_result::end::failed, .text = why + failures};

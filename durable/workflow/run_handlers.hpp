@@ -19,6 +19,7 @@ struct workflow_definition {
   type_getter input = nullptr;
   /// Calls the workflow's function. Exceptions pass through.
   encoded_outcome (*run)(workflow& w, std::string_view input) = nullptr;
+  type_getter progress = nullptr;  ///< of void if the workflow declares none
 };
 
 /// One call of a handler of a run.

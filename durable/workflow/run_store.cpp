@@ -167,6 +167,9 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
                                          .payload = raft::bytes(std::move(payload))});
   }
   const auto& to = require_in_program(app.find_actor(type), type);
+  if (awaits_other_run(request)) {
+    return backend.request(to, request.key, {.name = std::string(name)}, std::move(payload));
+  }
   const auto& handler = require_in_program(to.find_handler(name), name);
   if (request.kind != step_kind::send) {
     return backend.request(to, request.key, handler, std::move(payload));
@@ -191,13 +194,21 @@ void run_store::stop_retries(step_number number) {
   if (step.request.kind != step_kind::effect || !backend.has_level_4()) return;
   if (step.awaits_permit()) {
     release_permit(step.request.key, step.id);
-    return journal.append({.kind = record_kind::result,
-                           .time_ms = backend.now_ms(),
-                           .step = number,
-                           .how = as_how(step_state::uncertain),
-                           .value = "its run has stopped waiting for a permit"});
+    const bool fails = step.is_cancelled && !step.was_uncertain;
+    return journal.append(
+        {.kind = record_kind::result,
+         .time_ms = backend.now_ms(),
+         .step = number,
+         .how = as_how(fails ? step_state::failed : step_state::uncertain),
+         .value = fails ? cancelled_before_start : "its run has stopped waiting for a permit"});
   }
   backend.effect({.name = std::string(retry_stop_name)}, std::to_string(step.id));
+}
+
+void run_store::cancel_step(step_number number) {
+  if (journal.step(number).is_cancelled) return;
+  journal.append({.kind = record_kind::cancellation, .step = number});
+  if (journal.step(number).state == step_state::pending) stop_retries(number);
 }
 
 void run_store::stop_child(const journal_step& child, bool terminates) {

@@ -17,6 +17,9 @@ inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
 /// Like level_3_message().
 std::string needs_level_4(std::string_view what);
 
+/// The error of a cancelled effect that has had no attempt.
+inline constexpr std::string_view cancelled_before_start = "the step was cancelled before it began";
+
 class run_store {
  public:
   explicit run_store(const run_call& call);
@@ -40,6 +43,8 @@ class run_store {
   }
   /// Of a pending step, if it is an effect. An attempt that is running still reports its outcome.
   void stop_retries(step_number number);
+  /// Records step::cancel() for an effect, unless an earlier pass has, and stops its retries.
+  void cancel_step(step_number number);
   void stop_child(const journal_step& child, bool terminates = false);
   void send_to_run(std::string_view type, std::string_view key, std::string_view handler,
                    const child_message& message);

@@ -17,8 +17,17 @@ void any_step::read(const durable::type_info& type, void* value) const {
 }
 
 void any_step::add_undo(const durable::type_info* actor, std::string_view key,
-                        const durable::type_info& type, const void* message) const {
-  replay_->undo(number_, actor, key, type, message);
+                        const durable::type_info& type, const void* message,
+                        bool is_cleanup) const {
+  replay_->undo(number_, actor, key, type, message, is_cleanup);
+}
+
+void any_step::cancel() const {
+  replay_->cancel(number_);
+}
+
+workflow* workflow::current() {
+  return durable::replay::current_workflow();
 }
 
 workflow::shield::shield(durable::replay& shielded) : replay(shielded) {
@@ -53,6 +62,14 @@ void workflow::log(std::string_view text) {
   replay_.log(text);
 }
 
+bool workflow::is_replaying() const {
+  return !replay_.is_beyond_earlier_passes();
+}
+
+void workflow::set_progress(const durable::type_info& type, const void* value) {
+  replay_.set_progress(type, value);
+}
+
 step<void> workflow::sleep(durable::any_duration time) {
   return {replay_, replay_.sleep(time.clamped)};
 }
@@ -72,6 +89,10 @@ std::uint32_t workflow::start_child(const durable::type_info& child, std::string
 std::uint32_t workflow::start_effect(const durable::type_info& type, const void* request,
                                      const durable::type_info& returned, const step_limit* limit) {
   return replay_.effect(type, request, returned, limit);
+}
+
+std::uint32_t workflow::await_run(const durable::type_info& type, std::string_view key) {
+  return replay_.await_run(type, key);
 }
 
 std::uint32_t workflow::expect_signal(const durable::type_info& type) {

@@ -13,17 +13,6 @@
 #include "durable/workflow/run_handlers.hpp"
 #include "troupe/app.hpp"
 
-namespace troupe {
-
-/// What `cancel` does to a run. A workflow chooses it with
-/// `static constexpr auto cancellation = troupe::cancellation_rule::stop;`.
-enum class cancellation_rule : std::uint8_t {
-  interrupt,  ///< the default: one wait for a sleep, a signal or a child throws `cancelled`
-  stop,       ///< steps in flight end, and all later ones throw run_cancelled; needs level 4
-};
-
-}  // namespace troupe
-
 namespace troupe::durable {
 
 template <class W>
@@ -32,9 +21,28 @@ concept has_cancellation_rule =
 template <class W>
 concept has_constant_cancellation_rule =
     requires { typename std::integral_constant<cancellation_rule, W::cancellation>; };
+
 template <class W>
-concept stops_on_cancellation = has_cancellation_rule<W> && has_constant_cancellation_rule<W> &&
-                                (W::cancellation == cancellation_rule::stop);
+constexpr cancellation_rule cancellation_rule_of([[maybe_unused]] cancellation_rule rule_of_app) {
+  if constexpr (has_cancellation_rule<W>) {
+    return W::cancellation;
+  } else {
+    return rule_of_app;
+  }
+}
+
+/// Marks the declaration, because a workflow may have an unrelated type called `progress`.
+template <class T>
+struct declared_progress : std::type_identity<T> {};
+template <class W>
+concept declares_progress = is_instance<typename W::progress, declared_progress>;
+
+template <class W>
+struct run_progress_type : std::type_identity<void> {};
+template <declares_progress W>
+struct run_progress_type<W> : W::progress {};
+template <class W>
+using run_progress_t = typename run_progress_type<W>::type;
 
 template <class Function>
 struct run_signature {};
@@ -45,9 +53,7 @@ struct run_signature<Result (*)(workflow&, Input)> {
 };
 
 template <class W>
-concept workflow_type = requires {
-  typename run_signature<decltype(&W::run)>::input;
-};
+concept workflow_type = requires { typename run_signature<decltype(&W::run)>::input; };
 template <workflow_type W>
 inline constexpr bool is_workflow_type<W> = true;
 
@@ -59,30 +65,32 @@ using run_result_t = typename run_signature<decltype(&W::run)>::result;
 template <class W>
 struct signals_of : std::type_identity<list<>> {};
 template <class W>
-requires requires {
-  typename W::signals;
-}
+  requires requires { typename W::signals; }
 struct signals_of<W> : std::type_identity<typename W::signals> {};
 
 template <class Request>
 struct effect_result_of : std::type_identity<void> {};
 template <class Request>
-requires requires {
-  typename Request::result;
-}
+  requires requires { typename Request::result; }
 struct effect_result_of<Request> : without_outcome<typename Request::result> {};
 
+inline constexpr std::string_view run_status_suffix = "_run_status";
+inline constexpr std::string_view run_event_suffix = "_run_event";
+
 /// Such as "booking_run_status".
-template <class W>
-inline constexpr auto run_status_name = [] {
-  constexpr std::string_view suffix = "_run_status";
-  std::array<char, W::troupe_name().size() + suffix.size() + 1> name{};
+template <class W, const std::string_view& Suffix>
+inline constexpr auto run_struct_name = [] {
+  std::array<char, W::troupe_name().size() + Suffix.size() + 1> name{};
   std::size_t size = 0;
-  for (const auto part : {W::troupe_name(), suffix}) {
+  for (const auto part : {W::troupe_name(), Suffix}) {
     for (const char c : part) name[size++] = c;
   }
   return name;
 }();
+template <class W>
+inline constexpr auto run_status_name = run_struct_name<W, run_status_suffix>;
+template <class W>
+inline constexpr auto run_event_name = run_struct_name<W, run_event_suffix>;
 
 /// An optional cannot hold void or another optional.
 template <class Result>
@@ -98,6 +106,27 @@ struct run_status : run_summary {
                       started_ms, "ended_ms", ended_ms, "steps", steps, "queued_signals",
                       queued_signals, "waiting_for", waiting_for, "result", result)
 };
+template <declares_progress W>
+struct run_status<W> : run_summary {
+  optional_result<run_result_t<W>> result;
+  optional_result<run_progress_t<W>> progress;  ///< the last value that the run has set
+  TROUPE_NAMED_FIELDS(run_status, run_status_name<W>.data(), "phase", phase, "version", version,
+                      "error", error, "cancel_requested", cancel_requested, "started_ms",
+                      started_ms, "ended_ms", ended_ms, "steps", steps, "queued_signals",
+                      queued_signals, "waiting_for", waiting_for, "result", result, "progress",
+                      progress)
+};
+
+template <class W>
+struct run_event_with_progress {
+  std::string phase;
+  std::string error;
+  optional_result<run_progress_t<W>> progress;  ///< not set at a change of phase
+  TROUPE_NAMED_FIELDS(run_event_with_progress, run_event_name<W>.data(), "phase", phase, "error",
+                      error, "progress", progress)
+};
+template <class W>
+using run_event_t = std::conditional_t<declares_progress<W>, run_event_with_progress<W>, run_event>;
 
 template <class Message>
 concept is_run_query =
@@ -114,7 +143,7 @@ struct run_actor {
   using api =
       decltype(list<run_input_t<W>, cancel_run, resume_run, get_run_status, get_run_steps>{} +
                typename signals_of<W>::type{});
-  using event = run_event;
+  using event = run_event_t<W>;
 
   template <class Message, class = std::enable_if_t<!is_run_query<Message>>>
   void on(context&, Message);
