@@ -506,7 +506,7 @@ export const apps = {
         described.indexes = indexesOf(get.parameters);
         described.times = get["x-troupe-times"] ?? [];
       }
-      if (!post) continue;
+      if (!post || name.startsWith("start.")) continue; // A start with a signal is no handler.
       described.handlers.push({
         name,
         isQuery: !post.parameters.some((/** @type {any} */ p) => p.name === "Idempotency-Key"),

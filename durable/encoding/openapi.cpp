@@ -9,6 +9,7 @@
 #include "durable/encoding/json.hpp"
 #include "durable/encoding/json_schema.hpp"
 #include "durable/encoding/schema_lookup.hpp"
+#include "durable/encoding/start_signal.hpp"
 
 namespace troupe::durable {
 
@@ -414,6 +415,24 @@ document call_operation(const std::string& actor, const std::string& name,
           {"responses", responses}};
 }
 
+/// `call` is the operation of that signal alone.
+document start_signal_operation(const schema& active, const std::string& actor,
+                                const std::string& signal, document call, openapi_types& types) {
+  // Not TYPE_start_SIGNAL, which could take the ID of a handler.
+  call["operationId"] = actor + "_start_and_signal_" + signal;
+  call["summary"] = "Start the run if needed, and send it the signal " + signal;
+  document body = {{"type", "object"}, {"additionalProperties", false}};
+  const auto add = [&](const char* member, const std::string& handler) {
+    const auto& message = active.actors.at(actor).handlers.at(handler).message;
+    body["properties"][member] = types.describe(message, json_direction::request);
+    if (has_required_field(active, message)) body["required"].push_back(member);
+  };
+  add("input", "start");
+  add("signal", signal);
+  call["requestBody"] = {{"content", json_content(body)}, {"required", body.contains("required")}};
+  return call;
+}
+
 document events_operation(const std::string& actor, const document& event) {
   const document text = {{"type", "string"}};
   const auto entry = object_with({{"value", event}, {"cursor", text}});
@@ -558,6 +577,10 @@ std::string openapi_document(const schema& active, const openapi_options& option
       if (has_required_field(active, handler.message)) call["requestBody"]["required"] = true;
       if (options.has_workers && !handler.is_query) allow_async(call);
       if (actor.is_workflow && handler.is_query && name == "status") allow_waiting(call);
+      if (find_signal(active, type, name)) {
+        add("/{key}/" + start_signal_name(name), "post",
+            start_signal_operation(active, type, name, call, types));
+      }
       add("/{key}/" + name, "post", std::move(call));
     }
     if (actor.event.kind == type_kind::nothing) continue;

@@ -10,6 +10,7 @@
 #include "actors/logging.hpp"
 #include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/host/app_replica.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
@@ -323,6 +324,12 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
                                        "this operation needs feature level 3. Upgrade every node, "
                                        "then run troupectl finish-upgrade",
                                        {}}));
+  }
+  const auto* const call = std::get_if<call_command>(&command);
+  if (call != nullptr && !signal_after_start(call->name).empty() &&
+      node_.facts->nodes->agreed() < codec::group_level::level_5) {
+    return done(
+        raft::unexpected(error{error_code::refused, level_5_message("a start with a signal"), {}}));
   }
   send_to_owner(shard, actor_in(command), options, std::move(done),
                 [this, bytes = raft::bytes(encode(command))](

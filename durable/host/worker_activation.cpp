@@ -59,6 +59,24 @@ void worker_host::check_unused_types(const versions_reply& stored, const schema&
   }
 }
 
+void worker_host::send_proposal(shard_request sent, completion done) const {
+  if (sent.shard != 0 || shard_count_ == 1 || operation_of(sent.bytes) != operation::declare ||
+      !has_level_5()) {
+    return send(std::move(sent), std::move(done));
+  }
+  versions([self = shared_from_this(), sent, done](const auto& stored) {
+    if (!stored) return done(raft::unexpected(stored.error()));
+    const auto decoded = decode_command(sent.bytes).value();
+    const auto next = decode_schema(std::get<declare_command>(decoded.command).schema).value();
+    if (stored->schemas.empty() || next.version <= stored->schemas.rbegin()->first) {
+      return self->send(sent, done);
+    }
+    self->check_unused_types(*stored, next, [self, sent, done](const error& why) {
+      why.code == error_code::ok ? self->send(sent, done) : done(raft::unexpected(why));
+    });
+  });
+}
+
 /// Finds the version's schema, stores it in shard 0 and then in the others, and moves the pin. A
 /// preview reads the shards instead.
 class worker_host::pending_activation : public std::enable_shared_from_this<pending_activation> {

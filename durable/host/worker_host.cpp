@@ -354,7 +354,7 @@ std::uint64_t worker_host::step(std::uint64_t now_ms) {
   const auto self = shared_from_this();
   for (auto& sent : relayed.proposals) {
     const auto id = sent.id;
-    send(std::move(sent), [self, id](const result& r) {
+    send_proposal(std::move(sent), [self, id](const result& r) {
       self->update([&](std::uint64_t then_ms) { self->relay_.completed(id, r, then_ms); });
     });
   }

@@ -179,6 +179,9 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   /// that again, but by then the others may have activated the version.
   void check_unused_types(const versions_reply& stored, const schema& next,
                           std::function<void(error)> done) const;
+  /// For a proposal of the relay. Its worker may have registered long ago, so an activation first
+  /// repeats check_unused_types().
+  void send_proposal(shard_request sent, completion done) const;
 
   void share_registrations();
   void compare(const std::shared_ptr<enrolment>& e);

@@ -198,7 +198,9 @@ void dispatcher::query(std::uint64_t id, turn read, std::uint64_t deadline_ms) {
   ++query_count_;
   query_bytes_ += read.bytes();
   held_query added{id, std::move(read), deadline_ms};
-  if (query_count_ > queries_max || query_bytes_ > query_bytes_max) {
+  // A call can do without its check, so checks leave half of the space to queries.
+  const std::size_t divisor = added.read.is_check() ? 2 : 1;
+  if (query_count_ > queries_max / divisor || query_bytes_ > query_bytes_max / divisor) {
     end_query(added, no_result(error_code::overloaded, "too many queries wait for a worker"));
   } else if (!workers_.has_version(added.read.basis.version)) {
     end_query(added, no_result(error_code::unreachable,

@@ -385,7 +385,11 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
     request.capacity = std::max(own.waiting->capacity, 1U);
     request.only_own_runs = to.asked_for_own_runs = only_own_runs;
     request.timeouts = own.app->timeouts;
-    if (has_level_5_ && own.app->has_live_runs) request.checked_types = own.checked_types;
+    // The rules of a version that stands by may be why an operator has gone back from it.
+    const bool is_active = own.active_version == 0 || own.active_version == request.version;
+    if (has_level_5_ && own.app->has_live_runs && is_active) {
+      request.checked_types = own.checked_types;
+    }
     to.waiting_take = requests_;
     to.asked_ms = now_ms;
     to.asked_for = own.waiting->id;

@@ -183,10 +183,6 @@ durable::encoded_outcome message_in(const request& r, const durable::hosted_app&
   if (durable::signal_after_start(path.name).empty()) {
     return durable::value_from_json(active, called.described->message, text, detail);
   }
-  if (workers && !workers->has_level_5()) {
-    return raft::unexpected(
-        error{error_code::refused, durable::level_5_message("a start with a signal"), {}});
-  }
   const auto& input = active.actors.at(path.actor.type).handlers.at("start").message;
   const auto values = durable::members_from_json(
       active, {{"input", input}, {"signal", called.described->message}}, text, detail);

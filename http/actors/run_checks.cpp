@@ -5,11 +5,30 @@
 #include <utility>
 
 #include "actors/gather.hpp"
+#include "durable/call_lookup.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workflow/live_schema.hpp"
 
 namespace troupe::http {
+namespace {
+
+/// An earlier attempt may have passed unchecked, or under other rules. Status 400 would then
+/// wrongly mean that nothing is stored.
+void reject_unless_repeated(const app_ptr& app, std::uint32_t shard, durable::call_command command,
+                            const propose_options& options, const error& why,
+                            const completion& done) {
+  if (command.idempotency_key.empty() && command.id.lane.empty()) {
+    return done(raft::unexpected(why));
+  }
+  command.name.insert(0, 1, durable::call_lookup_mark);
+  app->propose(shard, std::move(command), options, [why, done](result r) {
+    if (!r && r.error().code == error_code::invalid_argument) return done(raft::unexpected(why));
+    done(std::move(r));
+  });
+}
+
+}  // namespace
 
 void check_and_propose(const app_ptr& app, const durable::schema& active, std::uint32_t shard,
                        durable::call_command command, const propose_options& options,
@@ -26,11 +45,11 @@ void check_and_propose(const app_ptr& app, const durable::schema& active, std::u
   const auto began = std::chrono::steady_clock::now();
   const auto allowed = std::min<milliseconds>(options.timeout / 2, std::chrono::seconds{5});
   const actors::gather<error> all([=, done = std::move(done)](const error& why) {
-    if (why.code != error_code::ok) return done(raft::unexpected(why));
     const auto used = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began);
     auto rest = options;
     rest.timeout -= std::min(used, allowed);
-    app->propose(shard, command, rest, done);
+    if (why.code == error_code::ok) return app->propose(shard, command, rest, done);
+    reject_unless_repeated(app, shard, command, rest, why, done);
   });
   const auto keep_first = [](error& first, const error& why) {
     if (first.code == error_code::ok) first = why;

@@ -63,6 +63,8 @@ CALLS = {
         Call("job_status", {}, {"phase": "completed", "result": TICKET}),
         Call("job_steps", {}, {"steps": [{"name": "approve"}], "next": None}),
         Call("job_poll_events", None, {"events": [{"value": {"phase": "running"}}]}, FROM_START),
+        Call("job_start_and_signal_approve", {"input": ISSUED, "signal": {}}, {"code": "refused"},
+             status=422),
         Call("job_cancel", {}, {"code": "refused"}, status=422),
     ],
     "remote": [

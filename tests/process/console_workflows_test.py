@@ -1,10 +1,13 @@
 """The console's pages for workflows, and its enum and variant fields, against sample_app.cpp."""
 
+import copy
 import json
 import urllib.parse
 
 import console_actors_test as actors
+import run_requests_test
 from console_case import PHONE, label
+from scripted_worker import ScriptedWorker
 from waiting import wait_until
 
 APP = "/actors/v1/shipping"
@@ -34,6 +37,33 @@ class WorkflowsCase(actors.ActorsCase):
         return self.browser.text(".run button").splitlines()
 
 
+class ConsoleLiveRunTest(actors.ActorsCase):
+    def test_a_run_shows_its_progress_and_stacks_and_a_list_only_the_first_line(self):
+        browser = self.browser
+        wait_until(lambda: all(group["level"] >= 5 for group in
+                               self.node.get_json("/admin/v1/groups")["groups"]), "level 5")
+        described = copy.deepcopy(run_requests_test.APP)
+        for name in ("Status", "Event"):
+            described["structs"][name]["progress"] = {"type": {"optional": "string"}}
+        worker = ScriptedWorker(self.node, "live", "w", described)
+        self.ask("POST", "/actors/v1/live/order/a/start", "{}")
+        [turn] = wait_until(lambda: worker.exchange(capacity=1, wait_ms=200)["turns"], "a run")
+        error = "fetch failed\ncaused by: reset"
+        records = [{"kind": "progress", "value": "half"},
+                   {"kind": "step", "step": 1, "do": "effect", "name": "fetch"},
+                   {"kind": "result", "step": 1, "state": "failed", "error": error},
+                   {"kind": "end", "phase": "stuck", "error": error}]
+        append = {"position": turn["run"]["position"], "records": records}
+        worker.exchange(finished=[{"id": turn["id"], "append": append}])
+        self.go("run/live/order/a")
+        browser.wait_text("#progress", "half")
+        browser.wait_text(".run .notice", error)
+        browser.wait_text(".steps .why", error)
+        self.go("runs/live/order")
+        wait_until(lambda: "fetch failed" in (text := browser.text("main"))
+                   and "caused by" not in text, "the first line alone")
+
+
 class ConsoleWorkflowsTest(WorkflowsCase):
     def test_a_run_is_signalled_gets_stuck_and_is_resumed(self):
         browser = self.browser
@@ -47,6 +77,7 @@ class ConsoleWorkflowsTest(WorkflowsCase):
 
         self.click_in_page(".run button", label("run.signal"))
         browser.type("dialog [name=by]", "Ann")
+        self.assertNotIn("start.approve", browser.text("dialog"))
         self.choose("dialog [name=pace]", "express")
         self.screenshot("run-signal")
         self.confirm()

@@ -19,7 +19,7 @@ TIME, TEXT = {"optional": "int64"}, {"optional": "string"}
 EVENT = fields(phase="string", error="string")
 WAIT = fields(number="uint32", kind="string", name="string", target="string", due_ms=TIME)
 APP = {
-    "live_runs": True,
+    "live_runs": True, "shards": 2,
     "structs": {
         "Event": EVENT, "Wait": WAIT,
         "Step": WAIT | fields(state="string", started_ms="int64", ended_ms=TIME, error="string",
@@ -54,16 +54,17 @@ class RunRequestsTest(unittest.TestCase):
         self.app = self._testMethodName.removeprefix("test_")[:40]
         self.worker = ScriptedWorker(self.cluster.nodes[0], self.app, "w", APP)
 
-    def send(self, method: str, target: str, body: object) -> Any:
+    def send(self, method: str, target: str, body: object, key: str = "") -> Any:
         client = self.cluster.nodes[-1].client()
         try:
-            return client.request(method, target, json.dumps(body))
+            return client.request(method, target, json.dumps(body),
+                                  {"Idempotency-Key": key} if key else {})
         finally:
             client.close()
 
-    def call(self, path: str, body: object = None) -> Any:
+    def call(self, path: str, body: object = None, key: str = "") -> Any:
         target = f"/actors/v1/{self.app}/order/{path}?timeout_ms={PATIENCE_S * 1000}"
-        return self.send("POST", target, body)
+        return self.send("POST", target, body, key)
 
     def serve_checks(self) -> None:
         """As a full worker that rejects negative counts."""
@@ -76,17 +77,19 @@ class RunRequestsTest(unittest.TestCase):
             result = {} if is_valid else {"reject": "is negative", "code": "invalid_argument"}
             self.worker.exchange(finished=[{"id": turn["id"], "results": [result]}])
 
-    def checked_status(self, path: str, body: object) -> Any:
+    def checked_status(self, path: str, body: object, key: str = "") -> Any:
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            response = pool.submit(self.call, path, body)
+            response = pool.submit(self.call, path, body, key)
             while not response.done():
                 self.serve_checks()
             return response.result().status
 
     def test_an_invalid_start_or_signal_stores_nothing(self) -> None:
         good, bad = {"count": 1}, {"count": -1}
-        self.assertEqual(self.call("unchecked/start", bad).status, 200)
+        self.assertEqual(self.call("unchecked/start", bad, "first").status, 200)
         wait_until(lambda: self.checked_status("unchecked/start", bad) == 400, "the worker")
+        self.assertEqual(self.checked_status("unchecked/start", bad, "first"), 200)
+        self.assertEqual(self.checked_status("a/start", bad, "second"), 400)
         for path, body, status in [("start", bad, 400),
                                    ("start.pay", {"input": bad, "signal": good}, 400),
                                    ("start.pay", {"input": good, "signal": bad}, 400),
@@ -99,9 +102,12 @@ class RunRequestsTest(unittest.TestCase):
         self.assertEqual(self.call("a/status").json()["queued_signals"], 1)
 
     def test_a_workflow_with_a_run_cannot_be_removed(self) -> None:
-        without = {"version": 2, "actors": {"Other": {}}}
-        self.assertEqual(self.send("PUT", "/workers/v1/" + self.app, without).status, 200)
-        self.call("a/start")
+        without = {"version": 2, "shards": 2, "actors": {"Other": {}}}
+        early = ScriptedWorker(self.cluster.nodes[-1], self.app, "early", without)
+        self.call("a/start")  # in shard 1, so shard 0 alone would accept the version
+        request = {"worker": "early", "registration": early.registration, "capacity": 1}
+        wait_until(lambda: self.send("POST", early.path + "/turns", request).status == 409,
+                   "the end of the registration")
         rejected = self.send("PUT", "/workers/v1/" + self.app, without)
         self.assertEqual(rejected.status, 400)
         self.assertIn("order/a", rejected.json()["message"])

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
+#include "durable/call_lookup.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/encoding/value_reader.hpp"
@@ -145,12 +146,14 @@ std::optional<reply> call_record::find_by_key() {
 
 /// Which structs of the same JSON are partial depends on the level and on the app's version.
 std::uint64_t call_record::hash_of_call() const {
-  const auto name = call_.name + '\0';
+  const bool is_lookup = w_.mode.has_level_5 && call_.name.starts_with(call_lookup_mark);
+  const auto called = call_.name.substr(is_lookup ? 1 : 0);
+  const auto name = called + '\0';
   if (active_ == nullptr || !w_.mode.has_level_4 ||
       call_.message.find(partial_struct_mark) == std::string::npos) {
     return codec::checksum64(name, call_.message);
   }
-  auto parts = parts_of_call(call_.name, call_.message);
+  auto parts = parts_of_call(called, call_.message);
   for (auto& part : parts) {
     const auto handler = find_handler(*active_, call_.actor.type, part.name);
     if (handler &&

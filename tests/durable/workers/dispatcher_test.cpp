@@ -483,4 +483,14 @@ TEST_CASE("a check goes only to a worker that offers it, even to a full one") {
   }
 }
 
+TEST_CASE("checks that wait leave space for queries") {
+  leading_node n;
+  n.send({});
+  turn check{.basis = {.actor = {"Log", "a"}, .items = 1, .version = 1}};
+  check.items.push_back({.kind = item_kind::check, .name = "add"});
+  for (std::size_t i = 0; i < dispatcher::queries_max; ++i) n.turns.query(1, check, n.now_ms + 500);
+  n.query();
+  CHECK(n.take().size() == 1);
+}
+
 }  // namespace troupe::durable::worker_test

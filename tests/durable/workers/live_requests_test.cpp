@@ -1,7 +1,9 @@
 // Progress, a start with a signal, and steps that query an actor or await another run.
 #include <catch2/catch.hpp>
 
+#include "durable/call_lookup.hpp"
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/openapi.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "tests/durable/workers/live_shard.hpp"
 
@@ -149,6 +151,51 @@ TEST_CASE("a run's query waits in the actor's inbox, and is alone in its turn") 
     s.finish(query, R"([{"value":7,"state":{"lines":["x"]}}])");
     CHECK(newest_record(s, "a").at("state") == "failed");
   }
+}
+
+TEST_CASE("from level 5, a lookup returns the stored response of a call, and never runs it") {
+  const bool is_new = GENERATE(true, false);
+  live_shard s(is_new ? codec::group_level::level_5 : codec::group_level::level_4);
+  auto start = flow_call(*s.app, "a", "start");
+  start.idempotency_key = "once";
+  auto lookup = start;
+  lookup.name.insert(0, 1, call_lookup_mark);
+  CHECK(s.apply(lookup).code == error_code::invalid_argument);
+  CHECK(s.status_of("a").at("phase") == "");
+  s.call(start);
+  CHECK(s.apply(lookup).success == is_new);
+}
+
+TEST_CASE("a worker offers checks only from level 5, and while its version is active") {
+  const auto offers = [](codec::group_level level, std::uint32_t active_version) {
+    relay workers{1};
+    workers.set_level(level);
+    auto request = parse_as(registered(live_app(2)), {{"capacity", 1}, {"wait_ms", 9000}}).request;
+    request.checked_types = "Flow";
+    workers.exchange(1, request, 0);
+    const take_reply versions{
+        .newest_version = active_version, .shards = 1, .active_version = active_version};
+    workers.taken(workers.take_output({1}, 0).takes.at(0).id, versions, take_wait_ms);
+    return workers.take_output({1}, take_wait_ms).takes.at(0).request.checked_types == "Flow";
+  };
+  CHECK(offers(codec::group_level::level_5, 2));
+  CHECK_FALSE(offers(codec::group_level::level_5, 1));
+  CHECK_FALSE(offers(codec::group_level::level_4, 2));
+}
+
+TEST_CASE("the OpenAPI document has a start with each signal") {
+  auto described = live_app();
+  described["actors"]["Flow"]["handlers"]["start"]["params"]["plan"]["required"] = true;
+  const auto paths = json::parse(openapi_document(registered(described)->schema)).at("paths");
+  const std::string prefix = "/actors/v1/logs/Flow/{key}/";
+  const auto body_of = [&](const char* name) {
+    const auto& content = paths.at(prefix + name).at("post").at("requestBody").at("content");
+    return content.at("application/json").at("schema");
+  };
+  CHECK(body_of("start.go").at("properties").at("input") == body_of("start"));
+  CHECK(body_of("start.go").at("properties").at("signal") == body_of("go"));
+  CHECK(body_of("start.go").at("required") == json::array({"input"}));
+  CHECK_FALSE(paths.contains(prefix + "start.cancel"));
 }
 
 }  // namespace troupe::durable::worker_test

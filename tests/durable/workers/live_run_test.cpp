@@ -194,7 +194,7 @@ TEST_CASE("an append that breaks a rule makes the run stuck") {
       step_record(4, "effect"),
       step_record(3, "jump"),
       step_record(3, "call", R"(,"type":"Log","key":"x")"),
-      step_record(3, "call", R"(,"type":"Log","key":"x","name":"count")"),
+      step_record(3, "send", R"(,"type":"Log","key":"x","name":"count")"),
       step_record(3, "child", R"(,"type":"Log","key":"x")"),
       step_record(3, "child", R"(,"type":"Flow","key":"")"),
       step_record(3, "child", R"(,"type":"Flow","key":"x","params":{"plan":1})"),
