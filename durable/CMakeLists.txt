@@ -3,7 +3,8 @@ troupe_unit(durable_reshard COLD reshard/*)
 troupe_unit(durable_workers workers/*)
 troupe_unit(durable_host host/*)
 troupe_merge_units(durable_host durable_0 durable_api_0)
-troupe_merge_units(durable_shard durable_encoding_0 durable_workers durable_workflow_0)
+troupe_merge_units(durable_shard durable_encoding_0 durable_workers durable_workflow_0
+                   durable_workflow_1)
 file(GLOB_RECURSE testing_sources CONFIGURE_DEPENDS testing/*.cpp)
 troupe_folder(durable WITHOUT ${testing_sources}
               DEPENDS troupe::node PRIVATE_DEPENDS

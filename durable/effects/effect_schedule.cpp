@@ -276,8 +276,12 @@ effect_done_command effect_schedule::result_of(const effect_type& type, std::uin
   if (effect.is_of_run && status.level >= codec::group_level::level_5) {
     const auto& past = histories_[id];
     const bool is_inherited = id < first_own_id_ && !past.is_claimed;
+    const auto own_bytes = done.failure.message.size();
+    done.failure.message += effect.outcome.causes;
+    done.failure = as_final(std::move(done.failure));
     const failure_facts facts{past.attempts > 1 || is_inherited, type.options.at_most_once,
-                              past.attempts == 0 && !is_inherited};
+                              past.attempts == 0 && !is_inherited,
+                              done.failure.message.size() - own_bytes};
     done.value = facts.encode();
   }
   return done;
@@ -309,6 +313,7 @@ void effect_schedule::start(const effect_options& options, active_effect& effect
   auto& past = histories_[effect.next.id];
   if (past.is_stopped) {
     const auto last = past.last_error.empty() ? "" : "; the last error: " + past.last_error;
+    effect.outcome.causes = past.last_causes;
     return effect.give_up("its run has ended its retries" + last);
   }
   if (options.at_most_once && !past.is_claimed) {
@@ -339,8 +344,8 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
   auto& failure = effect.outcome.failure;
   if (failure.code == error_code::ok) return true;
   auto& past = histories_[id];
-  if (effect.is_of_run) failure.message += effect.outcome.causes;
   past.last_error = start_of_error(failure.message);
+  past.last_causes = start_of_error(effect.outcome.causes);
   if (!effect.outcome.should_retry) return true;
 
   const auto& options = type.options;
@@ -372,7 +377,7 @@ effect_progress effect_schedule::progress_of(std::uint64_t effect_id, std::uint6
   const auto past = histories_.find(effect_id);
   if (past == histories_.end()) return progress;
   progress.attempts = past->second.attempts;
-  progress.last_error = past->second.last_error;
+  progress.last_error = start_of_error(past->second.last_error + past->second.last_causes);
   for (const auto& [name, type] : types_) {
     progress.retry_ms = std::max(progress.retry_ms, type.waiting.retry_ms(effect_id));
     const auto found = type.active.find(effect_id);

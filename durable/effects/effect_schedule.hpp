@@ -95,6 +95,7 @@ class effect_schedule {
   struct history {
     std::uint32_t attempts = 0;
     std::string last_error{};
+    std::string last_causes{};
     bool is_stopped = false;  ///< see retry_stop.hpp
     bool is_claimed = false;  ///< by this leader
   };

@@ -2,24 +2,30 @@
 // 5, it is the `value` of that effect_done_command, so it needs no commit of its own.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
+
+#include "durable/encoding/value_codec.hpp"
 
 namespace troupe::durable {
 
 struct failure_facts {
   bool may_have_run = false;  ///< before the last attempt
   bool at_most_once = false;
-  bool has_not_begun = false;  ///< no leader has attempted it
+  bool has_not_begun = false;   ///< no leader has attempted it
+  std::size_t cause_bytes = 0;  ///< the end of the error that is from causes_of()
 
-  /// One byte, which is also a msgpack integer.
   [[nodiscard]] std::string encode() const {
-    return {static_cast<char>((may_have_run ? 1 : 0) + (at_most_once ? 2 : 0) +
-                              (has_not_begun ? 4 : 0))};
+    return encode_value(std::uint64_t{(may_have_run ? 1U : 0U) + (at_most_once ? 2U : 0U) +
+                                      (has_not_begun ? 4U : 0U) + (8 * cause_bytes)});
   }
   static failure_facts decode(std::string_view value) {
-    const unsigned bits = value.empty() ? 0U : static_cast<unsigned char>(value.front());
-    return {(bits & 1U) != 0, (bits & 2U) != 0, (bits & 4U) != 0};
+    if (value.empty()) return {};
+    const auto decoded = decode_value<std::uint32_t>(value);
+    const auto bits = decoded ? *decoded : 0U;
+    return {(bits & 1U) != 0, (bits & 2U) != 0, (bits & 4U) != 0, bits / 8};
   }
 };
 

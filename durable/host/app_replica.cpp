@@ -211,7 +211,7 @@ void app_replica::log_warnings(const commit_summary& summary) {
 
 void app_replica::attempted(const effect_attempt& effect, const attempt_result& outcome) {
   const auto log = outcome.should_retry ? monitor() : nullptr;
-  if (log) log->note_exception("effect " + effect.name, outcome.failure.message);
+  if (log) log->note_exception("effect " + effect.name, outcome.failure.message + outcome.causes);
   const std::lock_guard lock(mutex_);
   count_attempt(counters_, effect, outcome);
 }

@@ -54,15 +54,9 @@ void cpp_run::begin_again(std::string_view input, bool keeps_cancellation) {
     return become_stuck(needs_level_4(stop_rule_text));
   }
   keep_earlier_steps(store_);
-  if (restart(input, keeps_cancellation)) record_options();
-}
-
-void cpp_run::before_saving() {
-  stop_earlier_effects(store_);
-}
-
-void cpp_run::before_destroying() {
-  stop_earlier_effects(store_);
+  if (!restart(input, keeps_cancellation)) return;
+  record_options();
+  review_steps();  // the earlier ones, if the cancellation was kept
 }
 
 // ---- passes ------------------------------------------------------------------------------------
@@ -262,9 +256,10 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
     return unchanged();
   }
   if (code == error_code::ok) return end_step(number, step_state::completed, response.message);
+  const bool has_facts = kind == step_kind::effect && backend_.has_level_5();
+  const auto facts = has_facts ? failure_facts::decode(response.message) : failure_facts{};
   if (const auto& step = journal_.step(number);
-      step.is_cancelled && !step.was_uncertain &&
-      failure_facts::decode(response.message).has_not_begun) {
+      step.is_cancelled && !step.was_uncertain && facts.has_not_begun) {
     return end_step(number, step_state::failed, cancelled_before_start);
   }
   // An effect has run before its result can be too large.
@@ -276,7 +271,8 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
     std::erase(journal_.header().awaited, number);
   }
   return end_step(number, is_uncertain ? step_state::uncertain : step_state::failed,
-                  response.failure.message, flags);
+                  response.failure.message, flags,
+                  std::min(facts.cause_bytes, response.failure.message.size()));
 }
 
 std::uint32_t cpp_run::flags_of_failure(step_number number, const handler_input& response) {
@@ -289,12 +285,15 @@ std::uint32_t cpp_run::flags_of_failure(step_number number, const handler_input&
 }
 
 encoded_outcome cpp_run::end_step(step_number number, step_state how, std::string_view payload,
-                                  std::uint32_t flags) {
+                                  std::uint32_t flags, std::size_t cause_bytes) {
+  // Format 1 has no field that could separate the causes from the error.
+  if (journal_.form() == journal_form::single_field) payload.remove_suffix(cause_bytes);
   const run_record result{.kind = record_kind::result,
                           .flags = flags,
                           .time_ms = backend_.now_ms(),
                           .step = number,
                           .how = as_how(how),
+                          .ms = static_cast<std::int64_t>(cause_bytes),
                           .value = payload};
   const bool fits = store_.has_room_for_result(payload.size());
   fits ? journal_.append(result) : journal_.append_spilled(result);
@@ -331,6 +330,10 @@ bool cpp_run::is_stopped(step_number number) {
 
 void cpp_run::review_step(step_number number) {
   if (is_stopped(number)) store_.stop_retries(number);
+}
+
+bool cpp_run::review_earlier_steps() {
+  return stop_earlier_effects(store_);
 }
 
 // ---- parents and children ----------------------------------------------------------------------

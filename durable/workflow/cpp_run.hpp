@@ -39,14 +39,13 @@ class cpp_run final : public run_engine {
   void stop_child(step_number number, bool terminates) override;
   void stop_step(step_number number) override;
   void review_step(step_number number) override;
+  bool review_earlier_steps() override;
   void report_to_parent() override;
-  void before_saving() override;
-  void before_destroying() override;
 
   /// The pending step with this ID, or 0.
   [[nodiscard]] step_number find_pending(std::uint64_t id);
   encoded_outcome end_step(step_number number, step_state how, std::string_view payload,
-                           std::uint32_t flags = 0);
+                           std::uint32_t flags = 0, std::size_t cause_bytes = 0);
   encoded_outcome take_permit(const child_message& grant);
   /// Whether a cancellation allows the step no further attempt.
   [[nodiscard]] bool is_stopped(step_number number);

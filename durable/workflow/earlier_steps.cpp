@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "durable/effects/retry_stop.hpp"
-#include "troupe/context.hpp"
 
 namespace troupe::durable {
 
@@ -51,10 +50,10 @@ bool end_earlier_step(run_store& store, std::uint64_t id) {
   return false;
 }
 
-void stop_earlier_effects(run_store& store) {
+bool stop_earlier_effects(run_store& store) {
   auto& backend = store.backend;
   const bool is_terminated = store.journal.totals().is_terminated;
-  if (!backend.has_level_5() || (!is_terminated && !store.is_stopping())) return;
+  if (!backend.has_level_5() || (!is_terminated && !store.is_stopping())) return false;
   const std::string from(1, is_terminated ? earlier_shielded_effect : earlier_unshielded_effect);
   std::vector<std::string> keys;
   backend.scan_rows(earlier_table, from, [&](std::string_view key, std::string_view /*value*/) {
@@ -65,9 +64,7 @@ void stop_earlier_effects(run_store& store) {
     backend.effect({.name = std::string(retry_stop_name)}, key.substr(1));
     backend.erase_row(earlier_table, key);
   }
-  if (keys.size() < earlier_stops_max) return;
-  const auto& self = store.c.actor_definition();
-  backend.send(self, backend.key(), *self.find_handler(wake_name), std::string(encoded_nothing));
+  return keys.size() == earlier_stops_max;
 }
 
 }  // namespace troupe::durable

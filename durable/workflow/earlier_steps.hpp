@@ -15,7 +15,7 @@ void keep_earlier_steps(run_store& store);
 /// another run, so that its failure needs no report.
 bool end_earlier_step(run_store& store, std::uint64_t id);
 /// Ends the retries of the earlier effects if the run is stopping or terminated. It handles one
-/// batch, and wakes the run for the next.
-void stop_earlier_effects(run_store& store);
+/// batch, and returns whether more may remain.
+bool stop_earlier_effects(run_store& store);
 
 }  // namespace troupe::durable

@@ -243,6 +243,7 @@ void journal::apply(const run_record& record, record_place place) {
       ended.flags |= record.flags & result_flags;
       ended.payload = record.value;
       ended.ended_at = place;
+      ended.cause_bytes = static_cast<std::size_t>(record.ms);
       ended.spilled_bytes = record.number;
       spilled_bytes_ += ended.spilled_bytes;
       if (record.has(record_flag::at_limit)) totals_.has_reached_limit = true;

@@ -99,6 +99,7 @@ struct journal_step {
   std::string_view check{};
   std::string_view payload{};     ///< see journal::payload_of()
   std::size_t spilled_bytes = 0;  ///< the size of a payload that is stored outside the journal
+  std::size_t cause_bytes = 0;    ///< the end of an error that only operators see
   /// Decides races. It differs from `ended` only after a repeat.
   arrival place{};
   std::uint32_t rejections = 0;  ///< after which it was repeated

@@ -6,7 +6,6 @@
 #include <iterator>
 #include <utility>
 
-#include "durable/effects/exception_causes.hpp"
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/workflow/escape.hpp"
 #include "durable/workflow/permits.hpp"
@@ -156,9 +155,6 @@ void replay::drop_held_steps() {
 
 pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
   using end = pass_result::end;
-  const auto with_causes = [&](const std::exception& e) {
-    return e.what() + (store_.backend.has_level_5() ? causes_of(e) : "");
-  };
   try {
     return code();
   } catch (const end_of_pass&) {

@@ -159,6 +159,8 @@ class replay {
   // In replay_repair.cpp.
   /// The text of the exception that a wait for this step throws.
   [[nodiscard]] std::string error_of(step_number number) const;
+  /// For operators: the text and the causes of an exception that note_escaped() has seen.
+  [[nodiscard]] std::string with_causes(const std::exception& error) const;
   void note_escaped(const std::exception& error);
   [[nodiscard]] bool has_stopped_run(step_number number, bool is_retry) const;
   /// Whether the run was cancelled while it was stuck here, or earlier.

@@ -98,7 +98,7 @@ void replay::stop_waiting_effects() {
     const auto& step = journal_.step(number);
     if (step.awaits_permit()) {
       store_.stop_retries(number);
-    } else if (step.request.kind == step_kind::effect) {
+    } else if (step.request.kind == step_kind::effect && !step.is_cancelled) {
       store_.backend.effect({.name = std::string(retry_stop_name)},
                             std::to_string(step.id).append(only_if_queued));
     }
@@ -164,7 +164,9 @@ pass_result replay::undo_steps(pass_result ended) {
   std::string failures;
   // All at once, so that none starts while the later ones are undone.
   for (const auto& undo : undos_) {
-    if (uses_.size() >= recorded_steps_ && journal_.totals().pending.contains(undo.undone)) {
+    const auto& step = journal_.step(undo.undone);
+    if (uses_.size() >= recorded_steps_ && step.state == step_state::pending &&
+        !step.is_cancelled) {
       store_.stop_retries(undo.undone);
     }
   }

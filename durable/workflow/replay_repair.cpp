@@ -2,16 +2,36 @@
 #include <algorithm>
 #include <tuple>
 
+#include "durable/effects/exception_causes.hpp"
 #include "durable/workflow/replay.hpp"
 #include "troupe/workflow.hpp"
 
 namespace troupe::durable {
 
+namespace {
+
+std::string_view causes_of_step(journal& recorded, step_number number) {
+  const auto text = recorded.payload_of(number);
+  return text.substr(text.size() - std::min(text.size(), recorded.step(number).cause_bytes));
+}
+
+}  // namespace
+
 std::string replay::error_of(step_number number) const {
   const auto& recorded = journal_.step(number);
   std::string text(journal_.payload_of(number));
   if (recorded.state != step_state::uncertain) return text;
+  text.resize(text.size() - causes_of_step(journal_, number).size());
   return describe_step(number, recorded.request) + " has an unknown outcome: " + text;
+}
+
+/// An undo step's exception leaves after the function's, and has the higher number.
+std::string replay::with_causes(const std::exception& error) const {
+  std::string text = error.what();
+  if (!store_.backend.has_level_5()) return text;
+  text += causes_of(error);
+  if (!escaped_.empty()) text += causes_of_step(journal_, escaped_.first(SIZE_MAX).back());
+  return text;
 }
 
 /// These exceptions are copied freely and consist of their text, so that identifies them.

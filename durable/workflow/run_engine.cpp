@@ -367,6 +367,8 @@ void run_engine::review_steps(step_number from) {
       terminate_step(number);
     }
   }
+  auto& next = journal_.header().review_from;
+  if (next == 0 && review_earlier_steps()) next = totals.steps + 1;
 }
 
 void run_engine::terminate_step(step_number number) {

@@ -92,6 +92,8 @@ class run_engine {
   virtual void stop_step(step_number number) = 0;
   /// Brings a pending step in line with the run's phase.
   virtual void review_step(step_number /*number*/) {}
+  /// Likewise for a batch of the steps from before a restart. Returns whether more may remain.
+  virtual bool review_earlier_steps() { return false; }
   virtual void report_to_parent() = 0;
   virtual void before_saving() {}
   virtual void before_destroying() {}

@@ -17,6 +17,11 @@ struct cleanup_cluster : scripted_cluster {
                          at_level(5)) {}
 };
 
+void call_and_drain(durable::shard_test::test_shard& s, const char* name) {
+  s.call(durable::call_command{{"scripted", "r"}, name, std::string(durable::encoded_defaults)});
+  s.drain();
+}
+
 }  // namespace
 
 TEST_CASE("a cancelled step gets no further attempt, and is undone although its run completes") {
@@ -115,7 +120,7 @@ TEST_CASE("a step's cancel() needs an effect and level 5") {
 }
 
 TEST_CASE("cleanup steps run in reverse order however the function ends, but not while stuck") {
-  const std::string how = GENERATE("return", "restart", "fail", "bug");
+  const auto how = GENERATE(as<std::string>{}, "return", "restart", "fail", "bug");
   cleanup_cluster c([&](workflow& w, const job& input) -> std::string {
     if (input.count == 1) return w.effect(echo{"again"}).get();
     w.effect(echo{"a"}).cleanup(echo{"-a"}).get();
@@ -197,25 +202,34 @@ TEST_CASE("from level 5, cancel and terminate reach the effects from before a re
   CHECK(c.sim.pending().effects == (level == 5 ? shielded : 2U));
 }
 
-TEST_CASE("a cancellation stops more earlier effects than one handler may") {
+TEST_CASE("a failing run does not stop its cancelled steps again") {
+  scripted::body = [](workflow& w, const job&) -> std::string {
+    w.effect(echo{"a"}).undo(echo{"-a"}).cancel();
+    w.call<tally>("t", add{1}).undo(echo{"-add"});
+    throw step_failed("no");
+  };
+  durable::shard_test::test_shard s({}, scripted_app().definition().value());
+  call_and_drain(s, "start");
+  CHECK(s.status().effects.count == 3);  // "a", its stop, and "-add"
+}
+
+TEST_CASE("cancel and delete stop more earlier effects than one handler may") {
+  const bool deletes = GENERATE(true, false);
   scripted::body = [](workflow& w, const job& input) -> std::string {
     if (input.count == 3) return w.signal<note>().get().text;
     for (int i = 0; i < 700; ++i) static_cast<void>(w.effect(echo{}));
     w.restart(job{"", input.count + 1});
   };
   durable::shard_test::test_shard s({}, scripted_app<stopping>().definition().value());
-  for (const char* name : {"start", "cancel"}) {
-    auto command = durable::shard_test::test_shard::call_of("r", {});
-    command.actor.type = "scripted";
-    command.name = name;
-    command.message = durable::encoded_defaults;
-    s.call(command);
-    for (int i = 0; i < 4; ++i) {
-      s.apply(durable::tick_command{});
-      s.apply(durable::deliver_command{});
-    }
+  call_and_drain(s, "start");
+  if (deletes) {
+    s.apply(durable::control_command{durable::actor_action::erase, {"scripted", "r"}});
+    s.drain();
+  } else {
+    call_and_drain(s, "cancel");
   }
   CHECK(s.status().effects.count == 4200);  // each has its stop
+  CHECK(s.status().actors == (deletes ? 0U : 1U));
 }
 
 }  // namespace troupe::workflow_test

@@ -38,11 +38,11 @@ std::string encoded_schema_of(const app& described) {
   return durable::encode_schema(described.definition().value()->schema);
 }
 
-[[noreturn]] void throw_with_cause() {
+[[noreturn]] void throw_with_cause(const std::string& text = "fetch failed") {
   try {
     throw std::runtime_error("connection refused");
   } catch (const std::exception&) {
-    std::throw_with_nested(std::runtime_error("fetch failed"));
+    std::throw_with_nested(std::runtime_error(text));
   }
 }
 
@@ -181,7 +181,7 @@ TEST_CASE("a library finds the current workflow, and whether it is replaying") {
   CHECK(workflow::current() == nullptr);
 }
 
-TEST_CASE("a stuck run shows the causes of an effect's exception, and from level 5 of its own") {
+TEST_CASE("from level 5, a stuck run shows the causes of its own or an effect's exception") {
   const int level = GENERATE(4, 5);
   const bool is_own = GENERATE(true, false);
   const auto body = [&](workflow& w, const job&) {
@@ -190,8 +190,50 @@ TEST_CASE("a stuck run shows the causes of an effect's exception, and from level
   };
   scripted_cluster c(body, scripted_app(), at_level(level, 1));
   c.sim.stub<echo>([](const echo&, const attempt&) -> std::string { throw_with_cause(); });
-  const std::string cause = is_own && level == 4 ? "" : "\ncaused by: connection refused";
+  const std::string cause = level == 4 ? "" : "\ncaused by: connection refused";
   CHECK_THAT(c.start_and_end(), Catch::EndsWith("fetch failed" + cause));
+}
+
+TEST_CASE("a wait throws an effect's own text without its causes, whatever that text contains") {
+  const int first_level = GENERATE(3, 4, 5);
+  const int level = GENERATE_COPY(range(first_level, 6));
+  const std::string text = "fetch failed\n\nDetails:\ncaused by: itself";
+  const auto body = [](workflow& w, const job&) -> std::string {
+    try {
+      return w.effect(echo{}).get();
+    } catch (const step_uncertain& e) {
+      return e.what();
+    }
+  };
+  scripted_cluster c(body, scripted_app(), at_level(first_level, 1));
+  c.sim.stub<echo>([&](const echo&, const attempt&) -> std::string { throw_with_cause(text); });
+  c.send(job{});
+  shard_at_level::level = static_cast<feature_level>(level);
+  c.send(go{});  // the leader learns the level from an entry
+  CHECK_THAT(c.end(), Catch::StartsWith("completed") && Catch::EndsWith(text));
+  const bool shows_cause = level == 5 && first_level > 3;
+  CHECK_THAT(c.steps().steps.at(0).error,
+             Catch::EndsWith(shows_cause ? "\ncaused by: connection refused" : text));
+}
+
+TEST_CASE("an effect that is cancelled between attempts keeps its causes apart from its error") {
+  const auto body = [](workflow& w, const job&) -> std::string {
+    const auto fetched = w.effect(echo{});
+    w.sleep(1s).get();
+    fetched.cancel();
+    try {
+      return fetched.get();
+    } catch (const step_uncertain& e) {
+      return e.what();
+    }
+  };
+  const auto patient = app("jobs").workflows<scripted>().effect<echo>(
+      [](const echo&, const attempt&) { return std::string(); },
+      {.retry_delay_min = 1h, .retry_delay_max = 1h});
+  scripted_cluster c(body, patient, at_level(5, 1));
+  c.sim.stub<echo>([](const echo&, const attempt&) -> std::string { throw_with_cause(); });
+  CHECK_THAT(c.start_and_end(), Catch::EndsWith("its retries; the last error: fetch failed"));
+  CHECK_THAT(c.steps().steps.at(0).error, Catch::EndsWith("\ncaused by: connection refused"));
 }
 
 }  // namespace troupe::workflow_test
