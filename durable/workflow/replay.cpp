@@ -163,9 +163,7 @@ pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
     return cancelled_pass();
   } catch (const handler_threw& e) {
     note_escaped(e);
-    // `resume` cannot repeat a call on whose failure the code has acted.
-    const bool is_answered = uses_[e.step - 1].thrown_at < uses_.size() - held_.size();
-    if (is_answered) return {.how = end::failed, .text = e.what()};
+    if (!awaits_fixed_handler(e.step)) return {.how = end::failed, .text = e.what()};
     const auto call = describe_step(e.step, journal_.step(e.step).request);
     return stuck_pass(call + " failed: " + e.what());
   } catch (const step_failed& e) {

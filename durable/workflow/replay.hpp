@@ -162,6 +162,8 @@ class replay {
   /// For operators: the text and the causes of an exception that note_escaped() has seen.
   [[nodiscard]] std::string with_causes(const std::exception& error) const;
   void note_escaped(const std::exception& error);
+  /// Whether the uncaught exception of this call's handler makes the run stuck instead of failed.
+  [[nodiscard]] bool awaits_fixed_handler(step_number call) const;
   [[nodiscard]] bool has_stopped_run(step_number number, bool is_retry) const;
   /// Whether the run was cancelled while it was stuck here, or earlier.
   [[nodiscard]] bool must_undo() const;

@@ -55,6 +55,18 @@ void replay::note_escaped(const std::exception& error) {
   }
 }
 
+bool replay::awaits_fixed_handler(step_number call) const {
+  const auto steps = uses_.size() - held_.size();
+  // `resume` cannot repeat a call on whose failure the code has acted.
+  if (uses_[call - 1].thrown_at < steps) return false;
+  const auto& totals = journal_.totals();
+  const bool is_undo_step = shields_ != 0;  // the function's own shields are unwound by now
+  // Level 4 may have made it stuck here, and `resume` must then repeat the call.
+  const bool was_resumed = std::ranges::count(totals.resumes, steps, &resume_point::steps) != 0;
+  return !store_.backend.has_level_5() || totals.options == stop_options || is_undo_step ||
+         was_resumed;
+}
+
 /// A step that started after the exception may depend on it, so it must be thrown again.
 bool replay::has_stopped_run(step_number number, bool is_retry) const {
   if (uses_[number - 1].thrown_at != uses_.size()) return false;

@@ -274,6 +274,31 @@ TEST_CASE("a call whose handler threw makes the run stuck, and resume repeats it
   CHECK(c.end() == "completed: 13");
 }
 
+TEST_CASE("from level 5, a handler's exception fails a run without the rule `stop`") {
+  const int first_level = GENERATE(4, 5);
+  const bool stops = GENERATE(true, false);
+  const bool is_cleanup = GENERATE(true, false);
+  const auto body = [&](workflow& w, const job&) {
+    if (is_cleanup) return w.effect(echo{"13"}).cleanup<tally>("t", add{13}).get();
+    return std::to_string(w.call<tally>("t", add{13}).get());
+  };
+  const auto app_at = [&](const app_options& options) {
+    return stops ? scripted_app<stopping>(options) : scripted_app(options);
+  };
+  scripted_cluster c(body, app_at({}), at_level(first_level));
+  const bool fails = first_level == 5 && !stops && !is_cleanup;
+  CHECK_THAT(c.start_and_end(), Catch::StartsWith(fails ? "failed" : "stuck"));
+  c.sim.rolling_upgrade(app_at({.version = 2}));
+  c.sim.run_for(5s);
+  shard_at_level::level = feature_level::level_5;
+  if (fails) {
+    CHECK(c.control(actor_action::retry_run).empty());
+  } else {
+    c.send(workflow::resume{});
+  }
+  CHECK(c.end() == "completed: 13");
+}
+
 TEST_CASE("terminate and delete end a run with its effects and children, and undo nothing") {
   stopping_cluster c([](workflow& w, const job& input) {
     if (input.count == 0) static_cast<void>(w.child<scripted>("c", job{"", 1}));
