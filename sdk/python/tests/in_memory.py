@@ -5,7 +5,7 @@ import itertools
 import json
 from collections import deque
 
-from troupe._turn import Turn
+from troupe._worker.turn import Turn
 
 ZEROS = {"string": "", "int64": 0, "uint32": 0, "bool": False, "json": None}
 

@@ -12,9 +12,9 @@ from yarl import URL
 
 import troupe
 from test_exchanges import call, error, node, run
-from troupe import _saved_text
-from troupe._access import endpoints_of
-from troupe._connection import Connection
+from troupe._network import saved_text as _saved_text
+from troupe._network.access import endpoints_of
+from troupe._network.connection import Connection
 
 TABLE = json.loads((pathlib.Path(__file__).parents[3] / "tests/sdk/access_cases.json").read_text())
 

@@ -16,8 +16,8 @@ import conformance_app
 import troupe
 from conformance_app import Color, Counter, Store
 from in_memory import run_turn
-from troupe._values import codec_of
-from troupe._values import Types
+from troupe._values.codecs import codec_of
+from troupe._values.codecs import Types
 
 EMPTY = {"answer": "", "count": 0, "label": ""}
 DAY = datetime(1970, 1, 2, tzinfo=timezone.utc)

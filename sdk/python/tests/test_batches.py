@@ -11,7 +11,7 @@ from aiohttp import web
 
 import troupe
 from test_exchanges import error, node, run
-from troupe._lanes import Lanes
+from troupe._client.lanes import Lanes
 from troupe._system import System
 
 

@@ -13,7 +13,7 @@ from aiohttp import web
 
 import conformance_app
 import troupe
-from troupe._connection import _error_of
+from troupe._network.connection import _error_of
 
 
 def error(status, code, retriable=False, message=""):

@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 import troupe
-from troupe._live.run import LiveRun, RunTurn
+from troupe._workflow.live.run import LiveRun, RunTurn
 
 
 def continued(flow, history, now_ms=1, level=4):

@@ -11,7 +11,7 @@ import conformance_app
 import troupe
 from test_batches import line, results, scripted
 from test_exchanges import call, error, node, run
-from troupe import _batches
+from troupe._client import batches as _batches
 
 STATUSES = [200, 202, 204, 302, 400, 401, 403, 404, 405, 408, 413, 429, 431, 501, 502]
 NOT_JSON = ["<title>Back soon</title>", '{"code":"no_leader","retriable":true,"mess']

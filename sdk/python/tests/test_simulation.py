@@ -17,7 +17,7 @@ import aiohttp
 import pytest
 
 import troupe
-from troupe._simulation import watchdog
+from troupe.testing._simulation import watchdog
 from troupe.testing import Cluster, Failure, Simulation
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -346,7 +346,7 @@ def service():
 
 
 def test_virtual_time_waits_for_real_io_and_threads(troupe_simulation, service, monkeypatch):
-    monkeypatch.setattr("troupe._simulation.world._STANDSTILL_SECONDS", 600)
+    monkeypatch.setattr("troupe.testing._simulation.world._STANDSTILL_SECONDS", 600)
 
     def fetch():
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(service) as response:
@@ -377,14 +377,14 @@ def test_a_stopped_process_does_not_time_out_real_io(troupe_simulation, monkeypa
             polled.set()
         return 3600.0 * (number > 0)
 
-    monkeypatch.setattr("troupe._simulation.world.time", mock.Mock(monotonic=monotonic))
+    monkeypatch.setattr("troupe.testing._simulation.world.time", mock.Mock(monotonic=monotonic))
     run = one_step(troupe_simulation, lambda: asyncio.to_thread(polled.wait),
                    timeout=SECOND / 10, at_most_once=True)[1]
     assert run.result() == "True"
 
 
 def test_a_timeout_ends_a_step_that_hangs(troupe_simulation, monkeypatch):
-    monkeypatch.setattr("troupe._simulation.world._STANDSTILL_SECONDS", 0)
+    monkeypatch.setattr("troupe.testing._simulation.world._STANDSTILL_SECONDS", 0)
     gate = threading.Event()
     for step, timeout in ((lambda: asyncio.Event().wait(), 5 * SECOND),
                           (lambda: troupe.attempt().wait_cancelled(), 5 * SECOND),
@@ -396,7 +396,7 @@ def test_a_timeout_ends_a_step_that_hangs(troupe_simulation, monkeypatch):
 
 
 def test_a_plain_step_that_blocks_for_good_fails_the_test(troupe_simulation, monkeypatch):
-    monkeypatch.setattr("troupe._simulation.watchdog._SECONDS_MIN", 0)
+    monkeypatch.setattr("troupe.testing._simulation.watchdog._SECONDS_MIN", 0)
     run = one_step(troupe_simulation, lambda: threading.Event().wait(), timeout=SECOND / 10)[1]
     with pytest.raises(Failure, match=r"a plain function .*test_simulation.py.*make it async"):
         run.result()

@@ -13,7 +13,8 @@ import pytest
 
 import troupe
 from in_memory import run_turn
-from troupe import _held_rows, _rows
+from troupe._definitions import held_rows as _held_rows
+from troupe._definitions import rows as _rows
 from troupe.testing import explore
 
 needs_nodes = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")

@@ -5,7 +5,7 @@ import signal
 import threading
 import time
 
-from troupe._threads import Threads
+from troupe._worker.threads import Threads
 from troupe.testing import Process, wait_until
 
 

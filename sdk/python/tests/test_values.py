@@ -21,7 +21,7 @@ from typing_extensions import NotRequired, TypedDict
 
 import troupe
 from in_memory import Shard
-from troupe._values import Field, Mismatch, Record, Types, codec_of, encode_untyped
+from troupe._values.codecs import Field, Mismatch, Record, Types, codec_of, encode_untyped
 
 T = TypeVar("T")
 LATE = datetime(2026, 12, 31, 23, 30, 0, 123456, timezone(timedelta(hours=-5)))

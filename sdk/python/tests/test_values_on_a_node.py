@@ -20,7 +20,7 @@ from openai.types.chat import ChatCompletion
 
 import troupe
 from test_values import SETTINGS, TYPES, Message, Movie
-from troupe._values import Mismatch
+from troupe._values.codecs import Mismatch
 from troupe.testing import Cluster, wait_until
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")

@@ -17,7 +17,7 @@ import pytest
 
 import troupe
 from troupe import _variables
-from troupe._live import rejections
+from troupe._workflow.live import rejections
 from troupe.testing import Failure
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")

@@ -20,7 +20,7 @@ import pytest
 
 import troupe
 from conformance_app import Approve
-from troupe._live import runs
+from troupe._workflow.live import runs
 from troupe.testing import Cluster, wait_until
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -704,5 +704,5 @@ def test_a_released_run_ends_in_a_later_version_and_starts_live_children(site, c
 
 def test_the_released_engine_is_imported_only_for_its_runs():
     subprocess.run([sys.executable, "-c", "import sys, conformance_app as c; c.app.schema(); "
-                    "assert 'troupe._released' not in sys.modules"], check=True,
+                    "assert 'troupe._workflow.released' not in sys.modules"], check=True,
                    cwd=os.path.dirname(__file__))

@@ -1,19 +1,19 @@
 """Durable actors and workflows on a Troupe cluster."""
 
-from ._actors import api, internal, query, response
 from ._app import App
-from ._attempts import Attempt, attempt
-from ._blocking import Client, Ref, Run
-from ._client import AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent, RunStatus
-from ._context import Address, Context, Cron, Every, Message, Request, Response
+from ._client.asynchronous import AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent, RunStatus
+from ._client.blocking import Client, Ref, Run
+from ._client.tokens import IssuedToken, Permission
+from ._definitions.actors import api, internal, query, response
+from ._definitions.context import Address, Context, Cron, Every, Message, Request, Response
+from ._definitions.tables import Table
+from ._definitions.workflows import WorkflowType
 from ._errors import (Cancelled, DefinitionError, Error, Reject, Retry, RunCancelled, StepFailed,
                       StepTimeout, StepUncertain)
-from ._steps import Limit, Step
-from ._tables import Table
-from ._tokens import IssuedToken, Permission
-from ._values import Exact, Retired
-from ._workflow import Workflow
-from ._workflow_types import WorkflowType
+from ._values.codecs import Exact, Retired
+from ._workflow.attempts import Attempt, attempt
+from ._workflow.context import Workflow
+from ._workflow.steps import Limit, Step
 
 __all__ = [
     "Address", "App", "AsyncClient", "AsyncRef", "AsyncRun", "Attempt", "Cancelled", "Client",

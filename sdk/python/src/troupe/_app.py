@@ -12,15 +12,15 @@ from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
 from typing_extensions import Unpack
 
-from ._actors import ActorType
-from ._connection import Access, Connection
-from ._context import Context, checked_key, target_of
+from ._definitions.actors import ActorType
+from ._definitions.context import Context, checked_key, target_of
+from ._definitions.workflows import Cancellation, WorkflowType
 from ._errors import DefinitionError, Error, log, misdeclared
-from ._values import Types, check_name, milliseconds, seconds, struct_name
+from ._network.connection import Access, Connection
+from ._values.codecs import Types, check_name, milliseconds, seconds, struct_name
 from ._variables import adopt_settings
-from ._worker import CONCURRENCY_MAX, Worker
-from ._workflow import Workflow
-from ._workflow_types import Cancellation, WorkflowType
+from ._worker.worker import CONCURRENCY_MAX, Worker
+from ._workflow.context import Workflow
 
 A = TypeVar("A")
 P = ParamSpec("P")

@@ -1,0 +1,285 @@
+"""The client for code without asyncio. It runs an AsyncClient on a thread of its own."""
+
+import asyncio
+import concurrent.futures
+import contextvars
+import copy
+import threading
+from collections import deque
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterator
+from datetime import timedelta
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
+
+from typing_extensions import Self, Unpack
+
+from .. import _forks
+from .._definitions.context import Context
+from .._definitions.workflows import WorkflowType
+from .._network.access import Token
+from .._network.connection import Access
+from .asynchronous import (TIMEOUT, TOKEN_LIFETIME, AsyncClient, AsyncRef, AsyncRun, Observed,
+                           RunEvent, RunStatus)
+from .misuse import warn_in_workflow
+from .tokens import IssuedToken, Permission
+
+A = TypeVar("A")
+P = ParamSpec("P")
+R = TypeVar("R")
+
+
+class _Job(Generic[R]):
+    """A coroutine that another thread waits for. A concurrent future costs more than most calls."""
+
+    def __init__(self, work: Coroutine[Any, Any, R]) -> None:
+        self._work = work
+        self._context = contextvars.copy_context()
+        self._running = threading.Lock()
+        self._running.acquire()
+        self._task: asyncio.Task[R]
+
+    def start(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._task = self._context.run(loop.create_task, self._work)
+        self._task.add_done_callback(lambda _: self._running.release())
+
+    def cancel(self) -> None:
+        self._task.cancel()
+
+    def wait(self) -> None:
+        self._running.acquire()
+
+    def result(self) -> R:
+        if self._task.cancelled():
+            raise concurrent.futures.CancelledError
+        return self._task.result()
+
+
+class _LoopThread:
+    """Starts at its first use, also in a forked process."""
+
+    def __init__(self) -> None:
+        self._starting = threading.Lock()
+        self._started: tuple[asyncio.AbstractEventLoop, threading.Thread] | None = None
+        self._jobs: deque[_Job[Any]] = deque()
+        self._is_woken = False
+        self.is_closed = False
+        _forks.watch(self)
+
+    def after_fork(self) -> object:
+        inherited, self._started, self._starting = self._started, None, threading.Lock()
+        jobs, self._jobs, self._is_woken = self._jobs, deque(), False
+        return inherited, jobs
+
+    def run(self, work: Coroutine[Any, Any, R]) -> R:
+        """The jobs of many threads wake the loop once, and so start in the same iteration."""
+        loop, job = self.loop, _Job(work)
+        if loop.is_closed():
+            work.close()
+            raise RuntimeError("the client is closed")
+        self._jobs.append(job)
+        try:
+            if not self._is_woken:
+                self._is_woken = True
+                loop.call_soon_threadsafe(self._start_jobs, loop)
+            job.wait()
+        except BaseException:  # Such as Ctrl-C, which may also have interrupted the waking.
+            loop.call_soon_threadsafe(self._start_jobs, loop)
+            loop.call_soon_threadsafe(job.cancel)
+            raise
+        return job.result()
+
+    def _start_jobs(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._is_woken = False
+        while self._jobs:
+            self._jobs.popleft().start(loop)
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        if self._started:
+            return self._started[0]
+        with self._starting:
+            if self._started is None:
+                loop = asyncio.new_event_loop()
+                thread = threading.Thread(target=loop.run_forever, name="troupe-client",
+                                          daemon=True)
+                thread.start()
+                self._started = loop, thread
+            return self._started[0]
+
+    def close(self) -> None:
+        self.is_closed = True
+        if self._started:
+            loop, thread = self._started
+            loop.call_soon_threadsafe(loop.stop)
+            thread.join()
+            loop.close()
+
+
+class Client:
+    """Like AsyncClient, but its methods block. Thread-safe. Use it in `with`."""
+
+    def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
+        self._client = AsyncClient(timeout=timeout, **access)
+        self._running = _LoopThread()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Also cancels the requests of other threads."""
+        async def end() -> None:
+            others = asyncio.all_tasks() - {asyncio.current_task()}
+            for task in others:
+                task.cancel()
+            await asyncio.gather(*others, return_exceptions=True)
+            await asyncio.get_running_loop().shutdown_asyncgens()
+            await self._client.close()
+
+        if not self._running.is_closed:
+            self._wait(end())
+            self._running.close()
+
+    @overload
+    def ref(self, actor: type[A], key: str) -> "Ref[A]": ...
+
+    @overload
+    def ref(self, actor: str, key: str) -> "Ref[Any]": ...
+
+    def ref(self, actor: type | str, key: str) -> "Ref[Any]":
+        """An actor, by its class or as "APP/TYPE"."""
+        return Ref(self, self._client.ref(actor, key))
+
+    def workflow(self, workflow: WorkflowType[P, R], key: str) -> "Run[P, R]":
+        return Run(self, self._client.workflow(workflow, key))
+
+    def issue_token(self, subject: str, *permissions: Permission,
+                    lifetime: timedelta = TOKEN_LIFETIME) -> IssuedToken:
+        """For an end user of one app. This client needs these permissions and `issue`."""
+        return self._run(self._client.issue_token(subject, *permissions, lifetime=lifetime))
+
+    def with_token(self, token: Token) -> Self:
+        """Another client of the same cluster, such as an end user's. Close it too."""
+        other = copy.copy(self)
+        other._client, other._running = self._client.with_token(token), _LoopThread()
+        return other
+
+    def keys(self, actor: type | str | WorkflowType[..., Any], /, *, prefix: str = "",
+             **indexed: object) -> Iterator[str]:
+        """The keys of a type's actors that have this prefix and these values of indexed fields."""
+        return self._iterate(self._client.keys(actor, prefix=prefix, **indexed))
+
+    def states(self, actor: type[A], /, *, prefix: str = "",
+               **indexed: object) -> Iterator[tuple[str, A]]:
+        """Like `keys`, and gives each key with a copy of its actor's fields."""
+        return self._iterate(self._client.states(actor, prefix=prefix, **indexed))
+
+    def _run(self, work: Coroutine[Any, Any, R]) -> R:
+        warn_in_workflow()
+        return self._wait(work)
+
+    def _wait(self, work: Coroutine[Any, Any, R]) -> R:
+        return self._running.run(work)
+
+    def _iterate(self, values: AsyncGenerator[R, None]) -> Iterator[R]:
+        async def following() -> list[R]:
+            async for value in values:
+                return [value]
+            return []
+
+        while found := self._run(following()):
+            yield found[0]
+
+
+class Ref(Generic[A]):
+    """One actor. See AsyncRef."""
+
+    def __init__(self, client: Client, ref: AsyncRef[A]) -> None:
+        self.key = ref.key
+        self._client = client
+        self._ref = ref
+
+    def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
+                traceparent: str | None = None) -> "Ref[A]":
+        return Ref(self._client, self._ref.options(idempotency_key=idempotency_key,
+                                                   timeout=timeout, traceparent=traceparent))
+
+    @overload
+    def call(self, handler: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+             *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    @overload
+    def call(self, handler: Callable[Concatenate[A, Context, P], R], /,
+             *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    @overload
+    def call(self, handler: str, /, **kwargs: Any) -> Any: ...
+
+    def call(self, handler: Any, /, *args: Any, **kwargs: Any) -> Any:
+        self._ref._check_not_own(handler)
+        return self._client._run(self._ref.call(handler, *args, **kwargs))
+
+    def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
+             *args: P.args, **kwargs: P.kwargs) -> None:
+        self._client._run(self._ref.send(handler, *args, **kwargs))
+
+    @overload
+    def read(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+             *args: P.args, **kwargs: P.kwargs) -> Observed[R]: ...
+
+    @overload
+    def read(self, query: Callable[Concatenate[A, Context, P], R], /,
+             *args: P.args, **kwargs: P.kwargs) -> Observed[R]: ...
+
+    @overload
+    def read(self, query: str, /, **kwargs: Any) -> Observed[Any]: ...
+
+    def read(self, query: Any, /, *args: Any, **kwargs: Any) -> Observed[Any]:
+        return self._client._run(self._ref.read(query, *args, **kwargs))
+
+    @overload
+    def follow(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+               *args: P.args, **kwargs: P.kwargs) -> Iterator[R]: ...
+
+    @overload
+    def follow(self, query: Callable[Concatenate[A, Context, P], R], /,
+               *args: P.args, **kwargs: P.kwargs) -> Iterator[R]: ...
+
+    @overload
+    def follow(self, query: str, /, **kwargs: Any) -> Iterator[Any]: ...
+
+    def follow(self, query: Any, /, *args: Any, **kwargs: Any) -> Iterator[Any]:
+        return self._client._iterate(self._ref.follow(query, *args, **kwargs))
+
+    def watch(self, cursor: str | None = None) -> Iterator[Observed[Any]]:
+        return self._client._iterate(self._ref.watch(cursor))
+
+
+class Run(Generic[P, R]):
+    """One run of a workflow. See AsyncRun."""
+
+    def __init__(self, client: Client, run: AsyncRun[P, R]) -> None:
+        self._client = client
+        self._run = run
+
+    def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        self._client._run(self._run.start(*args, **kwargs))
+
+    def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
+        self._client._run(self._run.signal(signal, idempotency_key=idempotency_key))
+
+    def cancel(self) -> None:
+        self._client._run(self._run.cancel())
+
+    def resume(self) -> None:
+        self._client._run(self._run.resume())
+
+    def status(self) -> RunStatus[R]:
+        return self._client._run(self._run.status())
+
+    def result(self, timeout: timedelta | None = None) -> R:
+        return self._client._run(self._run.result(timeout))
+
+    def watch(self, cursor: str | None = None) -> Iterator[Observed[RunEvent]]:
+        return self._client._iterate(self._run.watch(cursor))

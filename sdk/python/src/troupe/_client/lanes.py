@@ -1,0 +1,76 @@
+"""Lanes, with which the attempts of a command take effect once without a stored key.
+
+See docs/specification/batches.md#lanes.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from .. import _forks
+from .._system import System
+
+# A shard forgets a lane after 15 minutes. A position's age and a call's timeout stay well below.
+POSITION_SECONDS_MAX = 300
+CALL_SECONDS_MAX = 300
+# After a longer pause, the process may be one of several that were started from a snapshot.
+_PAUSE_SECONDS_MAX = 60
+
+
+@dataclass(slots=True)
+class Lane:
+    """Has one call at a time."""
+
+    name: bytes
+    pool: "list[Lane]" = field(repr=False, compare=False)  # To which it returns.
+    sequence: int = 0
+
+
+class Lanes:
+    """Those of one client. A lane may be used with any shard of any app."""
+
+    def __init__(self, system: System) -> None:
+        self._system = system
+        self._idle: list[Lane] = []
+        self._used = 0.0  # The time of the last call.
+        self._seen: dict[str, list[tuple[int, float]]] = {}  # By app and shard: position and time.
+        _forks.watch(self)
+
+    def after_fork(self) -> object:
+        """The parent goes on using its lanes, also those of the calls in flight."""
+        self._idle = []
+        return None
+
+    def begin(self) -> Lane:
+        before, self._used = self._used, self._system.time()
+        if abs(self._used - before) > _PAUSE_SECONDS_MAX:
+            self._idle = []
+        idle = self._idle
+        lane = idle.pop() if idle else Lane(self._system.token_hex(16).encode(), idle)
+        lane.sequence += 1
+        return lane
+
+    def end(self, lane: Lane) -> None:
+        lane.pool.append(lane)
+
+    def observe(self, app: str, position: Sequence[int]) -> None:
+        """Keeps the latest position and not the highest, because a restore lowers it."""
+        shard, count, number = position
+        seen = self._seen.get(app)
+        if seen is None or len(seen) != count:
+            seen = self._seen[app] = [(0, 0)] * count
+        # The monotonic clock stops while the machine sleeps.
+        seen[shard] = number, self._system.time()
+
+    def forget_positions(self) -> None:
+        self._seen.clear()
+
+    def positions(self, app: str) -> list[int]:
+        now = self._system.time()
+        return [number if abs(now - time) <= POSITION_SECONDS_MAX else 0
+                for number, time in self._seen.get(app, ())]
+
+
+def could_run(positions: Sequence[int], position: Sequence[int]) -> bool:
+    """Whether an attempt with these `positions` could run in the shard that reports `position`."""
+    shard, count, _ = position
+    return bool(positions[shard]) if len(positions) == count else any(positions)

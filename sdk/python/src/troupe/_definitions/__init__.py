@@ -1,0 +1,1 @@
+"""What an app declares: actor types, workflows and tables, and the context of a handler."""

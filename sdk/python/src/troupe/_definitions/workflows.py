@@ -1,0 +1,203 @@
+"""What `@app.workflow` declares: the actor types of a workflow's runs and steps.
+
+Both engines register the same schema, because a version may still have runs of the released one.
+The handlers here run only for those runs, and forward to `_released`.
+"""
+
+import inspect
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, make_dataclass
+from datetime import timedelta
+from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, ParamSpec, TypeVar
+
+from .._errors import misdeclared
+from .._lazy import lazy
+from .._values.codecs import (JSON, VOID, Codec, Field, fields_of, is_struct, milliseconds, or_null,
+                              same)
+from .actors import ActorType, Handler, signature_of
+from .context import Context
+
+if TYPE_CHECKING:
+    from .._app import App
+
+P = ParamSpec("P")
+R = TypeVar("R", covariant=True)
+Cancellation = Literal["interrupt", "stop"]
+PAGE_MAX = 100
+_ROUTES = ("start", "cancel", "resume", "status", "steps")
+_Count = Annotated[int, Codec("uint32", same, int)]
+
+
+class RunFields:
+    phase: str = ""
+    version: _Count = 0
+    error: str = ""
+    journal: str = ""
+
+
+@dataclass
+class WorkflowEvent:
+    phase: str = ""
+    error: str = ""
+
+
+@dataclass
+class WorkflowWait:
+    number: _Count
+    kind: str
+    name: str
+    target: str
+    due_ms: int | None
+
+
+@dataclass
+class WorkflowStep(WorkflowWait):
+    state: str
+    started_ms: int
+    ended_ms: int | None
+    arguments: str | None
+    result: str | None
+    error: str
+    truncated: bool
+
+
+@dataclass
+class WorkflowSteps:
+    input: str | None
+    next: _Count | None
+    steps: list[WorkflowStep]
+
+
+class WorkflowType(Generic[P, R]):
+    """What `@app.workflow` makes of a function. Pass it to `Client.workflow`, `Workflow.child`
+    or `Context.start`."""
+
+    def __init__(self, app: "App", function: Callable[..., Any], name: str,
+                 signals: Sequence[type], step_timeout: timedelta,
+                 cancellation: Cancellation, shard_separator: str | None = None) -> None:
+        if not inspect.iscoroutinefunction(function):
+            raise misdeclared(function, "a workflow must be an async function")
+        if cancellation not in ("interrupt", "stop"):
+            raise misdeclared(function, 'cancellation must be "interrupt" or "stop", not '
+                                        f"{cancellation!r}")
+        self.name = name
+        self.__doc__ = function.__doc__
+        self._app = app
+        self._function = function
+        self._cancellation = cancellation
+        self._signals: dict[type, str] = {}
+        for kind in signals:
+            route = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", kind.__name__).lower()
+            if not is_struct(kind):
+                raise misdeclared(function, f"the signal {kind.__name__} must be a dataclass or "
+                                            "a Pydantic model")
+            if route in (*_ROUTES, *self._signals.values()) or route.startswith("troupe_"):
+                raise misdeclared(function, f"the name of the signal {route} is taken")
+            self._signals[kind] = route
+        self._step_timeout_ms = milliseconds(step_timeout)
+        self._runs = _RunType(self, shard_separator)
+        self._steps = _StepType(self, step_timeout)
+
+    @lazy
+    def _signature(self) -> tuple[list[Field], Codec]:
+        return signature_of(self._function, self._app._known, ("w: troupe.Workflow",))
+
+    @property
+    def _result(self) -> Codec:
+        return self._signature[1]
+
+    @lazy
+    def _status(self) -> type:
+        result = self._result
+        is_nullable = result in (VOID, JSON) or "optional" in result.type
+        # The journal has the result in its encoded form.
+        stored = Codec({"optional": result.type} if not is_nullable
+                       else "json" if result is VOID else result.type, same, same,
+                       or_null(result.json_schema))
+        return make_dataclass(f"{self.name}_run_status", [
+            ("phase", str), ("version", _Count), ("result", Annotated[Any, stored]), ("error", str),
+            ("cancel_requested", bool), ("started_ms", int | None), ("ended_ms", int | None),
+            ("steps", _Count), ("queued_signals", _Count), ("waiting_for", list[WorkflowWait])])
+
+    @property
+    def _start(self) -> Handler:
+        return self._runs.handlers["start"]
+
+    def _input(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
+        return self._start.message(args, kwargs)
+
+    def _signal_name(self, kind: type) -> str:
+        if kind not in self._signals:
+            raise TypeError(f"{kind.__name__} is not a signal of {self.name}; list it in "
+                            "@app.workflow(signals=[...])")
+        return self._signals[kind]
+
+    def _signal(self, signal: object) -> tuple[str, dict[str, Any]]:
+        name = self._signal_name(type(signal))
+        return name, self._app._known.signals.struct(type(signal)).encode(signal)
+
+
+def _forward(method: str, *leading: object) -> Callable[..., Any]:
+    def forward(actor: object, c: Context, /, *args: Any, **params: Any) -> Any:
+        return getattr(actor, method)(c, *leading, *args, **params)
+    return forward
+
+
+class _RunType(ActorType):
+    def __init__(self, workflow: WorkflowType[Any, Any], shard_separator: str | None) -> None:
+        app = workflow._app
+        super().__init__(app.name, app._known, RunFields, workflow.name, event=WorkflowEvent,
+                         indexes=["phase"], shard_separator=shard_separator)
+        self._options["is_workflow"] = True
+        self._workflow = workflow
+        self.responses = {"troupe_response": _forward("troupe_response")}
+
+    def load(self, state: dict[str, Any], rows: object = None) -> Any:
+        from .._workflow.released.runs import RunActor
+        return RunActor(self._workflow, self.state.decode(state))
+
+    def decode_response(self, sender: ActorType, name: str, value: Any) -> Any:
+        """The journal takes it as it is, and awaiting the step reports what does not fit."""
+        return value
+
+    def _declare_handlers(self) -> list[Handler]:
+        known, workflow = self._known, self._workflow
+
+        def handler(name: str, kind: str, *params: Field, result: Any = None) -> Handler:
+            return Handler(name, kind, _forward(name), known, params, known.codec(result))
+
+        tag = Field("tag", str)
+        return [
+            handler("troupe_child_ended", "internal", tag, Field("result", str)),
+            handler("troupe_start_child", "internal", tag, Field("input", str)),
+            handler("troupe_cancel_child", "internal", tag),
+            handler("troupe_check_child", "internal", tag),
+            handler("troupe_wake", "internal"),
+            handler("start", "api", *workflow._signature[0]),
+            handler("cancel", "api"),
+            handler("resume", "api"),
+            handler("status", "query", result=workflow._status),
+            handler("steps", "query", Field("from", _Count, 1), Field("limit", _Count, PAGE_MAX),
+                    result=WorkflowSteps),
+            *(Handler(name, "api", _forward("signal", kind), known, fields_of(kind), VOID)
+              for kind, name in workflow._signals.items()),
+        ]
+
+
+class _StepType(ActorType):
+    def __init__(self, workflow: WorkflowType[Any, Any], timeout: timedelta) -> None:
+        app = workflow._app
+        super().__init__(app.name, app._known, type(workflow.name, (), {}),
+                         f"{workflow.name}_step", timeout=timeout)
+        self._workflow = workflow
+
+    def load(self, state: dict[str, Any], rows: object = None) -> Any:
+        from .._workflow.released.steps import StepActor
+        return StepActor(self._workflow)
+
+    def _declare_handlers(self) -> list[Handler]:
+        params = [Field("key", str), Field("version", int), Field("journal", str),
+                  Field("number", int)]
+        return [Handler("run", "internal", _forward("run"), self._known, params,
+                        self._known.codec(str))]

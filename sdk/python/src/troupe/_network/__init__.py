@@ -1,0 +1,1 @@
+"""HTTP requests to the nodes, with their credentials. Clients and workers share it."""

@@ -1,0 +1,1 @@
+"""Fetches turns from the cluster and runs their handlers. Start with `worker`."""

@@ -1,0 +1,743 @@
+"""Runs a workflow's function against its journal. Does no I/O, and one thread uses it at a time.
+
+The function's state depends only on the deliveries that it has had, and on their order. So nothing
+here that the function can observe may depend on a result before its delivery.
+"""
+
+import asyncio
+import inspect
+import itertools
+import random
+import sys
+import traceback
+import types
+from collections.abc import Callable, Coroutine, Generator, Iterator, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from datetime import datetime, timedelta
+from typing import Any, NoReturn
+
+from ..._definitions.workflows import WorkflowType
+from ..._errors import Cancelled, RunCancelled, bounded, describe, locate, log
+from ..._values.codecs import VOID, Codec, Mismatch
+from ..attempts import current as current_attempt
+from ..context import Workflow
+from ..steps import Command, Effect, Step
+from . import endings, escapes, records, repairs, suspicions, undo, validation
+from .arrivals import Arrivals
+from .captures import Captures, check_of_arguments
+from .effects import Execution, Plan
+from .journal import Entry, Journal, Record, is_deadline, label
+from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
+from .snapshots import Scopes
+from .steps import AWAIT_IT, CANCELLED, LiveStep, Watcher
+
+_CANCELLED_ERRORS_MAX = 100
+_LAST_ROUNDS_MAX = 100
+_IDENTITY = ("do", "name", "type", "key", "check")
+
+
+class Function:
+    """The `Engine` of a live run, and the `Owner` of its loop."""
+
+    checks_unused_undos = False
+
+    def __init__(self, workflow: WorkflowType[..., Any], key: str, version: int, seed: str,
+                 journal: Journal, clock: Callable[[], int]) -> None:
+        self.workflow = workflow
+        self.key = key
+        self.version = version
+        self.end: Record | None = None  # `end` or `restart`. Nothing starts after it.
+        self.cause: BaseException | None = None
+        self.has_diverged = False
+        self.effects = 0  # That are pending.
+        self.undo_variables = suspicions.UndoVariables()
+        self.tested: dict[LiveStep[Any], str] = {}  # Steps that were used as values, and where.
+        self._seed = seed
+        self._journal = journal
+        self._clock = clock
+        self._loop = RunLoop(self)
+        self._arrivals = Arrivals(journal)
+        self._scopes = Scopes()
+        self._captures = Captures(seed)
+        self._time_ms: int = journal.start["time_ms"]
+        self._steps = 0
+        self._orders = itertools.count(1)
+        self._is_repeating = not journal.is_new
+        self._random: random.Random | None = None
+        self._is_near_limit = False
+        self._undos: list[undo.Undo] = []
+        self._handled: tuple[BaseException, int] | None = None  # A bug, and the next step.
+        self._unread: list[Task] = []
+        self._interruptible: dict[asyncio.Future[Any], None] = {}
+        self._stops = False  # The rule for cancellation.
+        self._is_cancelled = False  # Only with that rule, as are the following.
+        self._in_flight: set[LiveStep[Any]] = set()
+        self._held: list[Callable[[], object]] = []  # Until no step is in flight.
+        self._has_raised_cancelled = False
+        self._cancelled_errors = 0
+        self.failures = repairs.Failures()
+        self._repair: Record = {}  # Further members of a stuck or failed `end`.
+        self._deliveries = 0
+        self._time_reads = 0  # Since the last step or delivery.
+        self._must_undo = False  # A `resume` has brought a cancellation.
+        self._may_stick = True
+        self._is_undoing = False
+
+    # The run calls these.
+
+    def replay(self) -> None:
+        journal = self._journal
+        if journal.is_new and self.workflow._cancellation == "stop":
+            journal.set_options(cancellation="stop")
+        self._stops = journal.options.get("cancellation") == "stop"
+        if self._read_input():
+            journal.record_resume(self._stops)
+            self._spawn(self._main())
+        self.catch_up()
+
+    def catch_up(self) -> None:
+        """Makes the recorded deliveries."""
+        journal = self._journal
+        while journal.deliveries and not self.end:
+            delivery = journal.deliveries.popleft()
+            if "is_void" in delivery:
+                self._deliveries += 1
+            else:
+                self._deliver(delivery, delivery.get("taken"))
+        self._is_repeating = False
+        if self._steps < journal.recorded_steps:
+            missed = journal.entries[self._steps + 1]
+            self._diverge(f"it did not reach {missed}")
+
+    def deliver_next(self) -> bool:
+        """Returns whether there was an arrival for the function."""
+        if self.end:
+            self._stop_remaining_effects()
+            return False
+        arrival = self._arrivals.choose(self._stops, bool(self._interruptible))
+        if arrival is None:
+            if not self._arrivals.watched:
+                self._stick(f"{ONLY_STEPS}; no step can end this wait{self._loop.place()}")
+                if not self.end:  # It is undone instead.
+                    self._run()
+                    return True
+            return False
+        _, step, record = arrival
+        delivery: Record = {"kind": "deliver"}
+        if record:
+            delivery["record"] = record["number"]
+            self._journal.take(record["number"])
+            if step is not None and (
+                    problem := validation.check_signal(self.workflow, self._journal, record)):
+                log.error("%s %r drops a signal: %s", self.workflow.name, self.key, problem)
+                step, delivery["error"] = None, problem
+        elif step is not None and step._needs_only_peek():
+            delivery["peek"] = True
+        if step is not None:
+            delivery["step"] = step._entry.number
+        arrived = record or step is not None and step._entry.result or {}
+        delivery["time_ms"] = max(self._time_ms, arrived["time_ms"])
+        written = len(self._journal.unconfirmed)
+        self._journal.write(delivery)
+        self._deliver(delivery, record)
+        if self.is_stuck:
+            self._keep_sleeps(written)
+        return True
+
+    def offer(self, step: LiveStep[Any]) -> None:
+        self._arrivals.offer(step)
+
+    @property
+    def is_stuck(self) -> bool:
+        return self.end is not None and self.end.get("phase") == "stuck"
+
+    def drop(self) -> None:
+        self._loop.unwind()
+        self._undos.clear()
+
+    # Deliveries.
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
+        validation.replaying().run(self._loop.create_task, work)
+        self._run()
+
+    def _deliver(self, delivery: Record, taken: Record | None) -> None:
+        self._time_ms = delivery["time_ms"]
+        self._deliveries += 1
+        self._time_reads = 0
+        if "step" in delivery:
+            entry = self._journal.entries.get(delivery["step"])
+            if entry is None or entry.step is None:
+                self._diverge(f"it did not reach {entry or 'a recorded step'}")
+                return
+            if taken:
+                entry.position = taken["position"]
+                entry.result = {**taken, "state": "completed"}
+                if taken["number"] in self._journal.validated:
+                    entry.result["value"] = self._journal.validated.pop(taken["number"])
+            self._wake(entry.step, is_peek=bool(delivery.get("peek")))
+        elif taken and taken["kind"] == "near_limit":
+            self._is_near_limit = True
+        elif taken and taken["kind"] == "cancel":
+            if self._stops:
+                self._stop()
+            else:
+                self._interrupt()
+        self._run()
+
+    def _wake(self, step: LiveStep[Any], is_peek: bool = False) -> None:
+        step._order = step._order or next(self._orders)
+        if not is_peek:
+            step._is_delivered, step._entry.step = True, None
+            step._steps_at_delivery = self._steps
+            self._journal.entries.pop(step._entry.number, None)
+            self._in_flight.discard(step)
+        self._arrivals.wake(step)
+
+    def _run(self) -> None:
+        """Until all branches wait."""
+        loop = self._loop
+        loop.run_until_idle()
+        while self._held and not self._in_flight:
+            held, self._held = self._held, []
+            for release in held:
+                release()
+            loop.run_until_idle()
+        while loop.failed:
+            task = loop.failed.pop(0)
+            if not task.is_awaited:
+                self._check_branch(task)
+            elif task._log_traceback:  # `gather` and `wait` may read its exception later.
+                self._unread.append(task)
+        if self._is_cancelled and all(not step._is_shielded and is_deadline(step._entry.record)
+                                      for step in self._arrivals.watched):
+            loop.is_open = False  # It waits for a lock or queue, where no error can reach it.
+        if not loop.is_open:
+            loop.unwind()
+            if not self.end:  # It has not obeyed the cancellation.
+                self._loop = RunLoop(self)
+                self._held.clear()
+                self._spawn(self._conclude(records.failure(CANCELLED)))
+
+    def _check_branch(self, task: Task) -> None:
+        if not task._log_traceback:  # Something has read its exception.
+            return
+        for error in endings.leaves(getattr(task, "_exception")):
+            if not endings.is_outcome(error):
+                self.crash(error)
+            elif not isinstance(error, RunCancelled):
+                self.log("a task has ended with %s", (describe(error),))
+
+    def _keep_sleeps(self, first: int) -> None:
+        """The exception has cancelled the sleeps of other branches. They count after `resume`."""
+        def is_kept(record: Record) -> bool:
+            entry = self._journal.entries.get(record.get("step", 0))
+            return not (record.get("state") == "abandoned" and entry
+                        and label(entry.record) == "sleep")
+
+        self._journal.unconfirmed[first:] = filter(is_kept, self._journal.unconfirmed[first:])
+
+    def _read_input(self) -> bool:
+        if "unreadable" in self._journal.start:
+            self._stick(f"the input does not fit: {self._journal.start['unreadable']}")
+        elif self._journal.is_new:
+            try:
+                validation.validate_input(self.workflow, self._journal)
+            except (ValueError, OverflowError) as error:
+                self._decide(records.failure(str(error)))
+            except BaseException as error:
+                self.crash(error)
+        return not self.end
+
+    # The end.
+
+    async def _main(self) -> None:
+        try:
+            params = self.workflow._start.params
+            given: Any = self._journal.options.get("input", self._journal.start["input"])
+            value = await self.workflow._function(Workflow(self),
+                                                  **params.decode(params.with_defaults(given)))
+            end = self._completion(value)
+        except BaseException as error:  # Even sys.exit().
+            if not self._is_open():
+                return
+            errors = endings.leaves(error)
+            if bugs := [each for each in errors if not endings.fails_run(each, self._steps)]:
+                self.crash(bugs[0], error)
+                return
+            self.blame(error, is_retry=True)
+            self._has_raised_cancelled |= isinstance(errors[0], RunCancelled)
+            end = records.failure(str(errors[0]) or describe(errors[0]))
+        if self._is_open():
+            await self._conclude(end)
+
+    def _completion(self, value: Any) -> Record:
+        try:
+            return records.checked({"kind": "end", "phase": "completed",
+                                    "value": self.workflow._result.encode(value)})
+        except Mismatch as error:
+            advice = ("write `return await …`" if isinstance(value, Step)
+                      else "check the workflow's return type hint")
+            raise Mismatch(f"{error}; {advice}", "result") from None
+
+    async def _conclude(self, end: Record) -> None:
+        """Ends the other branches as `asyncio.run` does, and runs the undo steps."""
+        try:
+            for _ in range(_LAST_ROUNDS_MAX if end["phase"] == "completed" else 0):
+                if self._loop.is_idle:
+                    break
+                await asyncio.sleep(0)  # A task that was just created runs until it waits.
+            while len(self._loop.tasks) > 1:
+                others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
+                for task in others:
+                    task.cancel()
+                await asyncio.wait(others)
+            for task in self._unread + self._loop.failed:
+                self._check_branch(task)
+            self._pass_resume_points()
+            if self._must_undo and end["phase"] == "completed" and not self._has_raised_cancelled:
+                end = records.failure(CANCELLED)
+            undoes = end["phase"] == "failed" or self._has_raised_cancelled
+            if undoes or self.checks_unused_undos:
+                self.suspect(self.undo_variables.missed_change())
+            for step, place in self.tested.items():
+                if not undoes and not step._was_awaited:
+                    self.suspect(f"a step is tested but never awaited{place}; {AWAIT_IT}, or "
+                                 "compare it with `is`")
+            if undoes and self._undos and self._is_open():
+                self._is_undoing = True
+                with self._loop.shielded():
+                    end = await undo.run_all(self, self._undos, end)
+        except BaseException as error:
+            if self._is_open():
+                self.crash(error)
+        if self._is_open():
+            self._decide(end)
+
+    def add_undo(self, step: LiveStep[Any], action: Any, args: tuple[Any, ...],
+                 kwargs: Any) -> None:
+        if self._is_running():
+            self._undos.append(undo.prepare(self, step, action, args, kwargs))
+
+    def restart(self, given: dict[str, Any]) -> NoReturn:
+        if self._is_running():
+            self._refuse_if_cancelled()
+            if self._is_open():
+                self._decide(records.checked({"kind": "restart", "input": given}))
+        raise Ended
+
+    def _decide(self, end: Record) -> None:
+        """Whatever the function does after the first decision is ignored."""
+        if self.end is None:
+            self.end = end
+            if end.get("phase") in ("stuck", "failed"):
+                end |= self._journal.from_level_5(**{"steps": [], **self._repair})
+        self._loop.is_open = False
+
+    def blame(self, error: BaseException, is_retry: bool = False) -> None:
+        """For the exception that stops the run."""
+        unread = () if self._is_undoing else self._journal.entries.values()
+        self._repair = self.failures.describe(error, unread, is_retry)
+
+    def _stick(self, problem: str) -> None:
+        if self.end is None and self._is_undone_instead():
+            self._loop.is_open = False  # `_run` goes on as for any function that does not stop.
+            self._repair.clear()
+            self._unread.clear()
+            return
+        can_undo = self._stops or self._repair.get("can_undo", False)
+        self._repair["can_undo"] = can_undo and not self._is_undoing
+        if self._time_reads and self._journal.has_level_5:
+            self._journal.set_options(time_reads=self._time_reads)
+        self._decide({"kind": "end", "phase": "stuck", "error": bounded(problem)})
+
+    def stick(self, problem: str, place: str = "") -> None:
+        """The place is the calling line of the user's code, unless it is given."""
+        if self._is_open():
+            self._stick(problem + (place or locate(traceback.walk_stack(inspect.currentframe()))))
+
+    def suspect(self, problem: str) -> None:
+        if problem:
+            suspicions.warn_once(self.workflow.name, problem)
+
+    def end_stuck(self, problem: str) -> NoReturn:
+        self.stick(problem)
+        raise Ended
+
+    def crash(self, error: BaseException, group: BaseException | None = None) -> None:
+        if self._is_open():
+            self.blame(group or error)
+            self.cause = error
+            if self._handled and self._handled[0] is error:
+                self._journal.set_options(bug=[describe(error), self._handled[1], self._steps])
+            is_foreign = isinstance(error, RuntimeError) and any(
+                text in str(error) for text in ("different loop", "event loop", "bad yield"))
+            advice = f"{ONLY_STEPS}; " if is_foreign else ""
+            self._stick(advice + describe(error, self.workflow._function))
+
+    def _diverge(self, difference: str) -> None:
+        self.has_diverged = True
+        if not self.is_stuck:
+            self.end, self._repair = None, {}
+            advice = "it must be deterministic, and test w.version before it changes a step"
+            bug, first, last = self._journal.options.get("bug", ("", 0, 0))
+            if first <= self._steps + 1 <= last:
+                advice = (f"that step was started to handle {bug}, and may have undone earlier "
+                          "steps; keep it in the code for this run, or terminate the run")
+            self._stick(f"the code differs from the journal: {difference}; {advice}")
+
+    # Resuming.
+
+    def _pass_resume_points(self) -> None:
+        """A resumed function continues in the middle of its code, where no delivery can tell it
+        of a cancellation."""
+        for point in self._journal.resume_points:
+            if (self._deliveries, self._steps) < point[:2]:
+                return
+            if point.undoes:
+                self._must_undo, self._may_stick = True, False
+            if point.stops and not self._is_cancelled and not self._is_undoing:
+                self._must_undo = True
+                self._stop()
+
+    def _is_undone_instead(self) -> bool:
+        """Whether the run was cancelled while it was stuck here, or earlier."""
+        if self.has_diverged or self._is_undoing:
+            return False
+        self._pass_resume_points()
+        return not self._may_stick
+
+    # Cancellation.
+
+    def _interrupt(self) -> None:
+        if not self._interruptible:
+            self._diverge("it no longer waits where it was cancelled")
+            return
+        next(iter(self._interruptible)).set_exception(Cancelled(CANCELLED))
+
+    def _stop(self) -> None:
+        if self._is_cancelled:
+            return
+        self._is_cancelled = True
+        for entry in list(self._journal.entries.values()):
+            step = entry.step
+            if step is None or step._is_shielded or is_deadline(entry.record):
+                continue
+            step._is_cancelled = True
+            if entry.record["do"] in ("sleep", "signal"):
+                self.abandon(step)
+                self._wake(step)
+                continue
+            self._in_flight.add(step)
+            self._arrivals.watch(step, lambda _: None)
+            self._cancel_attempts(entry)
+
+    def _stop_remaining_effects(self) -> None:
+        """A function that has ended gets no cancellation, but `restart` waits for its effects."""
+        is_due = self._stops and self._journal.is_cancel_requested and not self._is_cancelled
+        if is_due and not self.is_stuck:
+            self._is_cancelled = True
+            for entry in self._journal.entries.values():
+                if entry.plan and entry.step is not None and not entry.step._is_shielded:
+                    self._cancel_attempts(entry)
+
+    def _cancel_attempts(self, entry: Entry) -> None:
+        self.end_retries(entry)
+        if entry.execution:
+            entry.execution.cancel()
+
+    def end_retries(self, entry: Entry) -> None:
+        entry.is_stopped = True
+        self._journal.changed.append(entry)
+
+    def stop_waiting_for_permits(self) -> None:
+        for entry in self._journal.entries.values():
+            if entry.step is not None and entry.record.get("limit"):
+                entry.must_not_begin = True
+                self._journal.changed.append(entry)
+
+    def _is_refused(self) -> bool:
+        self._pass_resume_points()
+        return self._is_cancelled and not is_shielded.get()
+
+    def _refuse_if_cancelled(self) -> None:
+        if self._is_refused() and (error := self._cancelled_error(None)):
+            raise error
+
+    def _cancelled_error(self, step: LiveStep[Any] | None) -> RunCancelled | None:
+        """None once the function must stop. Any number of steps may have been pending."""
+        self._has_raised_cancelled = True
+        if step is not None and step._entry.number and not step._has_raised:
+            step._has_raised = True
+        elif self._cancelled_errors < _CANCELLED_ERRORS_MAX:
+            self._cancelled_errors += 1
+        else:
+            self._loop.is_open = False
+            return None
+        return RunCancelled(CANCELLED)
+
+    def _cancel_later(self, step: LiveStep[Any], future: "asyncio.Future[Any]") -> None:
+        def cancel() -> None:
+            if not future.done() and (error := self._cancelled_error(step)):
+                future.set_exception(error)
+
+        self._held.append(cancel)
+
+    def raise_cancelled(self, step: LiveStep[Any]) -> Generator[Any, None, None]:
+        """Once the other branches have seen the outcomes of all steps in flight."""
+        future = self._loop.create_future()
+        self._cancel_later(step, future)
+        yield from future
+
+    def shielded(self) -> AbstractContextManager[None]:
+        return self._loop.shielded() if self._is_running() else nullcontext()
+
+    # Waits.
+
+    def _is_open(self) -> bool:
+        return self._loop.is_open and asyncio._get_running_loop() in (self._loop, None)
+
+    def _is_running(self) -> bool:
+        """Whether the caller may start a step. What an unwinding function starts is ignored."""
+        if self._loop.is_open and asyncio._get_running_loop() is self._loop:
+            return True
+        if current_attempt.get(None):
+            raise RuntimeError("the function of a step cannot use the workflow's steps")
+        return False
+
+    def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
+        self._arrivals.watch(step, watcher)
+
+    def unwatch(self, step: LiveStep[Any], watcher: Watcher) -> None:
+        self._arrivals.unwatch(step, watcher)
+
+    @types.coroutine
+    def wait(self, steps: Sequence[LiveStep[Any]],
+             is_race: bool = False) -> Generator[Any, None, LiveStep[Any]]:
+        """Returns the step that is delivered first."""
+        while not self._is_running():
+            yield
+        if ended := [step for step in steps if step._is_delivered or is_race and step._order]:
+            return min(ended, key=lambda step: step._order)
+        future = self._loop.create_future()
+
+        def wake(step: LiveStep[Any]) -> None:
+            if not future.done():
+                future.set_result(step)
+
+        for step in steps:
+            step._races += is_race
+            self._arrivals.watch(step, wake)
+        if not any(step._entry.record["do"] in ("call", "effect") or step._order for step in steps):
+            self._allow_interruption(future)
+        try:
+            winner: LiveStep[Any] = yield from future
+            return winner
+        finally:
+            for step in steps:
+                step._races -= is_race
+                step._steps_at_last_wait = self._steps
+                self._arrivals.unwatch(step, wake)
+
+    def _allow_interruption(self, future: "asyncio.Future[Any]") -> None:
+        if not self._stops and not is_shielded.get():
+            self._interruptible[future] = None
+            future.add_done_callback(self._interruptible.pop)
+
+    @types.coroutine
+    def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
+        winner = yield from self.wait(steps, is_race=True)
+        winner._has_won = True
+        if winner._ends_with_cancellation():
+            yield from self.raise_cancelled(winner)
+        return winner
+
+    def start_timer(self, delay_ms: int, ring: Callable[[], None],
+                    sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
+        step = self.sleep("deadline" if sleeper is None else "", timedelta(milliseconds=delay_ms))
+
+        def wake(_: object) -> None:
+            if sleeper is not None and step._is_cancelled:
+                self._cancel_later(step, sleeper)
+            else:
+                ring()
+
+        def stop() -> None:
+            self._arrivals.unwatch(step, wake)
+            self.abandon(step)
+
+        if step._order:
+            wake(step)
+        else:
+            self._arrivals.watch(step, wake)
+        if sleeper is not None:
+            self._allow_interruption(sleeper)
+        return stop
+
+    def abandon(self, step: LiveStep[Any]) -> None:
+        entry = step._entry
+        if self._is_open() and entry.number and not entry.result:
+            self._journal.end(entry, "abandoned", self._time_ms)
+
+    # Steps.
+
+    def start(self, record: Record, result: Codec) -> LiveStep[Any]:
+        is_running = self._is_running()
+        if not is_running or self._is_refused() and not is_deadline(record):
+            step: LiveStep[Any] = LiveStep(self, Entry({**record, "step": 0}, 0), result)
+            step._is_cancelled = step._is_delivered = True
+            step._order = next(self._orders)
+            return step
+        journal = self._journal
+        number = record["step"] = self._steps + 1
+        if isinstance(error := sys.exc_info()[1], Exception):
+            self._check_handled(error, number)
+        if number <= journal.recorded_steps:
+            entry = journal.entries[number]
+            self._compare(entry, record)
+        else:
+            self._is_repeating = False
+            if is_shielded.get():
+                record["shielded"] = True
+            journal.write(record)
+            kept = {name: record[name] for name in (*_IDENTITY, "step", "limit") if name in record}
+            entry = journal.entries[number] = Entry(kept, self._clock())
+        self._steps, self._time_reads = number, 0
+        self._repair.clear()
+        self.failures.note_step(number, self._deliveries)
+        step = entry.step = LiveStep(self, entry, result)
+        step._is_shielded = is_shielded.get()
+        if record["do"] == "send":
+            del journal.entries[number]
+        return step
+
+    def check_child(self, error: BaseException, parent: Task) -> None:
+        bug = endings.bug_in(error)
+        is_new = self._steps >= self._journal.recorded_steps
+        if (bug is not None and (is_new or self._is_undone_instead())
+                and escapes.will_escape_group(error, parent, Function._main.__code__)):
+            self.crash(bug)
+
+    def _check_handled(self, error: Exception, number: int) -> None:
+        """Before a step that starts in an `except` or `finally` block."""
+        bug = endings.bug_in(error)
+        if bug is None:
+            return
+        is_new = number > self._journal.recorded_steps or self._is_undone_instead()
+        if is_new and escapes.will_escape(error, Function._main.__code__):
+            self.crash(bug)
+            raise Ended
+        if not self._handled or self._handled[0] is not bug:
+            self._handled = bug, number
+
+    def _compare(self, entry: Entry, record: Record) -> None:
+        for name in _IDENTITY:
+            if entry.record.get(name, "") != record.get(name, ""):
+                if name != "check":
+                    self._diverge_here(f"{entry} is now {label(record)}")
+                if check_of_arguments(entry.record) != check_of_arguments(record):
+                    self._diverge_here(f"{entry} now has other arguments")
+
+    def _diverge_here(self, difference: str) -> NoReturn:
+        self._diverge(difference + locate(traceback.walk_stack(inspect.currentframe())))
+        raise Ended
+
+    def _capture(self, record: Record, variables: dict[str, Any], code: bytes) -> None:
+        number = self._steps + 1
+        if moved := self._captures.add(number, record, variables, code,
+                                       self._journal.entries.get(number)):
+            self._diverge_here(moved)
+
+    def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
+        record = records.effect(name, effect)
+        function = effect.function
+        if (not isinstance(function, types.FunctionType) or function.__closure__
+                or function.__defaults__ or function.__kwdefaults__):
+            if self._is_running() and not self._is_refused():
+                self.note_callers()
+                code = (function.__code__.co_code if isinstance(function, types.FunctionType)
+                        else b"")
+                self._capture(record, self._scopes.variables(function), code)
+        step = self.start_effect(record, effect.result(is_strict=True),
+                                 lambda: self.plan(record, effect))
+        step._is_at_most_once = bool(effect.at_most_once)
+        return step
+
+    def plan(self, record: Record, effect: Effect) -> Plan:
+        if mismatch := effect.mismatch():
+            self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
+                           f"fit: {mismatch}")
+        result = effect.result(is_strict=True)
+        effect.function, effect.args = self._scopes.snapshot(effect.function, effect.args)
+        return Plan(effect, result, self._scopes, self._now_ms())
+
+    def start_effect(self, record: Record, result: Codec,
+                     make_plan: Callable[[], Plan]) -> LiveStep[Any]:
+        recorded = self._journal.entries.get(self._steps + 1)
+        plan = None if recorded and recorded.result or not self._is_running() else make_plan()
+        step = self.start(record, result)
+        entry = step._entry
+        if plan and entry.number:
+            plan.key = self.key_of(entry)
+            entry.plan = plan
+            self.effects += 1
+            self._journal.changed.append(entry)
+        return step
+
+    def key_of(self, entry: Entry) -> str:
+        record = entry.record
+        return records.digest([self._seed, entry.number, record["name"],
+                               check_of_arguments(record), entry.new_keys])
+
+    def command(self, command: Command) -> LiveStep[Any]:
+        record = records.command(command)
+        if command.kind == "send" and self._is_running():
+            self._refuse_if_cancelled()
+        return self.start(record, command.result)
+
+    def sleep(self, name: str, until: timedelta | datetime) -> LiveStep[None]:
+        return self.start(records.sleep(name, until, self._clock()), VOID)
+
+    def signal(self, name: str, codec: Codec) -> LiveStep[Any]:
+        return self.start({"kind": "step", "do": "signal", "name": name}, codec)
+
+    # What the function reads. Inside an attempt, it gets that attempt's own.
+
+    def note_callers(self) -> None:
+        self._scopes.note_callers()
+
+    def frames(self) -> Iterator[types.FrameType]:
+        yield from (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
+        yield from (frame for task in self._loop.tasks for frame, _ in task.frames())
+
+    def now_ms(self) -> int:
+        if execution := _current_execution():
+            return execution.plan.now_ms
+        now_ms = self._now_ms()
+        self._time_reads += 1
+        return now_ms
+
+    def _now_ms(self) -> int:
+        """A time that the function had read before it was stuck stays the same."""
+        for point in reversed(self._journal.resume_points):
+            if (self._deliveries, self._steps, self._time_reads) >= point[:3]:
+                return max(self._time_ms, point.time_ms)
+        return self._time_ms
+
+    def generator(self) -> random.Random:
+        if execution := _current_execution():
+            return execution.generator
+        self._random = self._random or random.Random(self._seed)
+        return self._random
+
+    def is_near_limit(self) -> bool:
+        return self._is_near_limit
+
+    def log(self, message: str, args: tuple[object, ...]) -> None:
+        if self._is_open() and not self._is_repeating:
+            log.info("%s %r: %s", self.workflow.name, self.key, message % args if args else message)
+
+
+def _current_execution() -> Execution | None:
+    attempt = current_attempt.get(None)
+    return attempt._link if attempt and isinstance(attempt._link, Execution) else None

@@ -1,0 +1,265 @@
+"""The event loop of one run. It has no clock and no I/O, so every replay has the same order."""
+
+import asyncio
+import contextlib
+import contextvars
+import inspect
+import sys
+import weakref
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from types import FrameType
+from typing import TYPE_CHECKING, Any, NoReturn, Protocol
+
+from ..._errors import locate
+
+ONLY_STEPS = "a workflow can await only its own steps; use w.run for I/O"
+is_shielded = contextvars.ContextVar("troupe.is_shielded", default=False)
+# More than any nesting of `finally` needs. A loop around a bare `except` would go on forever.
+_UNWINDS_MAX = 100
+_ROUNDS_MAX = 100_000
+_END_SLEEP: Any = getattr(asyncio.futures, "_set_result_unless_cancelled")
+
+
+class Ended(BaseException):
+    """Unwinds the function. Not an Exception, so that `except Exception` lets it through."""
+
+
+class Owner(Protocol):
+    def now_ms(self) -> int: ...
+    def stick(self, problem: str, place: str = "") -> None: ...
+    def crash(self, error: BaseException) -> None: ...
+    def check_child(self, error: BaseException, parent: "Task") -> None: ...
+    def note_callers(self) -> None: ...
+
+    def start_timer(self, delay_ms: int, ring: Callable[[], None],
+                    sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
+        """Returns a function that cancels it. `sleeper` is the future of an `asyncio.sleep`."""
+
+
+class Future(asyncio.Future[Any]):
+    """Hashes by its number, so that a set of them has the same order in every replay."""
+
+    def __init__(self, loop: "RunLoop") -> None:
+        self._number = loop.next_number()
+        super().__init__(loop=loop)
+
+    def __hash__(self) -> int:
+        return self._number
+
+
+class Task(asyncio.Task[Any]):
+    def __init__(self, loop: "RunLoop", work: Coroutine[Any, Any, Any], **options: Any) -> None:
+        self._number = loop.next_number()
+        self.shields = 0
+        self.parent: Task | None = None  # In a task group.
+        self.is_awaited = False
+        self.is_cancel_deferred = False
+        super().__init__(work, loop=loop, **options)
+        # All runs use the same numbers, which would collide in asyncio's set of all tasks.
+        asyncio._unregister_task(self)
+        self._log_destroy_pending = False
+
+    def __hash__(self) -> int:
+        return self._number
+
+    def add_done_callback(self, callback: Any, /, **options: Any) -> None:
+        self.is_awaited = True
+        self.parent = getattr(getattr(callback, "__self__", None), "_parent_task", self.parent)
+        super().add_done_callback(callback, **options)
+
+    def cancel(self, msg: Any = None) -> bool:
+        """A task group or timeout around a shielded scope waits for that scope's end."""
+        if self.shields and not is_shielded.get():
+            self.is_cancel_deferred = True
+            return True
+        return super().cancel(msg)
+
+    def frames(self) -> list[tuple[Any, int]]:
+        """Where it waits, innermost first."""
+        found, work = [], self.get_coro()
+        while frame := getattr(work, "cr_frame", None):
+            found.append((frame, frame.f_lineno))
+            work = getattr(work, "cr_await")
+        return found[::-1]
+
+
+class _Timer(asyncio.TimerHandle):
+    __slots__ = ("stop",)
+    stop: Callable[[], None]
+
+
+async def _result_of(awaited: Awaitable[Any]) -> Any:
+    return await awaited
+
+
+def _is_called_for_a_set() -> bool:
+    """Coroutines hash by their address, and these functions of asyncio put them into a set."""
+    frame: FrameType | None = sys._getframe(2)
+    while frame and frame.f_globals is vars(asyncio.tasks):
+        if frame.f_code.co_name in ("as_completed", "wait", "__init__"):
+            return True
+        frame = frame.f_back
+    return False
+
+
+if TYPE_CHECKING:
+    _EventLoop = Any  # The end of this file defines the methods that are forbidden.
+else:
+    _EventLoop = asyncio.AbstractEventLoop
+
+
+class RunLoop(_EventLoop):  # type: ignore[misc]
+    def __init__(self, owner: Owner) -> None:
+        self.is_open = True
+        self.tasks: dict[Task, None] = {}  # The unfinished ones, in order.
+        self.failed: list[Task] = []
+        self._owner: Owner = weakref.proxy(owner)  # A cycle would burden the garbage collector.
+        self._ready: deque[asyncio.Handle] = deque()
+        self._numbers = 0
+
+    def next_number(self) -> int:
+        self._numbers += 1
+        return self._numbers
+
+    @property
+    def is_idle(self) -> bool:
+        return not self._ready
+
+    def run_until_idle(self) -> None:
+        ready, rounds = self._ready, 0
+        asyncio._set_running_loop(self)
+        try:
+            while ready and self.is_open:
+                for _ in range(len(ready)):
+                    handle = ready.popleft()
+                    if self.is_open and not handle.cancelled():
+                        handle._run()
+                rounds += 1
+                if rounds > _ROUNDS_MAX:
+                    self._owner.stick("the function spins without a step", self.place())
+        except BaseException as error:  # Tasks and handles pass on sys.exit().
+            self._owner.crash(error)
+        finally:
+            asyncio._set_running_loop(None)
+
+    def place(self) -> str:
+        """The user's line at which the newest task waits."""
+        return locate(frame for task in reversed(self.tasks) for frame in task.frames())
+
+    def unwind(self) -> None:
+        """Runs the `finally` blocks of all unfinished tasks, without letting them wait."""
+        self.is_open = False
+        asyncio._set_running_loop(self)
+        try:
+            while self.tasks:
+                work: Any = self.tasks.popitem()[0].get_coro()
+                with contextlib.suppress(BaseException):
+                    for _ in range(_UNWINDS_MAX if getattr(work, "cr_frame", None) else 0):
+                        work.throw(Ended())
+        finally:
+            asyncio._set_running_loop(None)
+            self._ready.clear()
+
+    @contextlib.contextmanager
+    def shielded(self) -> Iterator[None]:
+        task = asyncio.current_task(self)
+        if not isinstance(task, Task):  # It is being unwound.
+            yield
+            return
+        before = is_shielded.get()
+        is_shielded.set(True)
+        task.shields += 1
+        try:
+            yield
+        finally:
+            task.shields -= 1
+            if self.is_open:
+                is_shielded.set(before)
+        if task.is_cancel_deferred and not task.shields:
+            task.is_cancel_deferred = False
+            raise asyncio.CancelledError
+
+    def create_future(self) -> Future:
+        return Future(self)
+
+    def create_task(self, coro: Any, **options: Any) -> Task:
+        if not inspect.iscoroutine(coro):  # Such as a step.
+            coro = _result_of(coro)
+        elif coro.cr_code.co_name != "_wrap_awaitable" and _is_called_for_a_set():
+            self._owner.stick("as_completed and wait start coroutines in no fixed order; wrap each "
+                              "in asyncio.create_task")
+        if self.tasks:
+            self._owner.note_callers()
+        # Each version of Python has other options, and an eager start would only change the order.
+        task = Task(self, coro, **{name: value for name, value in options.items()
+                                   if value is not None and name != "eager_start"})
+        self.tasks[task] = None
+        task.add_done_callback(self._forget)
+        task.is_awaited = False
+        return task
+
+    def _forget(self, task: Any) -> None:
+        self.tasks.pop(task, None)
+        if task._exception is not None:
+            self.failed.append(task)
+            if task.parent:
+                self._owner.check_child(task._exception, task.parent)
+
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
+        handle = asyncio.Handle(callback, args, self, context)
+        self._ready.append(handle)
+        return handle
+
+    def call_soon_threadsafe(self, callback: Any, *args: Any,
+                             context: Any = None) -> asyncio.Handle:
+        """Another thread has no place in the order, so whatever waits for it waits forever."""
+        if asyncio._get_running_loop() is self:
+            return self.call_soon(callback, *args, context=context)
+        return asyncio.Handle(callback, args, self, context)
+
+    def call_later(self, delay: float, callback: Any, *args: Any,
+                   context: Any = None) -> asyncio.TimerHandle:
+        timer = _Timer(self.time() + delay, callback, args, self, context)
+        timer.stop = self._owner.start_timer(
+            round(min(max(delay, 0), 1e12) * 1000), lambda: self._ready.append(timer),
+            args[0] if callback is _END_SLEEP else None)
+        return timer
+
+    def call_at(self, when: float, callback: Any, *args: Any,
+                context: Any = None) -> asyncio.TimerHandle:
+        """Relative, because `time` lags after an outage, and a timeout would then end at once."""
+        return self.call_later(when - self.time(), callback, *args, context=context)
+
+    def _timer_handle_cancelled(self, timer: _Timer) -> None:
+        timer.stop()
+
+    def time(self) -> float:
+        return self._owner.now_ms() / 1000
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        # The garbage collector also reports here, at times that differ between replays.
+        if "handle" in context and "exception" in context:
+            self._owner.crash(context["exception"])
+
+    def get_debug(self) -> bool:
+        return False
+
+    def is_running(self) -> bool:
+        return True
+
+    def is_closed(self) -> bool:
+        return False
+
+    def get_task_factory(self) -> None:
+        return None
+
+    def _forbid(self, *args: Any, **kwargs: Any) -> NoReturn:
+        self._owner.stick(ONLY_STEPS)
+        raise Ended
+
+
+# Threads, sockets and processes.
+for _name in vars(asyncio.AbstractEventLoop).keys() - vars(RunLoop).keys():
+    if not _name.startswith("_"):
+        setattr(RunLoop, _name, RunLoop._forbid)

@@ -1,0 +1,102 @@
+"""The records for what a function does. A step's `check` is stored, so it must never change for
+equal arguments."""
+
+import functools
+import hashlib
+from datetime import date, datetime, timedelta
+from typing import Any
+
+from pydantic_core import to_json
+
+from ..._errors import bounded
+from ..._values.codecs import REQUIRED, encode_untyped, fields_of, is_struct, milliseconds, time_ms
+from ..._worker.turn import check_size
+from ..steps import Command, Effect
+from .journal import Record
+
+_SHOWN_BYTES_MAX = 4096
+_DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
+_SIMPLE = frozenset({str, int, bool, type(None)})
+
+
+def effect(name: str, given: Effect) -> Record:
+    record: Record = {"kind": "step", "do": "effect", "name": name}
+    if given.args:
+        encoded = encode_untyped(given.args)
+        record["check"] = digest(_canonical(given.args, encoded))
+        if len(shown := to_json(encoded)) <= _SHOWN_BYTES_MAX:
+            record["shown"] = shown.decode()
+        else:
+            record["truncated"] = True
+    if limit := given.limit:
+        record["limit"] = {"name": limit.name, "key": limit.key, "max": limit.max}
+    return record
+
+
+def command(given: Command) -> Record:
+    handler = given.handler
+    params = handler.message(given.args, given.kwargs)
+    values = dict(zip(handler._order, given.args)) | given.kwargs
+    defaults = handler.params.with_defaults({})
+    changed = {name: each for name, each in params.items()
+               if name not in defaults or each != defaults[name]}
+    return checked({"kind": "step", "do": given.kind, "name": given.name, "type": given.type,
+                    "key": given.key, "params": params,
+                    "check": digest(_canonical(values, changed))})
+
+
+def sleep(name: str, until: timedelta | datetime, now_ms: int) -> Record:
+    record: Record = {"kind": "step", "do": "sleep", "name": name}
+    if isinstance(until, datetime):
+        return record | {"at_ms": min(max(time_ms(until), 0), _DUE_MAX_MS)}
+    return record | {"after_ms": max(min(milliseconds(until), _DUE_MAX_MS - now_ms), 0)}
+
+
+def failure(error: str) -> Record:
+    return {"kind": "end", "phase": "failed", "error": bounded(error)}
+
+
+def checked(record: Record) -> Record:
+    """Raises Mismatch if the server would reject a whole request for it."""
+    check_size(record, to_json(record))
+    return record
+
+
+def digest(value: Any) -> str:
+    return hashlib.sha256(to_json(value)).hexdigest()[:32]
+
+
+@functools.lru_cache(maxsize=1024)
+def _constant_defaults(cls: type) -> dict[str, Any] | None:
+    if not is_struct(cls):
+        return None
+    found = {}
+    for field in fields_of(cls):
+        default = field.factory() if field.factory else field.default
+        # Two readings of the clock may be equal.
+        if (default is not REQUIRED if field.factory is None
+                else not isinstance(default, date) and default == field.factory()):
+            found[field.name] = default
+    return found
+
+
+def _canonical(value: Any, encoded: Any) -> Any:
+    """`encoded` with sorted members, and without the fields of `value` that are at their defaults,
+    so that a later version may add one."""
+    if isinstance(encoded, float):
+        return int(encoded) if encoded.is_integer() else encoded
+    if isinstance(encoded, list):
+        if isinstance(value, (set, frozenset)):
+            return sorted((_canonical(each, encode_untyped(each)) for each in value), key=repr)
+        is_parallel = isinstance(value, (list, tuple)) and len(value) == len(encoded)
+        return [one if type(one) in _SIMPLE else _canonical(each, one)
+                for each, one in zip(value if is_parallel else encoded, encoded)]
+    if not isinstance(encoded, dict):
+        return encoded
+    defaults = _constant_defaults(value.__class__)
+    if defaults is not None:
+        members = {name: getattr(value, name, None) for name in encoded}
+    else:
+        members = {str(key): each for key, each in value.items()} if isinstance(value, dict) else {}
+    return {name: _canonical(members.get(name), encoded[name]) for name in sorted(encoded)
+            if not (defaults and name in defaults and members[name] == defaults[name])}

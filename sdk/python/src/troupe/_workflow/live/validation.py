@@ -1,0 +1,51 @@
+"""Validates a run's input and signals, which the cluster accepts without a worker.
+
+That happens once. If it changes a value or generates a default, an `options` record keeps the
+outcome for replays.
+"""
+
+import contextvars
+from collections.abc import Callable
+from typing import Any
+
+from ..._definitions.workflows import WorkflowType
+from ..._errors import bounded
+from ..._values.codecs import Mismatch, is_replaying
+from ..._variables import fresh_context
+from .journal import Journal, Record
+
+
+def replaying() -> contextvars.Context:
+    variables = fresh_context()
+    variables.run(is_replaying.set, True)
+    return variables
+
+
+def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
+    try:
+        return bool(valid != given and valid != replaying().run(reread, given))
+    except Mismatch:
+        return True
+
+
+def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
+    handler, given = workflow._start, journal.start["input"]
+    valid = handler.params.encode(handler.validate(given))
+    if _differs(valid, given, handler.params.upgrade):
+        journal.set_options(input=valid)
+
+
+def check_signal(workflow: WorkflowType[..., Any], journal: Journal, signal: Record) -> str:
+    """Why it is invalid; empty if it is not."""
+    if "unreadable" in signal:
+        return ""  # Reading it makes the run stuck.
+    kind = next(each for each, name in workflow._signals.items() if name == signal["name"])
+    known = workflow._app._known
+    codec, plain = known.validating.struct(kind), known.signals.struct(kind)
+    try:
+        valid = codec.encode(codec.decode(signal["value"]))
+    except Exception as error:
+        return bounded(f"the signal {signal['name']} is invalid: {error}")
+    if _differs(valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
+        journal.set_options(signal=signal["number"], value=valid)
+    return ""
