@@ -45,7 +45,11 @@ python_install() {
 }
 
 # ./test lint runs flake8 on the SDK.
-python_lint() { cd sdk/python && "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy; }
+python_lint() {
+  cd sdk/python && PYTHONPATH=src "$SDK_BIN/lint-imports" --no-cache &&
+    "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy
+}
+
 python_apps() { run_pytest examples/python; }
 python_tests() { run_pytest sdk/python; }
 python_packaging() { run_unittest python3 tests/sdk/install_test.py; }

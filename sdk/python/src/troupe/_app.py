@@ -12,13 +12,13 @@ from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
 from typing_extensions import Unpack
 
-from ._definitions.actors import ActorType
-from ._definitions.context import Context, checked_key, target_of
+from ._definitions.actors import ActorType, target_of
+from ._definitions.app import AppDefinition
+from ._definitions.context import Context, checked_key
 from ._definitions.workflows import Cancellation, WorkflowType
-from ._errors import DefinitionError, Error, log, misdeclared
+from ._errors import DefinitionError, Error, log
 from ._network.connection import Access, Connection
-from ._values.codecs import Types, check_name, milliseconds, seconds, struct_name
-from ._variables import adopt_settings
+from ._values.codecs import seconds
 from ._worker.worker import CONCURRENCY_MAX, Worker
 from ._workflow.context import Workflow
 
@@ -68,23 +68,24 @@ def _on_signal(stop: Callable[[], None]) -> Iterator[None]:
             signal.signal(number, handler)
 
 
-class App:
+def _released_run(workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> object:
+    from ._workflow.released.runs import RunActor
+    return RunActor(workflow, fields)
+
+
+def _released_step(workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> object:
+    from ._workflow.released.steps import StepActor
+    return StepActor(workflow)
+
+
+class App(AppDefinition):
     """Raise `version` when the schema or the steps of a workflow change. `shards` is a power of
     two, and only a restore can change it."""
 
     def __init__(self, name: str, *, version: int = 1, shards: int = 1,
                  idempotency_key_ttl: timedelta = timedelta(hours=24),
                  workflow_retention: timedelta = timedelta(days=7)) -> None:
-        self.name = name
-        self.version = version
-        self.shards = shards
-        self._key_ttl_ms = milliseconds(idempotency_key_ttl)
-        self._retention_ms = milliseconds(workflow_retention)
-        self._endpoints: set[str] = set()  # Of its workers in this process.
-        self._known = Types()
-        self._types: dict[str, ActorType] = {}
-        self._workflows: dict[str, WorkflowType[..., Any]] = {}
-        self._starts: list[Callable[[], dict[str, Any]]] = []
+        super().__init__(name, version, shards, idempotency_key_ttl, workflow_retention)
 
     @overload
     def actor(self, cls: type[A], /) -> type[A]: ...
@@ -124,7 +125,7 @@ class App:
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
             declared: WorkflowType[Any, Any] = WorkflowType(
                 self, function, name or function.__name__, signals, step_timeout, cancellation,
-                shard_separator)
+                shard_separator, _released_run, _released_step)
             self._add(declared._runs, function)
             self._add(declared._steps, function)
             self._workflows[declared.name] = declared
@@ -145,28 +146,6 @@ class App:
                     "params": command.message(args, kwargs)}
 
         self._starts.append(start)
-
-    def schema(self) -> dict[str, Any]:
-        """The app's registration. Raises DefinitionError."""
-        adopt_settings()  # Every kind of worker starts here.
-        if not self._types:
-            raise DefinitionError(f"the app {self.name} has no actor type and no workflow")
-        actors = {name: each.schema() for name, each in self._types.items()}
-        structs = {}
-        json_schemas = {place: schema for each in self._types.values()
-                        for place, schema in each.json_schemas().items()}
-        for cls, record in self._known.structs.items():
-            name = struct_name(cls)
-            if name in structs or name in actors:
-                raise misdeclared(cls, "another struct or actor type has this name; rename one, "
-                                       f"or use Annotated[{cls.__name__}, troupe.Exact]")
-            structs[check_name(name)] = record.schema
-            json_schemas |= {f"{name}/{field}": each for field, each in record.json_schemas.items()}
-        return {"version": self.version, "shards": self.shards, "actors": actors,
-                "structs": structs, "starts": [start() for start in self._starts],
-                "idempotency_key_ttl_ms": self._key_ttl_ms,
-                "workflow_retention_ms": self._retention_ms,
-                **({"json_schemas": json_schemas} if json_schemas else {})}
 
     async def serve(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
                     max_bytes: int | None = None, keep_runs: bool = False,
@@ -212,8 +191,3 @@ class App:
             raise ValueError(f"max_bytes must be an integer from 1 KiB to 1 TiB, not {max_bytes}")
         return Worker(self, Connection(access), concurrency, seconds(grace, "grace"), max_bytes,
                       keep_runs)
-
-    def _add(self, declared: ActorType, source: object) -> None:
-        adopt_settings()  # The worker may start on another thread.
-        if self._types.setdefault(declared.name, declared) is not declared:
-            raise misdeclared(source, f"the app {self.name} already has a type {declared.name}")

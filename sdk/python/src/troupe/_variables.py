@@ -2,6 +2,9 @@
 
 import contextvars
 import decimal
+import types
+from collections.abc import Awaitable, Callable, Generator
+from typing import Any
 
 _decimal: decimal.Context | None = None
 
@@ -21,3 +24,25 @@ def fresh_context() -> contextvars.Context:
     if _decimal is not None:
         variables.run(decimal.setcontext, _decimal.copy())
     return variables
+
+
+@types.coroutine
+def await_through(call: Callable[[Any, Any], Any],
+                  awaited: Awaitable[Any]) -> Generator[Any, Any, Any]:
+    """Continues it through `call`, which gets its `send` or `throw` and the argument. Unlike a
+    task, that needs no further round of the event loop."""
+    async def run() -> Any:
+        return await awaited
+
+    steps = run()
+    resume: Callable[[Any], Any] = steps.send
+    given: Any = None
+    while True:
+        try:
+            waited_for = call(resume, given)
+        except StopIteration as returned:
+            return returned.value
+        try:
+            resume, given = steps.send, (yield waited_for)
+        except BaseException as error:
+            resume, given = steps.throw, error

@@ -5,7 +5,7 @@ import inspect
 import re
 from collections.abc import Callable, Sequence
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import pydantic
 
@@ -320,3 +320,18 @@ def type_of(declared: object) -> ActorType:
     if found is None:
         raise TypeError(f"{declared!r} is not an actor type; decorate the class with @app.actor")
     return found
+
+
+class Catalog(Protocol):
+    """The types of one app."""
+
+    name: str
+    _known: Types
+    _types: dict[str, ActorType]
+
+
+def target_of(app: Catalog, actor: type) -> ActorType:
+    target = type_of(actor)
+    if app._types.get(target.name) is not target:
+        raise TypeError(f"{target.name} is not an actor type of the app {app.name}")
+    return target

@@ -3,16 +3,13 @@
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar,
-                    overload)
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, overload
 
 from .._errors import Error
 from .._values.codecs import VOID, Mismatch, from_time_ms, milliseconds, text, time_ms
-from .actors import ActorType, type_of
-
-if TYPE_CHECKING:
-    from .._app import App
-    from .workflows import WorkflowType
+from .actors import ActorType, target_of
+from .app import AppDefinition
+from .workflows import WorkflowType
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -27,13 +24,6 @@ def checked_key(key: str, what: str = "key") -> str:
     except Mismatch as error:
         raise error.inside(what) from None
     return key
-
-
-def target_of(app: "App", actor: type) -> ActorType:
-    target = type_of(actor)
-    if app._types.get(target.name) is not target:
-        raise TypeError(f"{target.name} is not an actor type of the app {app.name}")
-    return target
 
 
 class Address(NamedTuple):
@@ -106,7 +96,7 @@ class Context:
     __slots__ = ("_app", "_type", "_turn", "_item", "_actions", "_is_destroyed", "_is_open",
                  "_on_destroy")
 
-    def __init__(self, app: "App", actor_type: ActorType, turn: dict[str, Any],
+    def __init__(self, app: AppDefinition, actor_type: ActorType, turn: dict[str, Any],
                  item: dict[str, Any]) -> None:
         self._app = app
         self._type = actor_type
@@ -178,16 +168,16 @@ class Context:
         """Like `send`; follow it with `.then(method)` to get the handler's result."""
         return Request(self._type, self.send(actor, key, handler, *args, **kwargs)._action)
 
-    def start(self, workflow: "WorkflowType[P, Any]", key: str, /,
+    def start(self, workflow: WorkflowType[P, Any], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Message:
         """Starts a run of a workflow of this app."""
         return Message(self._send(workflow.name, key, "start", workflow._input(args, kwargs)))
 
-    def signal(self, workflow: "WorkflowType[..., Any]", key: str, signal: object) -> Message:
+    def signal(self, workflow: WorkflowType[..., Any], key: str, signal: object) -> Message:
         """Sends a signal to a run."""
         return Message(self._send(workflow.name, key, *workflow._signal(signal)))
 
-    def cancel(self, workflow: "WorkflowType[..., Any]", key: str) -> Message:
+    def cancel(self, workflow: WorkflowType[..., Any], key: str) -> Message:
         """Cancels a run. If it has not started or has ended, the message becomes a dead letter."""
         return Message(self._send(workflow.name, key, "cancel", {}))
 

@@ -1,7 +1,7 @@
 """What `@app.workflow` declares: the actor types of a workflow's runs and steps.
 
 Both engines register the same schema, because a version may still have runs of the released one.
-The handlers here run only for those runs, and forward to `_released`.
+The handlers here run only for those runs, and forward to `_workflow.released`.
 """
 
 import inspect
@@ -9,21 +9,19 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, make_dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, ParamSpec, TypeVar
+from typing import Annotated, Any, Generic, Literal, ParamSpec, TypeVar
 
 from .._errors import misdeclared
 from .._lazy import lazy
 from .._values.codecs import (JSON, VOID, Codec, Field, fields_of, is_struct, milliseconds, or_null,
                               same)
-from .actors import ActorType, Handler, signature_of
-from .context import Context
-
-if TYPE_CHECKING:
-    from .._app import App
+from .actors import ActorType, Catalog, Handler, signature_of
 
 P = ParamSpec("P")
 R = TypeVar("R", covariant=True)
 Cancellation = Literal["interrupt", "stop"]
+# Makes an actor of the released engine from its fields.
+Loader = Callable[["WorkflowType[..., Any]", dict[str, Any]], object]
 PAGE_MAX = 100
 _ROUTES = ("start", "cancel", "resume", "status", "steps")
 _Count = Annotated[int, Codec("uint32", same, int)]
@@ -73,9 +71,10 @@ class WorkflowType(Generic[P, R]):
     """What `@app.workflow` makes of a function. Pass it to `Client.workflow`, `Workflow.child`
     or `Context.start`."""
 
-    def __init__(self, app: "App", function: Callable[..., Any], name: str,
+    def __init__(self, app: Catalog, function: Callable[..., Any], name: str,
                  signals: Sequence[type], step_timeout: timedelta,
-                 cancellation: Cancellation, shard_separator: str | None = None) -> None:
+                 cancellation: Cancellation, shard_separator: str | None,
+                 load_run: Loader, load_step: Loader) -> None:
         if not inspect.iscoroutinefunction(function):
             raise misdeclared(function, "a workflow must be an async function")
         if cancellation not in ("interrupt", "stop"):
@@ -85,6 +84,7 @@ class WorkflowType(Generic[P, R]):
         self.__doc__ = function.__doc__
         self._app = app
         self._function = function
+        self._load_run, self._load_step = load_run, load_step
         self._cancellation = cancellation
         self._signals: dict[type, str] = {}
         for kind in signals:
@@ -139,7 +139,7 @@ class WorkflowType(Generic[P, R]):
 
 
 def _forward(method: str, *leading: object) -> Callable[..., Any]:
-    def forward(actor: object, c: Context, /, *args: Any, **params: Any) -> Any:
+    def forward(actor: object, c: object, /, *args: Any, **params: Any) -> Any:
         return getattr(actor, method)(c, *leading, *args, **params)
     return forward
 
@@ -154,8 +154,7 @@ class _RunType(ActorType):
         self.responses = {"troupe_response": _forward("troupe_response")}
 
     def load(self, state: dict[str, Any], rows: object = None) -> Any:
-        from .._workflow.released.runs import RunActor
-        return RunActor(self._workflow, self.state.decode(state))
+        return self._workflow._load_run(self._workflow, self.state.decode(state))
 
     def decode_response(self, sender: ActorType, name: str, value: Any) -> Any:
         """The journal takes it as it is, and awaiting the step reports what does not fit."""
@@ -193,8 +192,7 @@ class _StepType(ActorType):
         self._workflow = workflow
 
     def load(self, state: dict[str, Any], rows: object = None) -> Any:
-        from .._workflow.released.steps import StepActor
-        return StepActor(self._workflow)
+        return self._workflow._load_step(self._workflow, state)
 
     def _declare_handlers(self) -> list[Handler]:
         params = [Field("key", str), Field("version", int), Field("journal", str),

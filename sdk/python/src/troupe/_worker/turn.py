@@ -4,73 +4,26 @@ import asyncio
 import contextlib
 import contextvars
 import time
-import types
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Awaitable, Callable
 from inspect import isawaitable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from pydantic_core import to_json
 
 from .. import _tracing
 from .._client.misuse import note_handler
+from .._definitions.app import AppDefinition
 from .._definitions.context import Context, Response
 from .._definitions.rows import Reader, Rows, Stale
 from .._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
 from .._values import unstored as _unstored
 from .._values.codecs import VOID, Codec, Mismatch, milliseconds
-from .._variables import fresh_context
-
-if TYPE_CHECKING:
-    from .._app import App
+from .._values.sizes import LEVELS_MAX, check_size
+from .._variables import await_through, fresh_context
 
 # A turn ends early after this time or size, and its other items come again.
 _SECONDS_MAX = 0.1
 _BYTES_MAX = 1 << 20
-# A result beyond these would make the server reject the whole request.
-_RESULT_BYTES_MAX = 12 << 20
-_RESULT_VALUES_MAX = 500_000
-_RESULT_LEVELS_MAX = 42
-
-
-def check_size(result: dict[str, Any], encoded: bytes) -> None:
-    if len(encoded) > _RESULT_BYTES_MAX:
-        raise Mismatch(f"the result, state and actions have {len(encoded)} bytes as JSON")
-    if (encoded.count(b"{") + encoded.count(b"[") <= _RESULT_LEVELS_MAX
-            and len(encoded) < 2 * _RESULT_VALUES_MAX):
-        return
-    level: list[Any] = [result]
-    values = 0
-    for _ in range(_RESULT_LEVELS_MAX):
-        level = [inner for outer in level if isinstance(outer, (dict, list))
-                 for inner in (outer.values() if isinstance(outer, dict) else outer)]
-        values += len(level)
-        if values > _RESULT_VALUES_MAX:
-            raise Mismatch(f"the result, state and actions have over {_RESULT_VALUES_MAX} values")
-        if not level:
-            return
-    raise Mismatch("the result, state or an action is nested too deeply")
-
-
-@types.coroutine
-def await_through(call: Callable[[Any, Any], Any],
-                  awaited: Awaitable[Any]) -> Generator[Any, Any, Any]:
-    """Continues it through `call`, which gets its `send` or `throw` and the argument. Unlike a
-    task, that needs no further round of the event loop."""
-    async def run() -> Any:
-        return await awaited
-
-    steps = run()
-    resume: Callable[[Any], Any] = steps.send
-    given: Any = None
-    while True:
-        try:
-            waited_for = call(resume, given)
-        except StopIteration as returned:
-            return returned.value
-        try:
-            resume, given = steps.send, (yield waited_for)
-        except BaseException as error:
-            resume, given = steps.throw, error
 
 
 class Turn:
@@ -87,7 +40,7 @@ class Turn:
     _destroyed: dict[str, Any] | None  # The state at `c.destroy()`.
     _variables: contextvars.Context
 
-    def __init__(self, app: "App", turn: dict[str, Any], reader: Reader | None = None) -> None:
+    def __init__(self, app: AppDefinition, turn: dict[str, Any], reader: Reader | None = None) -> None:
         self.id: str = turn["id"]
         self.is_done = False
         self.task: asyncio.Task[None] | None = None
@@ -245,7 +198,7 @@ class Turn:
             if actions := (rows.actions() + context._actions if rows else context._actions):
                 result["actions"] = actions
         encoded = to_json(result)
-        if len(encoded) > 2 * _RESULT_LEVELS_MAX:
+        if len(encoded) > 2 * LEVELS_MAX:
             check_size(result, encoded)
         self._state = state
         self._is_outdated = False

@@ -15,11 +15,12 @@ import socket
 import threading
 from collections import deque
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote, urlencode
 
 from pydantic_core import to_json
 
+from .._definitions.app import AppDefinition
 from .._errors import Error, log
 from .._network.connection import EXACT_JSON, Connection, is_transient
 from .._workflow.live.run import RunTurn
@@ -29,9 +30,6 @@ from .outbox import Batch, Outbox
 from .table_reads import TableReads
 from .threads import Threads
 from .turn import Turn
-
-if TYPE_CHECKING:
-    from .._app import App
 
 CONCURRENCY_MAX = 8192
 _CAPACITY_MAX = 256
@@ -80,7 +78,7 @@ class _Request:
 
 
 class Worker:
-    def __init__(self, app: "App", connection: Connection, concurrency: int,
+    def __init__(self, app: AppDefinition, connection: Connection, concurrency: int,
                  grace_seconds: float, max_bytes: int | None, keep_runs: bool) -> None:
         self._app = app
         self._connection = connection

@@ -7,19 +7,15 @@ import types
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar,
-                    overload)
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, overload
 
 from typing_extensions import Self, TypedDict, TypeVarTuple, Unpack
 
-from .._definitions.actors import Handler
-from .._definitions.context import Context, checked_key, target_of
+from .._definitions.actors import Catalog, Handler, target_of
+from .._definitions.context import Context, checked_key
 from .._errors import DefinitionError, misdeclared
 from .._values.codecs import Codec, codec_of, hints_of, text
 from .unhinted import STRICT_UNHINTED, UNHINTED
-
-if TYPE_CHECKING:
-    from .._app import App
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -148,7 +144,7 @@ class Command(NamedTuple):
     result: Codec
 
     @staticmethod
-    def of(kind: str, app: "App", actor: Any, key: str, method: Callable[..., Any], /,
+    def of(kind: str, app: Catalog, actor: Any, key: str, method: Callable[..., Any], /,
            *args: Any, **kwargs: Any) -> "Command":
         target = target_of(app, actor)
         handler = target.command(method)

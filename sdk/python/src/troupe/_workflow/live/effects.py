@@ -9,25 +9,22 @@ from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from datetime import timedelta
 from inspect import isawaitable, iscoroutine, iscoroutinefunction
-from typing import TYPE_CHECKING, Any
+from typing import Any, Generic, Protocol
 
 from pydantic_core import to_json
+from typing_extensions import TypeVar
 
 from ... import _tracing
 from ..._errors import Reject, Retry, bounded, describe, log
 from ..._lazy import lazy
 from ..._values.codecs import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
-from ..._variables import fresh_context
-from ..._worker.turn import await_through
+from ..._variables import await_through, fresh_context
 from ..attempts import Attempt, Link
 from ..attempts import current as current_attempt
 from ..steps import LATENESS_MAX, Effect
 from . import rejections, suspicions
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .snapshots import Scopes
-
-if TYPE_CHECKING:
-    from .run import LiveRun
 
 _RESULT_BYTES_MAX = 1 << 20
 _EVENT_BYTES_MAX = 1 << 16
@@ -63,12 +60,28 @@ def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
     return ""
 
 
-class Execution(Link):
+class Run(Protocol):
+    """What an attempt needs from its run."""
+
+    address: tuple[str, str]
+    traceparent: str | None
+
+    @property
+    def may_be_lost(self) -> bool: ...
+    def now_ms(self) -> int: ...
+    def publish(self, execution: "Execution", text: str) -> None: ...
+    def report(self, execution: "Execution", record: Callable[[Journal], None]) -> None: ...
+
+
+R = TypeVar("R", bound=Run, default=Any)
+
+
+class Execution(Link, Generic[R]):
     """One attempt. It runs on a pool thread or on the handlers' loop, and reports to its run."""
 
     is_simulated = False
 
-    def __init__(self, run: "LiveRun", entry: Entry, plan: Plan, timeout_ms: int,
+    def __init__(self, run: R, entry: Entry, plan: Plan, timeout_ms: int,
                  place: int) -> None:
         super().__init__()
         self.run = run

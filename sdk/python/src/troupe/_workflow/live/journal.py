@@ -1,13 +1,9 @@
 """What a live run knows from its records, and the records that it has not had confirmed yet."""
 
 from collections import defaultdict, deque
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from pydantic_core import from_json, to_json
-
-if TYPE_CHECKING:
-    from .effects import Execution, Plan
-    from .steps import LiveStep
 
 Record = dict[str, Any]
 # Below level 5 a `failure` has no `cause`, and the start of its error stands for it.
@@ -39,9 +35,10 @@ class Entry:
         self.record = record
         self.position = 0  # Of its result, among the arrivals.
         self.delivery: Record | None = None  # As recorded by an earlier owner.
-        self.step: LiveStep[Any] | None = None  # From its start to its delivery.
-        self.plan: Plan | None = None  # Of a pending effect.
-        self.execution: Execution | None = None  # Its attempt, from the moment it is recorded.
+        # The modules above this one attach their objects here.
+        self.step: Any = None  # The LiveStep, from its start to its delivery.
+        self.plan: Any = None  # The Plan of a pending effect.
+        self.execution: Any = None  # Its attempt, from the moment it is recorded.
         self.ran_before = False  # Before a `repeat`, and with the same key.
         self.new_keys = 0
         self.is_stopped = False  # It gets no further attempt.

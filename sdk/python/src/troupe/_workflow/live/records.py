@@ -10,7 +10,7 @@ from pydantic_core import to_json
 
 from ..._errors import bounded
 from ..._values.codecs import REQUIRED, encode_untyped, fields_of, is_struct, milliseconds, time_ms
-from ..._worker.turn import check_size
+from ..._values.sizes import check_size
 from ..steps import Command, Effect
 from .journal import Record
 

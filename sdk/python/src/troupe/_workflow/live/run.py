@@ -8,7 +8,7 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from pydantic_core import to_json
 
@@ -18,9 +18,6 @@ from ..._values.codecs import milliseconds
 from .effects import GRACE_MS, Execution, final_error
 from .function import Function
 from .journal import Entry, Journal, Record
-
-if TYPE_CHECKING:
-    from .runs import LiveRuns
 
 _RECORDS_MAX = 1000
 _BYTES_MAX = 1 << 19  # Proxies often accept 1 MiB.
@@ -79,13 +76,29 @@ class RunTurn:
         self.append.members["release"] = True
 
 
+class Runs(Protocol):
+    """What a run needs from the table of its worker's runs."""
+
+    solo: "LiveRun | None"
+
+    def clock(self) -> float: ...
+    def was_paused(self, since: float) -> bool: ...
+    def is_draining(self, run: "LiveRun") -> bool: ...
+    def schedule(self, run: "LiveRun") -> None: ...
+    def expect_turn(self, run: "LiveRun", expects: bool) -> None: ...
+    def finish(self, turn: RunTurn) -> None: ...
+    def forget(self, run: "LiveRun") -> None: ...
+    def reserve(self, execution: Execution) -> bool: ...
+    def free(self, execution: Execution) -> None: ...
+
+
 class LiveRun:
     # The simulation observes these through subclasses.
     journal_type: type[Journal] = Journal
     function_type: type[Function] = Function
     execution_type: type[Execution] = Execution
 
-    def __init__(self, host: "LiveRuns", workflow: WorkflowType[..., Any], turn: RunTurn) -> None:
+    def __init__(self, host: Runs, workflow: WorkflowType[..., Any], turn: RunTurn) -> None:
         self.address = turn.address
         self.owner: str = turn.data["run"]["owner"]
         self.traceparent: str | None = turn.data["run"].get("traceparent")

@@ -11,15 +11,13 @@ import threading
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
+from ..._definitions.app import AppDefinition
 from ..._definitions.workflows import WorkflowType
 from ..._errors import log
 from .effects import GRACE_MS, Execution
 from .run import LiveRun, RunTurn
-
-if TYPE_CHECKING:
-    from ..._app import App
 
 # Runs on a pool thread, and returns the jobs that follow from it.
 Job = Callable[[], "list[Job]"]
@@ -44,7 +42,7 @@ class Host(Protocol):
 
 
 class LiveRuns:
-    def __init__(self, app: "App", worker: Host) -> None:
+    def __init__(self, app: AppDefinition, worker: Host) -> None:
         self.turns: dict[str, RunTurn] = {}  # Until they are finished.
         self.executions: dict[Execution, None] = {}
         self.solo: LiveRun | None = None  # The last run that ran alone.

@@ -4,7 +4,7 @@ import asyncio
 import sys
 from collections.abc import Callable, Generator
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from pydantic_core import from_json
 
@@ -15,9 +15,6 @@ from ..steps import Step
 from . import call_sites, rejections
 from .journal import Entry
 
-if TYPE_CHECKING:
-    from .function import Function
-
 T = TypeVar("T", covariant=True)
 CANCELLED = "the run was cancelled"
 AWAIT_IT = "await the step to get its result"
@@ -25,7 +22,7 @@ Watcher = Callable[[Any], object]
 
 
 class LiveStep(Step[T]):
-    def __init__(self, function: "Function", entry: Entry, result: Codec) -> None:
+    def __init__(self, function: Any, entry: Entry, result: Codec) -> None:
         self._function = function
         self._entry = entry
         self._codec = result

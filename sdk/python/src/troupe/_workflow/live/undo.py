@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable
 from types import FunctionType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..._errors import _PACKAGE, StepFailed
 from ..steps import Command, Effect
@@ -11,13 +11,10 @@ from . import call_sites, records
 from .journal import Record
 from .steps import CANCELLED, LiveStep
 
-if TYPE_CHECKING:
-    from .function import Function
-
 Undo = tuple[LiveStep[Any], Callable[[], LiveStep[Any]]]  # A step, and what starts its undo step.
 
 
-def prepare(function: "Function", step: LiveStep[Any], action: Any, args: tuple[Any, ...],
+def prepare(function: Any, step: LiveStep[Any], action: Any, args: tuple[Any, ...],
             kwargs: Any) -> Undo:
     """Takes the arguments and variables as they are now."""
     undone = step._entry.record
@@ -34,7 +31,7 @@ def prepare(function: "Function", step: LiveStep[Any], action: Any, args: tuple[
     if isinstance(action, FunctionType) and action.__closure__:
         function.undo_variables.add(action, plan.effect.function, _assigned_below(action))
 
-    def start() -> LiveStep[Any]:
+    def start() -> Any:
         if undone["do"] == "effect":
             plan.undone_key = function.key_of(step._entry)
         if step._state == "completed":
@@ -61,7 +58,7 @@ def _assigned_below(action: FunctionType) -> frozenset[str]:
     return call_sites.assigned_below(code, offset)
 
 
-async def run_all(function: "Function", undos: list[Undo], end: Record) -> Record:
+async def run_all(function: Any, undos: list[Undo], end: Record) -> Record:
     """Returns the run's end, with the errors of rejected undo steps."""
     for step, _ in undos:
         function.end_retries(step._entry)

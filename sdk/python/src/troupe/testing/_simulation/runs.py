@@ -7,7 +7,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from functools import partial
 from inspect import isawaitable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import Reject, RunCancelled, describe
@@ -22,11 +22,9 @@ from . import watchdog
 from .failures import Abandoned, Failure, ends_test, finding
 from .faults import Fault
 from .replays import CapturingFunction, RecordingJournal, ReplayCheck
+from .stage import Stage
 from .timeline import duration_text, json_text, record_text, shortened, with_value
 from .world import Host
-
-if TYPE_CHECKING:
-    from .workers import Stage
 
 _INJECTED = "a fault of the simulation"
 _CHECKS_MAX = 10_000  # Further runs are replayed from their start each time.
@@ -200,9 +198,10 @@ class _Attempt(Execution):
 
 
 class ObservedRun(LiveRun):
+    _host: LiveRuns
     journal_type, function_type, execution_type = RecordingJournal, _Function, _Attempt
 
-    def __init__(self, stage: "Stage", host: Host, runs: LiveRuns,
+    def __init__(self, stage: Stage, host: Host, runs: LiveRuns,
                  workflow: WorkflowType[..., Any], turn: RunTurn) -> None:
         super().__init__(runs, workflow, turn)
         self.stage = stage

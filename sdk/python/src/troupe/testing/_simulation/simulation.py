@@ -20,8 +20,9 @@ from .faults import Fault
 from .loops import outside_any_loop, without_logging
 from .programs import Named
 from .simulator import Simulator
+from .stage import Stage
 from .waits import Waits
-from .workers import SimulatedWorker, Stage
+from .workers import SimulatedWorker
 from .world import World
 
 A = TypeVar("A")

@@ -5,12 +5,12 @@ import copy
 import math
 from collections import deque
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from pydantic_core import from_json
 
+from ..._definitions.app import AppDefinition
 from ..._definitions.rows import Reader, Rows
 from ..._network.connection import Connection
 from ..._variables import fresh_context
@@ -21,9 +21,8 @@ from ..._workflow.live.run import RunTurn
 from ..._workflow.live.runs import Job
 from . import watchdog
 from .failures import ends_test
-from .faults import Faults
-from .replays import ReplayCheck
 from .runs import ObservedRun
+from .stage import Stage
 from .timeline import duration_text, handler_text
 from .world import Host, SimulatedConnection, World
 
@@ -33,38 +32,6 @@ if TYPE_CHECKING:
 _TURN_MS_MAX = 100
 _CONCURRENCY = 4096
 _NESTED_MAX = 8
-
-
-@dataclass
-class Stage:
-    """What all workers of a simulation share."""
-
-    world: World
-    checks: dict[str, ReplayCheck] | None  # By the seed of each unfinished run.
-    faults: Faults = field(default_factory=Faults)
-    # Gets an actor's class and key, and a function that loads the state that a handler has stored.
-    on_state: Callable[[type, str, Callable[[], Any]], None] = lambda *_: None
-    # A plain handler that waits for rows drives the simulation, and so is below later ones on the
-    # stack. Beyond _NESTED_MAX of them, the others are held back.
-    nested: int = 0
-    held_back: list[Callable[[], None]] = field(default_factory=list)
-
-    def repeat_later(self, ms: float, run: Callable[[], Any]) -> None:
-        """As a request that is on its way, this outlives its worker. `run` may return an
-        awaitable, and handles its own exceptions."""
-        world, variables = self.world, fresh_context()
-
-        def end(_: object = None) -> None:
-            world.holds -= 1
-
-        def begin() -> None:
-            if (pending := variables.run(run)) is None:
-                end()
-            else:
-                variables.run(world.test.loop.create_task, pending).add_done_callback(end)
-
-        world.holds += 1
-        world.test.loop.call_later(ms / 1000, world.test.jobs.append, begin)
 
 
 def _name_of(item: dict[str, Any]) -> str:
@@ -91,7 +58,7 @@ class _Reads(TableReads):
 class ObservedTurn(Turn):
     is_simulated = True
 
-    def __init__(self, app: "App", turn: dict[str, Any], stage: Stage, reads: _Reads,
+    def __init__(self, app: AppDefinition, turn: dict[str, Any], stage: Stage, reads: _Reads,
                  remark: str = "") -> None:
         super().__init__(app, turn, reads)
         self._reads = reads
