@@ -40,6 +40,9 @@ class Shard:
         self.events = []
         self.numbers = itertools.count()
 
+    def deploy(self, app):
+        self.app = app
+
     def call(self, kind, key, name, **params):
         """Returns the result, without running what follows from it."""
         is_query = self.app._types[kind].handlers[name].kind == "query"

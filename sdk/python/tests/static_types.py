@@ -27,3 +27,16 @@ async def steps(w: troupe.Workflow) -> None:
     assert_type(await w.child(total, "a", 1).undo(Counter, "a", Counter.take, by=1), int)
     w.run("double", double, 1, retry=1)  # type: ignore[call-overload]
     w.run("double", double, "1")  # type: ignore[arg-type]
+
+
+async def halve(number: int, *, exact: bool = False) -> float:
+    return number / 2
+
+
+async def ordinary_steps(w: troupe.Workflow) -> None:
+    assert_type(await w.step("double", double, 1).undo(halve, 2, exact=True), int)
+    assert_type(await w.options(retries=1).step("halve", halve, 1).cleanup(double, 1), float)
+    assert_type((await w.race(a=w.step("a", double, 1), b=w.child(total, "a", 1))).value, int)
+    w.step("halve", halve, 1, exact="yes")  # type: ignore[arg-type]
+    w.step("double", double, 1).undo(halve)  # type: ignore[call-overload]
+    w.options(retry=1)  # type: ignore[call-arg]

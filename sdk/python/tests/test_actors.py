@@ -92,11 +92,6 @@ class NoContext:
     def add(self, amount: int): ...
 
 
-@dataclasses.dataclass
-class RandomDefault:
-    value: uuid.UUID | None = dataclasses.field(default_factory=uuid.uuid4)
-
-
 class NoFieldHint:
     LIMIT = 3
     items = []
@@ -122,7 +117,7 @@ class NoNestedZero:
 @pytest.mark.parametrize("cls, text", [
     (NoZero, "add a default.*id: "), (NoNestedZero, "add a default.*seats.count: "),
     (Unstorable, "value: Troupe cannot store dict"), (NoHint, "amount: add a type hint"),
-    (NoContext, "must start with"), (RandomDefault, "a type without None"),
+    (NoContext, "must start with"),
     (NoFieldHint, "items: add a type hint"), (WrongDefault, "value: expected a str")])
 def test_a_wrong_declaration_is_reported_with_its_line(cls, text):
     app = troupe.App("a")

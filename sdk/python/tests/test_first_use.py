@@ -16,7 +16,7 @@ from troupe import _errors
 from troupe._values import codecs as _values
 from troupe._definitions import workflows as _workflow_types
 from troupe._definitions.actors import type_of
-from troupe._workflow.live.effects import Execution
+from troupe._workflow.live.executions import Execution
 from troupe._values.codecs import Types
 
 SECONDS_MAX = 10

@@ -8,20 +8,21 @@ from unittest.mock import Mock
 import pytest
 
 import troupe
+from troupe._workflow.live import task_order
 from troupe._workflow.live.run import LiveRun, RunTurn
 
 
-def continued(flow, history, now_ms=1, level=4):
+def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None):
     """Confirms each append and runs its attempts. Returns the appended records."""
     app = troupe.App("a")
     workflow = app.workflow(flow)
     app.schema()
-    host = Mock(clock=lambda: 0, was_paused=lambda _: False, is_draining=lambda _: False)
+    host = Mock(clock=clock, was_paused=lambda _: False, is_draining=lambda _: False)
     start = {"kind": "start", "input": {}, "level": level}
     journal = [{"number": number, "time_ms": 1, **record}
                for number, record in enumerate([start, *history], 1)]
-    run, appends = None, []
-    while all(appends):
+    run, appends = None, [] if appends is None else appends
+    while not appends or appends[-1].records or "more" in appends[-1].members:
         page = {"owner": "o", "appends": len(appends), "position": "p", "seed": "s", "version": 1,
                 "records": [] if run else journal}
         turn = RunTurn({"id": "t", "type": "flow", "key": "k", "now_ms": now_ms, "run": page}, 0, 0)
@@ -30,8 +31,8 @@ def continued(flow, history, now_ms=1, level=4):
         for attempt in run.drain():
             attempt.run_plain()
         run.drain()
-        appends.append(turn.append.records)
-    return [json.loads(record) for append in appends for record in append]
+        appends.append(turn.append)
+    return [json.loads(record) for append in appends for record in append.records]
 
 
 def about(step, kind, **members):
@@ -67,9 +68,10 @@ def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour,
     assert continued(flow, [effect(1, "a", limit=True)], hour * HOUR_MS) == []
 
 
-@pytest.mark.parametrize("alerts, names, phase", [
-    (False, [], "stuck"), (True, ["alert", "undo book"], "failed")])
-def test_a_handler_s_bug_fails_the_run_once_resume_cannot_repeat_the_call(alerts, names, phase):
+@pytest.mark.parametrize("rule, alerts, names, phase", [
+    ("stop", False, [], "stuck"), ("stop", True, ["alert", "undo book"], "failed"),
+    ("interrupt", False, ["undo book"], "failed")])
+def test_a_handler_s_bug_fails_the_run_unless_it_can_wait_for_a_repair(rule, alerts, names, phase):
     async def flow(w: troupe.Workflow) -> None:
         step = w.run("take", int)  # The result's `threw` makes it stand for a call.
         await w.run("book", int).undo(int)
@@ -80,7 +82,8 @@ def test_a_handler_s_bug_fails_the_run_once_resume_cannot_repeat_the_call(alerts
                 await w.run("alert", int)
             raise
 
-    records = continued(flow, [effect(1, "take"), effect(2, "book"),
+    options = {"kind": "options", "text": json.dumps({"cancellation": rule})}
+    records = continued(flow, [options, effect(1, "take"), effect(2, "book"),
                                *ended(2, "completed", text="1"),
                                *ended(1, "failed", error="a bug", threw=True)])
     assert [each["name"] for each in records if each["kind"] == "step"] == names
@@ -161,3 +164,102 @@ def test_a_run_that_was_cancelled_while_stuck_only_undoes(rest):
         history += continued(flow, history, level=5)
         assert [each["name"] for each in history if each["kind"] == "step"] == ["a", "undo a"]
         assert history[-1]["error"] == "the run was cancelled"
+
+
+def test_a_slow_replay_asks_for_further_turns_and_does_not_begin_again():
+    passed, appends = [], []
+
+    async def flow(w: troupe.Workflow) -> None:
+        for _ in range(10):
+            passed.append(await w.step("a", int))
+
+    history = continued(flow, [])[:-1]
+    records = continued(flow, history, clock=lambda: 5 * len(passed), appends=appends)
+    assert [each.members.get("more") for each in appends[:10]] == [True] * 9 + [None]
+    assert (len(passed), [each["phase"] for each in records]) == (20, ["completed"])
+
+
+@pytest.mark.parametrize("earlier", ["crash", "timeout", "error"])
+@pytest.mark.parametrize("count, attempts", [(1, 1), (2, 0)])
+def test_the_retries_of_w_step_count_every_attempt(earlier, count, attempts):
+    async def flow(w: troupe.Workflow) -> None:
+        await w.options(retries=1).step("a", divmod, 1, 0)
+
+    failure = about(1, "failure", cause=earlier, error="no", retry_ms=0)
+    attempt = [about(1, "attempt"), *[failure, about(1, "ready")] * (earlier != "crash")]
+    records = continued(flow, [effect(1, "a"), *attempt * count])
+    assert [each["kind"] for each in records] == ["attempt"] * attempts + [
+        "result", "deliver", "end"]
+    assert (records[-3]["state"], records[-1]["phase"]) == ("uncertain", "stuck")
+
+
+def key(*_) -> str:
+    return troupe.attempt().key
+
+
+def test_steps_keep_their_keys_in_another_order_and_equal_steps_get_their_own():
+    def keys(names):
+        undone = set()
+
+        def undo(name):
+            undone.add((name, key(), troupe.attempt().result))
+
+        async def flow(w: troupe.Workflow) -> None:
+            for name in names:
+                await w.step("pay", key, name).cleanup(undo, name)
+
+        continued(flow, [])
+        return undone
+
+    assert keys("aab") == keys("baa")
+    assert len({each for _, *both in keys("aab") for each in both}) == 6
+
+
+@pytest.mark.parametrize("was_run", [True, False])
+def test_changing_the_method_under_a_pending_step_keeps_its_key(was_run):
+    def code(uses_run):
+        async def flow(w: troupe.Workflow) -> str:
+            name = "ann"
+            return await (w.run("a", lambda: key(name)) if uses_run else w.step("a", key, name))
+        return flow
+
+    first = continued(code(was_run), [])
+    assert continued(code(not was_run), first[:2])[-1]["value"] == first[-1]["value"]
+
+
+@pytest.mark.parametrize("is_same_side, items, phase", [
+    (True, "aa", "completed"), (False, "ab", "completed"), (False, "aa", "stuck")])
+def test_another_python_replays_only_steps_that_it_can_tell_apart(monkeypatch, is_same_side, items,
+                                                                  phase):
+    async def flow(w: troupe.Workflow) -> None:
+        async def quote(item):
+            await w.step("quote", key, item)
+
+        await asyncio.gather(*(asyncio.wait_for(quote(item), 60) for item in items))
+
+    history = continued(flow, [])[:-1]
+    monkeypatch.setattr(task_order, "IS_3_12", task_order.IS_3_12 == is_same_side)
+    end = continued(flow, history)[-1]
+    assert end["phase"] == phase and ("Python 3.12" in str(end)) == (phase == "stuck")
+
+
+@pytest.mark.parametrize("history, count", [([], 2), ([effect(1, "a")], 1)])
+def test_all_tasks_has_the_further_tasks_unless_an_earlier_sdk_has_run_them(history, count):
+    async def flow(w: troupe.Workflow) -> int:
+        asyncio.create_task(asyncio.sleep(0))
+        count = len(asyncio.all_tasks())
+        await w.step("a", int)
+        return count
+
+    assert continued(flow, history)[-1]["value"] == count
+
+
+def test_the_unread_result_of_a_cancelled_step_is_reported_once():
+    async def flow(w: troupe.Workflow) -> None:
+        step = w.step("pay", int)
+        await w.step("other", int)
+        step.cancel()
+
+    history = continued(flow, [])
+    assert "step 1 (effect pay) was cancelled but has completed" in history[-2]["error"]
+    assert [each.get("phase") for each in continued(flow, history)] == ["completed"]

@@ -1,10 +1,13 @@
-"""The released workflow engine, on the in-memory shard."""
+"""The released workflow engine, on the in-memory shard. The scenarios that take `engine` also run
+on the live engine, because a program moves there when it raises its version."""
 
 import asyncio
+import contextvars
 import dataclasses
 import functools
 import gc
 import logging
+import os
 import sys
 from datetime import timedelta
 from typing import Annotated, Any
@@ -20,18 +23,51 @@ from in_memory import Shard
 SECOND = timedelta(seconds=1)
 
 
+class LiveShard:
+    """Offers the methods of `Shard`, for the live engine in a simulation."""
+
+    def __init__(self, simulate, app):
+        self.sim = simulate(app, nodes=1, check_replays=False)
+        self.name = app.name
+
+    def deploy(self, app):
+        self.sim.kill_worker(replace=False)
+        self.sim.start_worker(app)
+        self.drain(30_000)  # For the other worker's leases.
+
+    def call(self, kind, key, name, **params):
+        try:
+            return {"value": self.sim.client.ref(f"{self.name}/{kind}", key).call(name, **params)}
+        except troupe.Error as error:
+            return {"reject": error.message}
+
+    def drain(self, ms=0):
+        self.sim.advance(timedelta(milliseconds=ms))
+
+
+@pytest.fixture(params=["released", "live"])
+def engine(request, troupe_simulation):
+    if request.param == "live" and "TROUPED" not in os.environ:
+        pytest.skip("TROUPED is not set")
+    return Shard if request.param == "released" else functools.partial(LiveShard, troupe_simulation)
+
+
+def app_of(function, version=1):
+    app = troupe.App("a", version=version)
+    app.workflow(name="W", signals=[Approve])(function)
+    app.schema()
+    return app
+
+
 class Run:
-    def __init__(self, function, drain=True, **given):
-        self.shard = Shard(None)
-        self.deploy(function, 1)
+    def __init__(self, function, engine=Shard, drain=True, **given):
+        self.shard = engine(app_of(function))
         self.call("start", **given)
         if drain:
             self.shard.drain()
 
     def deploy(self, function, version):
-        self.shard.app = troupe.App("a", version=version)
-        self.shard.app.workflow(name="W", signals=[Approve])(function)
-        self.shard.app.schema()
+        self.shard.deploy(app_of(function, version))
 
     def call(self, name, **params):
         return self.shard.call("W", "k", name, **params)
@@ -44,31 +80,32 @@ class Run:
 @pytest.mark.parametrize("workflow, given, result", [
     ("Sum", {"count": 3}, 12), ("Fan", {"count": 3, "ms": 0}, 3), ("Parent", {"count": 2}, 8),
     ("Approval", {"timeout_ms": 5}, "timed out"), ("Loop", {"left": 2}, "done")])
-def test_a_run_completes_and_is_deleted_after_its_retention(workflow, given, result):
-    shard = Shard(conformance_app.app)
+def test_a_run_completes_and_is_deleted_after_its_retention(engine, workflow, given, result):
+    shard = engine(conformance_app.app)
     shard.call(workflow, "k", "start", **given)
     shard.drain(1000)
     assert shard.call(workflow, "k", "status")["value"]["result"] == result
-    assert {name for _, name in shard.timers} == {"wake"}
+    if engine is Shard:
+        assert {name for _, name in shard.timers} == {"wake"}
     shard.drain(7 * 86_400_000)
     assert shard.call(workflow, "k", "status")["value"]["phase"] == ""
 
 
-def test_a_race_has_the_same_winner_in_every_replay():
+def test_a_race_has_the_same_winner_in_every_replay(engine):
     async def flow(w: troupe.Workflow) -> list[bool]:
         signal, sleep = w.signal(Approve), w.sleep(SECOND)
         winner = await w.race(signal, sleep)
         await w.sleep(5 * SECOND)
         return [winner is sleep, (await w.signal(Approve)).ok]
 
-    run = Run(flow)
+    run = Run(flow, engine)
     run.after(2)
     run.call("approve", ok=True)
     assert run.after()["queued_signals"] == 1
     assert run.after(9)["result"] == [True, True]
 
 
-def test_a_cancellation_waits_for_a_step_and_interrupts_once():
+def test_a_cancellation_waits_for_a_step_and_interrupts_once(engine):
     async def flow(w: troupe.Workflow) -> str:
         made = await w.run("reserve", lambda: "booking")
         try:
@@ -78,13 +115,13 @@ def test_a_cancellation_waits_for_a_step_and_interrupts_once():
             return f"released {made}"
         return "kept"
 
-    run = Run(flow, drain=False)
+    run = Run(flow, engine, drain=False)
     run.call("cancel")
     run.call("cancel")
     assert run.after(5)["result"] == "released booking"
 
 
-def test_handlers_for_any_exception_cannot_disturb_a_wait():
+def test_handlers_for_any_exception_cannot_disturb_a_wait(engine):
     async def flow(w: troupe.Workflow) -> str:
         try:
             await w.sleep(SECOND)
@@ -94,13 +131,13 @@ def test_handlers_for_any_exception_cannot_disturb_a_wait():
             await w.run("cleanup", lambda: None)
         return "right"
 
-    run = Run(flow)
+    run = Run(flow, engine)
     assert (run.after()["phase"], run.after()["steps"]) == ("running", 1)
     assert run.after(1)["result"] == "right"
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_a_loop_around_a_bare_except_does_not_hang():
+def test_a_loop_around_a_bare_except_does_not_hang(engine):
     async def flow(w: troupe.Workflow) -> int:
         while True:
             try:
@@ -108,11 +145,11 @@ def test_a_loop_around_a_bare_except_does_not_hang():
             except:  # noqa: E722
                 pass
 
-    assert Run(flow).after()["result"] == 1
+    assert Run(flow, engine).after()["result"] == 1
     gc.collect()
 
 
-def test_a_restart_forgets_a_cancellation_that_was_raised():
+def test_a_restart_forgets_a_cancellation_that_was_raised(engine):
     async def flow(w: troupe.Workflow, left: int) -> None:
         try:
             await w.signal(Approve)
@@ -121,7 +158,7 @@ def test_a_restart_forgets_a_cancellation_that_was_raised():
                 w.restart(left - 1)
             raise
 
-    run = Run(flow, left=1)
+    run = Run(flow, engine, left=1)
     run.call("cancel")
     assert (run.after()["phase"], run.after()["cancel_requested"]) == ("running", False)
     run.call("cancel")
@@ -138,7 +175,7 @@ def test_resume_sets_a_timer_again_that_an_operator_has_cancelled():
     assert run.after(1)["phase"] == "completed"
 
 
-def test_time_randomness_and_logs_are_safe_under_replay(caplog):
+def test_time_randomness_and_logs_are_safe_under_replay(engine, caplog):
     async def flow(w: troupe.Workflow) -> float:
         began = w.now
         w.log("hello %s", "there")
@@ -147,7 +184,7 @@ def test_time_randomness_and_logs_are_safe_under_replay(caplog):
         return (w.now - began).total_seconds()
 
     with caplog.at_level(logging.INFO):
-        assert Run(flow).after(9)["result"] == 3
+        assert Run(flow, engine).after(9)["result"] // 1 == 3
     assert caplog.text.count("hello there") == 1
 
 
@@ -169,7 +206,7 @@ def test_retries_double_their_delay_and_resume_keeps_the_key():
     assert attempts == [(attempts[0][0], ms) for ms in (1000, 2000, 4000, 11_000)]
 
 
-def test_resume_does_not_retry_a_step_that_later_steps_depend_on():
+def test_resume_does_not_retry_a_step_that_later_steps_depend_on(engine):
     attempts = []
 
     async def flow(w: troupe.Workflow) -> None:
@@ -178,40 +215,41 @@ def test_resume_does_not_retry_a_step_that_later_steps_depend_on():
         finally:
             await w.run("undo", lambda: None)
 
-    run = Run(flow)
+    run = Run(flow, engine)
     run.call("resume")
     assert (run.after()["phase"], attempts) == ("stuck", [1])
 
 
-def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them():
+def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them(engine):
     def code(keeps_old):
         async def flow(w: troupe.Workflow) -> int:
             await w.run("old" if keeps_old(w) else "new", lambda: None)
-            await w.sleep(SECOND)
+            await w.sleep(60 * SECOND)
             return w.version
         return flow
 
-    run = Run(code(lambda w: True))
+    run = Run(code(lambda w: True), engine)
     run.deploy(code(lambda w: False), 2)
-    assert "step 1 (effect old) is now effect new (test_released_" in run.after(1)["error"]
+    assert "step 1 (effect old) is now effect new (test_released_" in run.after(60)["error"]
     run.deploy(code(lambda w: w.version == 1), 3)
     run.call("resume")
     assert run.after()["result"] == 1
 
 
-def test_resume_moves_a_run_to_the_version_with_the_fix():
+def test_resume_moves_a_run_to_the_version_with_the_fix(engine):
     async def flow(w: troupe.Workflow) -> int:
         return 1 // (w.version - 1)
 
-    run = Run(flow)
+    run = Run(flow, engine)
     run.deploy(flow, 2)
     run.call("resume")
     assert run.after()["result"] == 1
-    assert [event["phase"] for event in run.shard.events] == ["running", "stuck", "running",
-                                                              "completed"]
+    if engine is Shard:
+        assert [event["phase"] for event in run.shard.events] == ["running", "stuck", "running",
+                                                                  "completed"]
 
 
-def test_a_restart_keeps_signals_and_ignores_earlier_results():
+def test_a_restart_keeps_signals_and_ignores_earlier_results(engine):
     async def flow(w: troupe.Workflow, again: bool) -> str:
         step = w.run("say", lambda: f"again is {again}")
         if again:
@@ -219,7 +257,7 @@ def test_a_restart_keeps_signals_and_ignores_earlier_results():
         await w.signal(Approve)
         return await step
 
-    run = Run(flow, drain=False, again=True)
+    run = Run(flow, engine, drain=False, again=True)
     run.call("approve", ok=True)
     assert run.after()["result"] == "again is False"
 
@@ -263,11 +301,17 @@ async def nested_step(w: troupe.Workflow) -> None:
 
 
 @pytest.mark.parametrize("flow, text", [
-    (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
-    (gathers, "only its own steps"), (exits, "SystemExit"), (forgets_await, "return await"),
-    (too_many_steps, "1000 steps"), (too_large, "size limit"), (unfit_result, "does not fit"),
+    (exits, "SystemExit"), (forgets_await, "return await"), (unfit_result, "does not fit"),
     (nested_step, "cannot use the workflow's steps")])
-def test_a_mistake_makes_the_run_stuck(flow, text):
+def test_a_mistake_makes_the_run_stuck(engine, flow, text):
+    status = Run(flow, engine).after()
+    assert status["phase"] == "stuck" and text in status["error"]
+
+
+@pytest.mark.parametrize("flow, text", [
+    (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
+    (gathers, "only its own steps"), (too_many_steps, "1000 steps"), (too_large, "size limit")])
+def test_what_only_the_live_engine_allows_makes_the_run_stuck(flow, text):
     status = Run(flow).after()
     assert status["phase"] == "stuck" and text in status["error"]
 
@@ -275,7 +319,8 @@ def test_a_mistake_makes_the_run_stuck(flow, text):
 @pytest.mark.parametrize("use", [
     lambda w: w.shielded(), lambda w: w.should_restart, lambda w: w.run("a", int).undo(int),
     lambda w: w.run("a", int, at_most_once=True), lambda w: w.run("a", int, timeout=SECOND),
-    lambda w: w.run("a", int, limit=troupe.Limit("a", 1))])
+    lambda w: w.run("a", int, limit=troupe.Limit("a", 1)), lambda w: w.step("a", int).cancel(),
+    lambda w: w.options(retries=1).step("a", int)])
 def test_a_feature_of_live_runs_makes_the_run_stuck_with_that_cause(use):
     async def flow(w: troupe.Workflow) -> None:
         use(w)
@@ -287,7 +332,7 @@ def test_the_advice_about_asyncio_comes_first():
     assert Run(awaits_asyncio).after()["error"].startswith("a workflow can await only")
 
 
-def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix():
+def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix(engine):
     def double(number: int) -> int:
         return 2 * number
 
@@ -301,7 +346,7 @@ def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix():
     async def fixed(w: troupe.Workflow) -> int:
         return await w.run("double", supplied) + await w.run("no signature", max, 3, 4)
 
-    run = Run(wrong)
+    run = Run(wrong, engine)
     status = run.after()
     assert (status["phase"], status["steps"]) == ("stuck", 0)
     assert "argument: 'number' (test_released_workflows.py:" in status["error"]
@@ -310,23 +355,23 @@ def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix():
     assert run.after()["result"] == 6
 
 
-def test_a_deadline_that_is_never_awaited_gives_a_warning():
+def test_a_deadline_that_is_never_awaited_gives_a_warning(engine):
     async def flow(w: troupe.Workflow) -> None:
         w.sleep(SECOND).within(SECOND)
 
     with pytest.warns(RuntimeWarning, match="within.* was never awaited"):
-        Run(flow)
+        Run(flow, engine)
 
 
-def test_many_steps_after_a_large_result_start_in_several_handlers():
+def test_many_steps_after_a_large_result_start_in_several_handlers(engine):
     async def flow(w: troupe.Workflow) -> int:
         large = await w.run("large", lambda: "x" * 300_000)
         return sum([await each for each in [w.run("part", lambda: len(large)) for _ in range(20)]])
 
-    assert Run(flow).after()["result"] == 6_000_000
+    assert Run(flow, engine).after()["result"] == 6_000_000
 
 
-def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal():
+def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal(engine):
     async def flow(w: troupe.Workflow, given: Any) -> Any:
         made = await w.run("make", lambda: [])
         made.append(1)
@@ -334,7 +379,7 @@ def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal():
         await w.sleep(SECOND)
         return made + given
 
-    assert Run(flow, given=[]).after(1)["result"] == [1, 2]
+    assert Run(flow, engine, given=[]).after(1)["result"] == [1, 2]
 
 
 def test_a_step_runs_only_with_its_recorded_arguments():
@@ -350,7 +395,7 @@ def test_a_step_runs_only_with_its_recorded_arguments():
     assert (run.after()["phase"], paid) == ("stuck", ["ann"])
 
 
-def test_a_finally_block_does_not_change_the_arguments_of_a_step():
+def test_a_finally_block_does_not_change_the_arguments_of_a_step(engine):
     async def flow(w: troupe.Workflow) -> int:
         names = ["ann"]
         try:
@@ -358,7 +403,7 @@ def test_a_finally_block_does_not_change_the_arguments_of_a_step():
         finally:
             names.clear()
 
-    assert Run(flow).after()["result"] == 1
+    assert Run(flow, engine).after()["result"] == 1
 
 
 def shop(*added, **changed):
@@ -397,23 +442,23 @@ def test_a_new_field_changes_the_arguments_only_if_it_is_not_at_its_default(chan
     assert shard.call("W", "k", "status")["value"]["phase"] == phase
 
 
-def test_a_start_is_repeatable_with_its_first_input_after_a_restart_and_a_new_parameter():
-    async def old(w: troupe.Workflow, left: int) -> None:
+def test_a_start_is_repeatable_with_its_first_input_after_a_restart_and_a_new_parameter(engine):
+    async def old(w: troupe.Workflow, left: int) -> list[int]:
         if left:
             w.restart(left - 1)
-        await w.sleep(SECOND)
+        await w.sleep(60 * SECOND)
 
     async def new(w: troupe.Workflow, left: int, seen: list[int] = []) -> list[int]:
         seen.append(left)
         await w.sleep(SECOND)
         return seen
 
-    run = Run(old, left=2)
+    run = Run(old, engine, left=2)
     run.deploy(new, 2)
     assert run.call("start", left=2) == {"value": None}
     assert "another input" in run.call("start", left=0)["reject"]
     run.call("resume")
-    assert run.after(1)["result"] == [0]
+    assert run.after(60)["result"] == [0]
 
 
 def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
@@ -426,7 +471,7 @@ def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
     assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]
 
 
-def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays():
+def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays(engine):
     @dataclasses.dataclass
     class Price:
         cents: int
@@ -440,8 +485,9 @@ def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays():
     async def flow(w: troupe.Workflow, price: Price) -> list[Price]:
         return [price, await w.signal(Price), await w.run("quote", quote)]
 
-    shard = Shard(troupe.App("a"))
-    shard.app.workflow(name="W", signals=[Price])(flow)
+    app = troupe.App("a")
+    app.workflow(name="W", signals=[Price])(flow)
+    shard = engine(app)
     for _ in range(2):
         assert shard.call("W", "k", "start", price={"cents": 100})["value"] is None
     shard.call("W", "k", "price", cents=200)
@@ -450,21 +496,67 @@ def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays():
         {"cents": cents} for cents in (110, 210, 310)]
 
 
-def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step():
+def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step(engine):
     async def flow(w: troupe.Workflow, left: Annotated[int, pydantic.Field(gt=0)]) -> None:
         await w.child(declared, "child", left - 1)
 
-    shard = Shard(troupe.App("a"))
-    declared = shard.app.workflow(name="W")(flow)
+    app = troupe.App("a")
+    declared = app.workflow(name="W")(flow)
+    shard = engine(app)
     shard.call("W", "k", "start", left=1)
     shard.drain()
     status = shard.call("W", "k", "status")["value"]
     assert (status["phase"], status["error"]) == ("failed", "left: Input should be greater than 0")
 
 
-def test_a_decoded_set_has_the_same_order_in_every_process():
+def test_a_decoded_set_has_the_same_order_in_every_process(engine):
     async def flow(w: troupe.Workflow, names: set[str], fixed: frozenset[str]) -> list[str]:
         return [*names, *fixed]
 
     letters = list("abcdefghijklmnop")
-    assert Run(flow, names=letters[::-1], fixed=letters).after()["result"] == 2 * letters
+    assert Run(flow, engine, names=letters[::-1], fixed=letters).after()["result"] == 2 * letters
+
+
+TENANT = contextvars.ContextVar("tenant", default="public")
+
+
+def test_a_step_has_its_workflow_s_context_and_may_have_a_long_name(engine):
+    async def tenant() -> str:
+        return TENANT.get()
+
+    async def flow(w: troupe.Workflow) -> list[str]:
+        TENANT.set("acme")
+        return [await w.run("é" * 200, TENANT.get), await w.step("async", tenant)]
+
+    assert Run(flow, engine).after()["result"] == ["acme", "acme"]
+
+
+def test_w_run_may_become_w_step_under_a_run(engine):
+    async def old(w: troupe.Workflow) -> int:
+        await w.run("a", lambda: int("11", base=2))
+        await w.signal(Approve)
+
+    async def new(w: troupe.Workflow) -> int:
+        first = await w.step("a", int, "11", base=2)
+        await w.signal(Approve)
+        return first + await w.step("b", int, "11", base=3)
+
+    run = Run(old, engine)
+    run.deploy(new, 2)
+    run.call("approve", ok=True)
+    assert run.after()["result"] == 7
+
+
+@dataclasses.dataclass
+class Secretive(Approve):
+    password: str = "x"
+
+
+def test_a_result_of_a_subclass_has_only_the_fields_of_its_hint(engine):
+    def make() -> Approve:
+        return Secretive(True)
+
+    async def flow(w: troupe.Workflow) -> list[Approve]:
+        return [await w.run("make", make), make()]
+
+    assert Run(flow, engine).after()["result"] == [{"ok": True}] * 2

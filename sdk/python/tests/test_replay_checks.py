@@ -47,6 +47,8 @@ def nothing(*_):
 
 
 class Calendar:
+    year = property(lambda self: date.today().year)
+
     def today(self):
         return datetime.now(timezone.utc).date()
 
@@ -67,6 +69,7 @@ class Ticket:
     (lambda: random.Random().random(), "random.Random"),
     (lambda: len(secrets.token_hex()), "secrets.token_hex"),
     (lambda: uuid.uuid4().version, "uuid.uuid4"),
+    (lambda: Calendar().year, "other arguments"),
     (lambda: Ticket(), "other arguments"),
     (lambda: next(counter), "other arguments"),
     (lambda: hash("ann") % 2, "other arguments"),

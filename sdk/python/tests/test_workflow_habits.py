@@ -9,6 +9,7 @@ import decimal
 import enum
 import functools
 import os
+import pstats
 import sys
 import uuid
 from datetime import timedelta
@@ -17,7 +18,7 @@ import pytest
 
 import troupe
 from troupe import _variables
-from troupe._workflow.live import rejections
+from troupe._workflow.frozen import rejections
 from troupe.testing import Failure
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -137,7 +138,22 @@ async def captures_a_random_default(w):
     await w.run("pay", lambda: order.id)
 
 
-@pytest.mark.parametrize("flow", [loops_over_a_set, captures_a_random_default])
+async def captures_in_w_step(w):
+    order = Order()
+
+    def pay():
+        return order.id
+
+    await w.step("pay", pay)
+
+
+async def captures_in_an_undo_step(w):
+    order = Order()
+    await w.run("pay", int).undo(lambda: order.id)
+
+
+@pytest.mark.parametrize("flow", [loops_over_a_set, captures_a_random_default, captures_in_w_step,
+                                  captures_in_an_undo_step])
 def test_the_simulation_compares_captured_values(start, flow):
     with pytest.raises(Failure, match=f"another value of (name|order) .* in {flow.__name__}"):
         start(flow)
@@ -180,7 +196,7 @@ async def beside_a_sibling(w, work, note):
 
 @pytest.mark.parametrize("shape", [under_finally, under_with, in_a_branch,
                                    pytest.param(beside_a_sibling, marks=needs_groups)])
-def test_a_bug_starts_no_cleanup_step_so_that_a_fix_continues_the_run(start, shape):
+def test_a_step_in_finally_runs_once_after_a_bug(start, shape):
     code, done = {}, []
 
     async def flow(w):
@@ -190,9 +206,7 @@ def test_a_bug_starts_no_cleanup_step_so_that_a_fix_continues_the_run(start, sha
         await shape(w, work, done.append)
 
     sim, run = start(flow)
-    assert "KeyError" in replayed(sim, run).error and not done
-    code["typo"] = "pay"
-    assert (replayed(sim, run).phase, sorted(done)) == ("completed", ["pay", "release"])
+    assert "KeyError" in replayed(sim, run).error and done == ["release"]
 
 
 def test_cleanup_steps_run_for_an_exception_that_is_caught(start):
@@ -297,11 +311,9 @@ async def compares_a_winner(w):
     return await w.race(w.run("ask", str), w.sleep(MINUTE)) == "yes"
 
 
-@pytest.mark.parametrize("flow, problem", [
-    (undoes_with_the_result, "before room is assigned"), (branches_on_a_step, "as a condition")])
-def test_a_certain_mistake_makes_the_run_stuck(start, flow, problem):
-    error = start(flow, check_replays=False)[1].status().error
-    assert problem in error and f"in {flow.__name__})" in error
+async def has_no_fixed_order(w):
+    for each in asyncio.as_completed([asyncio.sleep(1), asyncio.sleep(1)]):
+        await each
 
 
 async def changes_an_argument(w):
@@ -337,14 +349,72 @@ async def never_awaits(w):
 
 @pytest.mark.parametrize("flow, problem", [
     (changes_an_argument, "changes its argument 1"), (assigns_a_variable, "changes total"),
-    (fills_a_list_after_undo, "sees done as it was"), (assigns_after_undo, "sees room as it was"),
-    (never_awaits, "never awaited"), (compares_a_winner, "never awaited")])
+    (fills_a_list_after_undo, "sees done as it was"), (branches_on_a_step, "never awaited"),
+    (never_awaits, "never awaited"), (compares_a_winner, "never awaited"),
+    (has_no_fixed_order, "no fixed order")])
+@pytest.mark.filterwarnings("ignore:in the workflow")
 def test_a_likely_mistake_fails_only_the_checks(start, flow, problem):
     sim, run = start(flow, check_replays=False)
     run.result()
     sim.close()
     with pytest.raises(Failure, match=rf"{problem}.*\(test_workflow_habits.py:"):
         start(flow)
+
+
+@dataclasses.dataclass
+class Booking:
+    room: str = ""
+
+    def free(self):
+        return self.room
+
+
+async def undoes_with_a_method(w):
+    booking = Booking()
+    for booking.room in "ab":
+        await w.run("take", int).undo(booking.free)
+
+
+async def assigns_before_the_attempt(w):
+    def mail():
+        return name
+
+    name = "ann"
+    step = w.step("mail", mail)
+    name = "bob"
+    await step
+
+
+async def captures_a_library_s_object(w):
+    usage = pstats.StatsProfile(0, {Order().id: None})
+    await w.run("ask", lambda: usage.total_tt)
+
+
+@pytest.mark.parametrize("flow, problem", [
+    (assigns_after_undo, "sees room as it was"), (undoes_with_the_result, "sees room as it was"),
+    (undoes_with_a_method, "uses self.room"), (assigns_before_the_attempt, "captures name"),
+    (captures_a_library_s_object, "a library's object")])
+def test_a_possible_mistake_gives_only_a_warning(start, flow, problem):
+    sim, run = start(flow)
+    run.result()
+    with pytest.warns(UserWarning, match=problem):
+        sim.close()
+
+
+class ReadOnly(dict):
+    def __setitem__(self, key, value):
+        raise TypeError
+
+
+POOLS = {"eu": Booking()}
+
+
+def test_w_run_shares_a_module_s_object_and_a_read_only_one(start):
+    async def flow(w):
+        pool, settings = POOLS["eu"], ReadOnly(hosts=["a"])
+        return await w.run("use", lambda: pool is POOLS["eu"] and settings["hosts"])
+
+    assert start(flow)[1].result() == "['a']"
 
 
 def test_correct_code_that_resembles_those_mistakes_passes(start):
@@ -380,6 +450,7 @@ def test_a_winner_may_be_looked_up_among_results(start):
     assert start(flow)[1].result() == "['cached', 'fresh']"
 
 
+@pytest.mark.filterwarnings("ignore:in the workflow")
 def test_a_step_may_change_its_argument_to_compute_its_result(start):
     def median(numbers):
         numbers.sort()

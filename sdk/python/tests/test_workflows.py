@@ -11,6 +11,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 import uuid
 from datetime import timedelta
 from typing import Annotated, Any
@@ -239,11 +240,6 @@ async def awaits_another_loop(w: troupe.Workflow) -> None:
         await other.create_future()
 
 
-async def has_no_fixed_order(w: troupe.Workflow) -> None:
-    for each in asyncio.as_completed([asyncio.sleep(1), asyncio.sleep(2)]):
-        await each
-
-
 async def spins(w: troupe.Workflow) -> None:
     while True:
         await asyncio.sleep(0)
@@ -287,7 +283,7 @@ def test_a_mistake_makes_only_its_run_stuck_and_names_the_line(site):
         waits_forever: "no step can end", awaits_another_loop: "only its own steps", spins: "spins",
         has_a_bug_in_a_branch: "KeyError", exits: "SystemExit", forgets_await: "return await",
         unfit_result: "does not fit", too_large: "1 MiB", unfit_arguments: "too many positional",
-        nested_step: "cannot use the workflow's steps", has_no_fixed_order: "create_task"}
+        nested_step: "cannot use the workflow's steps"}
     declared = {}
     site.deploy(exits, declare=lambda app: declared.update(
         {each: app.workflow(each) for each in mistakes}))
@@ -706,3 +702,18 @@ def test_the_released_engine_is_imported_only_for_its_runs():
     subprocess.run([sys.executable, "-c", "import sys, conformance_app as c; c.app.schema(); "
                     "assert 'troupe._workflow.released' not in sys.modules"], check=True,
                    cwd=os.path.dirname(__file__))
+
+
+def test_a_worker_advises_once_on_the_workflows_without_a_rule_for_cancellation(site, caplog):
+    site.deploy(exits, declare=lambda app: app.workflow(cancellation="interrupt")(spins))
+    assert caplog.text.count("cancelling a run of W only") == 1
+
+
+def test_a_worker_starts_if_an_earlier_sdk_has_frozen_a_generated_default(site, caplog):
+    def declare(factory):
+        return lambda app: app.actor(dataclasses.make_dataclass(
+            "User", [("era", int, dataclasses.field(default_factory=factory))]))
+
+    site.deploy(exits, declare=declare(lambda: 0))
+    site.deploy(exits, declare=declare(lambda: int(time.time() / 1e12)))
+    assert "a generated default stays frozen" in caplog.text

@@ -12,14 +12,15 @@ from ._errors import (Cancelled, DefinitionError, Error, Reject, Retry, RunCance
                       StepTimeout, StepUncertain)
 from ._values.codecs import Exact, Retired
 from ._workflow.attempts import Attempt, attempt
-from ._workflow.context import Workflow
-from ._workflow.steps import Limit, Step
+from ._workflow.context import Steps, Workflow
+from ._workflow.effects import Limit
+from ._workflow.steps import FunctionStep, Step, Winner
 
 __all__ = [
     "Address", "App", "AsyncClient", "AsyncRef", "AsyncRun", "Attempt", "Cancelled", "Client",
-    "Context", "Cron", "DefinitionError", "Error", "Every", "Exact", "IssuedToken", "Limit",
-    "Message", "Observed", "Permission", "Ref", "Reject", "Request", "Response", "Retired", "Retry",
-    "Run", "RunCancelled", "RunEvent", "RunStatus", "Step", "StepFailed", "StepTimeout",
-    "StepUncertain", "Table", "Workflow", "WorkflowType", "api", "attempt", "internal", "query",
-    "response",
+    "Context", "Cron", "DefinitionError", "Error", "Every", "Exact", "FunctionStep", "IssuedToken",
+    "Limit", "Message", "Observed", "Permission", "Ref", "Reject", "Request", "Response", "Retired",
+    "Retry", "Run", "RunCancelled", "RunEvent", "RunStatus", "Step", "StepFailed", "StepTimeout",
+    "StepUncertain", "Steps", "Table", "Winner", "Workflow", "WorkflowType", "api", "attempt",
+    "internal", "query", "response",
 ]

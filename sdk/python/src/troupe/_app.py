@@ -80,12 +80,14 @@ def _released_step(workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> 
 
 class App(AppDefinition):
     """Raise `version` when the schema or the steps of a workflow change. `shards` is a power of
-    two, and only a restore can change it."""
+    two, and only a restore can change it. `cancellation` is the default for its workflows."""
 
     def __init__(self, name: str, *, version: int = 1, shards: int = 1,
                  idempotency_key_ttl: timedelta = timedelta(hours=24),
-                 workflow_retention: timedelta = timedelta(days=7)) -> None:
+                 workflow_retention: timedelta = timedelta(days=7),
+                 cancellation: Cancellation | None = None) -> None:
         super().__init__(name, version, shards, idempotency_key_ttl, workflow_retention)
+        self._cancellation = cancellation
 
     @overload
     def actor(self, cls: type[A], /) -> type[A]: ...
@@ -118,14 +120,14 @@ class App(AppDefinition):
 
     def workflow(self, function: Callable[..., Any] | None = None, /, *, name: str | None = None,
                  signals: Sequence[type] = (), step_timeout: timedelta = timedelta(seconds=60),
-                 cancellation: Cancellation = "interrupt",
+                 cancellation: Cancellation | None = None,
                  shard_separator: str | None = None) -> Any:
         """Declares a workflow: an `async` function whose parameters after `w` are its input.
         With `cancellation="stop"`, a cancelled run starts no further step, and undoes its work."""
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
             declared: WorkflowType[Any, Any] = WorkflowType(
-                self, function, name or function.__name__, signals, step_timeout, cancellation,
-                shard_separator, _released_run, _released_step)
+                self, function, name or function.__name__, signals, step_timeout,
+                cancellation or self._cancellation, shard_separator, _released_run, _released_step)
             self._add(declared._runs, function)
             self._add(declared._steps, function)
             self._workflows[declared.name] = declared

@@ -1,5 +1,6 @@
 """The package's exceptions, and how a failure is described with the user's line."""
 
+import functools
 import inspect
 import logging
 import os
@@ -17,6 +18,9 @@ log = logging.getLogger("troupe")
 parsing = ProcessLock()
 
 TEXT_BYTES_MAX = 4096
+# In a recorded error, the stack and the causes follow this. No workflow sees them.
+DETAILS = "\n\nDetails:\n"
+_CAUSES_MAX = _FRAMES_MAX = 8
 _PACKAGE = os.path.dirname(__file__) + os.sep
 _LIBRARIES = (_PACKAGE, "<", sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
 
@@ -104,12 +108,31 @@ class StepTimeout(StepFailed, TimeoutError):
 
 
 class StepUncertain(Exception):
-    """A step may or may not have run. If nothing catches this, the run is stuck."""
+    """A step may or may not have run. If nothing catches this, the run is stuck; but if `w.step`
+    started the step and it has an undo step, the run is undone and fails."""
+
+    _details = ""  # The stack and causes of the step's last error.
 
 
 def needs_live_runs(feature: str) -> RuntimeError:
     return RuntimeError(f"{feature} needs a run that started in an app version with live runs; "
                         "raise the version, and test w.version for earlier runs")
+
+
+@functools.lru_cache(maxsize=1024)
+def warn_once(workflow: str, problem: str) -> None:
+    log.warning("in the workflow %s, %s", workflow, problem)
+
+
+def is_library(path: str) -> bool:
+    return path.startswith(_LIBRARIES) or "site-packages" in path
+
+
+def leaves(error: BaseException) -> list[BaseException]:
+    """Of the exception group that a task group raises. Python 3.10 has no class for it."""
+    if any(base.__name__ == "BaseExceptionGroup" for base in type(error).__mro__):
+        return [leaf for each in getattr(error, "exceptions") for leaf in leaves(each)]
+    return [error]
 
 
 def bounded(text: str) -> str:
@@ -121,13 +144,17 @@ def _place(code: CodeType, line: int) -> str:
     return f" ({os.path.basename(code.co_filename)}:{line} in {code.co_name})"
 
 
-def locate(frames: Iterable[tuple[FrameType, int]]) -> str:
-    """Such as " (shop.py:12 in pay)", for the first frame of the user's code, or else the first of
-    another library."""
+def _places(frames: Iterable[tuple[FrameType, int]]) -> list[str]:
+    """Those in the user's code, or else those in other libraries."""
     others = [(frame.f_code, line) for frame, line in frames
               if not frame.f_code.co_filename.startswith(_PACKAGE)]
     own = [each for each in others if not each[0].co_filename.startswith(_LIBRARIES)] or others
-    return _place(*own[0]) if own else ""
+    return [_place(*each) for each in own[:_FRAMES_MAX]]
+
+
+def locate(frames: Iterable[tuple[FrameType, int]]) -> str:
+    """Such as " (shop.py:12 in pay)", for the first frame of the user's code."""
+    return next(iter(_places(frames)), "")
 
 
 def describe(error: BaseException, function: object = None) -> str:
@@ -137,6 +164,26 @@ def describe(error: BaseException, function: object = None) -> str:
     if not place and (code := getattr(function, "__code__", None)):
         place = _place(code, code.co_firstlineno)
     return bounded(bounded(f"{type(error).__name__}: {error}")[:900] + place)
+
+
+def causes_of(error: BaseException) -> list[BaseException]:
+    """Those that Python would print directly above it, or inside it."""
+    cause = error.__cause__ if error.__suppress_context__ else error.__context__
+    return [each for each in (*leaves(error), cause) if each is not None and each is not error]
+
+
+def details(error: BaseException) -> str:
+    """The user's frames and the causes, to append to `describe`. Empty if they add nothing."""
+    lines, errors = [], [error]
+    for each in errors:
+        if each is not error:
+            lines.append(f"caused by: {traceback.format_exception_only(each)[0].strip():.300}")
+        frames = reversed(list(traceback.walk_tb(each.__traceback__)))
+        lines += [f"  at {place.strip(' ()')}" for place in _places(frames)]
+        if isinstance(each, StepUncertain) and each._details:
+            lines += ["caused by the step's error:", each._details]
+        errors += causes_of(each)[:_CAUSES_MAX - len(errors)]
+    return DETAILS + "\n".join(lines) if len(lines) > 1 or len(errors) > 1 else ""
 
 
 def misdeclared(declared: Any, problem: object) -> DefinitionError:

@@ -26,6 +26,15 @@ def fresh_context() -> contextvars.Context:
     return variables
 
 
+def copy_of_context() -> contextvars.Context:
+    """Python's own copy would share the Decimal context, which is changed in place."""
+    variables = contextvars.copy_context()
+    for each in variables.values():
+        if type(each) is decimal.Context:
+            variables.run(decimal.setcontext, decimal.getcontext().copy())
+    return variables
+
+
 @types.coroutine
 def await_through(call: Callable[[Any, Any], Any],
                   awaited: Awaitable[Any]) -> Generator[Any, Any, Any]:

@@ -15,7 +15,7 @@ from .._workflow.live.loop import RunLoop
 # With the task or thread that runs it. A call from another may just run after the handler.
 _handler: ContextVar[tuple[Context, object]] = ContextVar("troupe.handler")
 _is_reporting = ContextVar("troupe.is_reporting", default=False)  # A logger may use a client.
-_REMEDY = "use w.call or w.send, or use the client inside w.run"
+_REMEDY = "use w.call or w.send, or use the client inside w.step"
 
 
 def _runner() -> object:

@@ -107,7 +107,7 @@ def signature_of(function: Callable[..., Any], known: Types,
                 raise DefinitionError(f"{each.name}: add a type hint")
             fields.append(Field(each.name, hints[each.name], each.default))
         Record().define(known, fields)
-        return fields, known.codec(hints.get("return"))
+        return fields, known.result(hints.get("return"))
     except DefinitionError as error:
         raise misdeclared(function, error) from None
 
@@ -211,7 +211,7 @@ class ActorType:
     @lazy
     def event(self) -> Codec:
         try:
-            return self._known.codec(self._event)
+            return self._known.result(self._event)
         except DefinitionError as error:
             raise misdeclared(self.cls, f"event: {error}") from None
 

@@ -73,11 +73,11 @@ class WorkflowType(Generic[P, R]):
 
     def __init__(self, app: Catalog, function: Callable[..., Any], name: str,
                  signals: Sequence[type], step_timeout: timedelta,
-                 cancellation: Cancellation, shard_separator: str | None,
+                 cancellation: Cancellation | None, shard_separator: str | None,
                  load_run: Loader, load_step: Loader) -> None:
         if not inspect.iscoroutinefunction(function):
             raise misdeclared(function, "a workflow must be an async function")
-        if cancellation not in ("interrupt", "stop"):
+        if cancellation not in ("interrupt", "stop", None):
             raise misdeclared(function, 'cancellation must be "interrupt" or "stop", not '
                                         f"{cancellation!r}")
         self.name = name

@@ -8,6 +8,7 @@ time, or lock it away. Only the decoders of `Types.validating` do, and those of 
 """
 
 import base64
+import contextlib
 import copy
 import dataclasses
 import enum
@@ -15,7 +16,7 @@ import functools
 import inspect
 import math
 import re
-import time
+import sys
 import types
 import typing
 from collections.abc import Callable, Iterable
@@ -34,6 +35,7 @@ from .._lazy import lazy
 from . import retired as _retired
 from . import unset as _unset
 from . import unstored as _unstored
+from .defaults import reads_changing_source, repeats_its_value
 from .exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
 
 REQUIRED: Any = inspect.Parameter.empty
@@ -41,6 +43,8 @@ ZERO: Any = object()  # As a default: the type's zero, which the server supplies
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MILLISECOND = timedelta(milliseconds=1)
+# The stored default of a generated field that may be None. For other types, it is null.
+_UNGENERATED = {"$troupe.generated": True}
 LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
 is_replaying = ContextVar("troupe.is_replaying", default=False)
 
@@ -265,6 +269,15 @@ def _warning_once(usual: Codec, kind: str, place: str) -> Codec:
     return usual._replace(encode=encode)
 
 
+def _whole_time(usual: Codec, kind: type, writes_text: bool) -> Codec:
+    """For a step's result, where a time or duration may also be ISO 8601, which loses nothing."""
+    form = ExactForm(kind)
+    check = _instance(kind, f"a {kind.__name__}")
+    return Codec(usual.type,
+                 (lambda value: form.dump(check(value))) if writes_text else usual.encode,
+                 lambda given: form.load(given) if isinstance(given, str) else usual.decode(given))
+
+
 def _exact(hint: Any, verifies: bool, is_message: bool = False) -> Codec:
     form = ExactForm(hint)
 
@@ -336,6 +349,27 @@ def hints_of(declared: Any) -> dict[str, Any]:
     try:
         return {name: _resolve_names(hint, namespace) for name, hint
                 in typing.get_type_hints(declared, include_extras=True).items()}
+    except NameError as error:
+        raise DefinitionError(f"{error}; define the types of hints at module level") from None
+
+
+def return_hint(function: Any) -> Any:
+    """Leaves the hints of its parameters alone, whose types may exist only for type checkers."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+        hints = (annotationlib.get_annotations(function, format=annotationlib.Format.FORWARDREF)
+                 if callable(function) else {})
+    else:
+        hints = getattr(function, "__annotations__", {})
+    hint = hints.get("return", Any)
+    if hint is None or hint is Any or isinstance(hint, type) and not get_args(hint):
+        return hint
+    namespace = getattr(inspect.unwrap(function), "__globals__", {})
+    parameters = {each.__name__: each for each in getattr(function, "__type_params__", ())}
+    try:
+        resolved = typing.get_type_hints(types.SimpleNamespace(__annotations__={"return": hint}),
+                                         namespace, parameters, include_extras=True)
+        return _resolve_names(resolved["return"], namespace)
     except NameError as error:
         raise DefinitionError(f"{error}; define the types of hints at module level") from None
 
@@ -452,17 +486,6 @@ def _needs_arguments(function: Callable[..., Any]) -> bool:
                for each in inspect.signature(function).parameters.values())
 
 
-def _is_constant(factory: Callable[[], Any], codec: Codec) -> bool:
-    first = factory()
-    # Two readings of the clock may be equal.
-    if isinstance(first, datetime):
-        is_now = abs(first.timestamp() - time.time()) < 86_400
-    else:
-        is_now = isinstance(first, date) and abs((first - date.today()).days) <= 1
-    return not (is_now or codec.type == "time_ms") and (
-        codec.encode(first) == codec.encode(factory()))
-
-
 class Record:
     """Named fields: an actor's state, a handler's parameters or a struct."""
 
@@ -470,6 +493,8 @@ class Record:
         self.schema: dict[str, Any] = {}
         self.json_schemas: dict[str, Any] = {}
         self._defaults: dict[str, Any] = {}
+        # Generated fields that earlier releases took for constant, as they registered them.
+        self.earlier_fields: dict[str, Any] = {}
         self._generated: list[tuple[str, Callable[[], Any]]] = []
         self._encoders: list[tuple[str, Callable[[Any], Any]]] = []
         self._decoders: list[tuple[str, Callable[[Any], Any]]] = []
@@ -490,12 +515,16 @@ class Record:
         if field.factory:
             if inspect.isfunction(field.factory) and _needs_arguments(field.factory):
                 raise DefinitionError("a default cannot depend on other fields")
-            if known.is_registered and not _is_constant(field.factory, codec):
-                codec = known.generated(field.hint)
-                described["type"] = codec.type
-                self._generated.append((field.name, field.factory))
-            else:
+            repeats = not known.is_registered or (
+                codec.type != "time_ms" and repeats_its_value(field.factory, codec.encode))
+            if repeats:
                 described["default"] = codec.encode(field.factory())
+            if known.is_registered and (not repeats or reads_changing_source(field.factory)):
+                if repeats:
+                    self.earlier_fields[field.name] = described
+                codec, described = known.generated(field.hint)
+                self.schema[field.name] = described
+                self._generated.append((field.name, field.factory))
         elif field.default is REQUIRED:
             described["required"] = True
         elif field.default is not ZERO:
@@ -532,7 +561,7 @@ class Record:
     def decode(self, values: dict[str, Any]) -> dict[str, Any]:
         done = _convert(self._decoders, values)
         for name, factory in self._generated:
-            if done.get(name) is None:
+            if done.get(name, _UNGENERATED) is _UNGENERATED:
                 if is_replaying.get():
                     raise Mismatch("was not recorded, and its default is not constant", name)
                 done[name] = factory()
@@ -564,11 +593,12 @@ class Types:
     def __init__(self, validates: bool = False, *, is_one_way: bool = False,
                  is_registered: bool = True, has_exact_forms: bool = True,
                  mark_unset: _unset.Marker = _unset.omit_defaults,
-                 is_message: bool = False, is_strict: bool = False,
+                 is_message: bool = False, is_strict: bool = False, narrows: bool = False,
                  retired: Literal["dropped", "read", "unknown"] = "dropped") -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
         `is_registered`: the types are part of an app's schema, with their constant defaults.
         `is_strict`: decoding fails where it would drop a field or change a value.
+        `narrows`: encoding keeps only what the hint's usual form holds, such as a base's fields.
         `retired`: what decoding does with retired fields."""
         self.is_registered = is_registered
         self.retired = retired
@@ -580,6 +610,7 @@ class Types:
         self._has_exact_forms = has_exact_forms
         self._mark_unset = mark_unset
         self._is_strict = is_strict
+        self._narrows = narrows
         self._exact = functools.partial(_exact, verifies=not is_one_way,
                                         is_message=is_message or is_strict)
 
@@ -599,6 +630,15 @@ class Types:
         return Types()
 
     @lazy
+    def _narrowing(self) -> "Types":
+        return Types(narrows=True)
+
+    def result(self, hint: Any) -> Codec:
+        """A result or event may be of a subclass of its hint, which then hides the other fields."""
+        codec = self.codec(hint)
+        return self._narrowing.codec(hint) if isinstance(codec.type, dict) else codec
+
+    @lazy
     def comparing(self) -> "Types":
         """Its encoders give equal JSON for equal values, whichever fields were set."""
         return Types(is_one_way=True)
@@ -613,15 +653,20 @@ class Types:
         return any(issubclass(cls, pydantic.BaseModel) and record.with_defaults({})
                    for cls, record in self.structs.items())
 
-    def generated(self, hint: Any) -> Codec:
-        """For a field whose default is not constant. The cluster has null in its place."""
+    def generated(self, hint: Any) -> tuple[Codec, dict[str, Any]]:
+        """The codec and the description of a field whose default is not constant."""
+        if not self._has_exact_forms:
+            raise DefinitionError("a default that is not constant needs an exact form")
         exact = self._exact(hint)
-        try:
-            if not self._has_exact_forms or exact.decode(None) is None:
-                raise DefinitionError("a default that is not constant needs a type without None")
-        except Mismatch:
-            pass
-        return exact._replace(decode=lambda value: None if value is None else exact.decode(value))
+        described = {"type": exact.type}
+        with contextlib.suppress(Mismatch):
+            if exact.decode(None) is None:
+                described["default"] = _UNGENERATED
+
+        def decode(encoded: Any) -> Any:
+            return _UNGENERATED if encoded == described.get("default") else exact.decode(encoded)
+
+        return exact._replace(decode=decode), described
 
     def codec(self, hint: Any, place: str = "") -> Codec:
         """The cluster's own type if there is one, and otherwise an exact form. `place` is the name
@@ -682,7 +727,11 @@ class Types:
             codec = _SIMPLE[hint]
             if hint in (datetime, timedelta) and not self._is_one_way:
                 codec = _warning_once(codec, hint.__name__, place)
-            return _strict(codec) if self._is_strict and codec not in (JSON, VOID) else codec
+            if self._is_strict and codec not in (JSON, VOID):
+                codec = _strict(codec)
+            if hint in (datetime, timedelta) and not (self.is_registered or self._is_one_way):
+                codec = _whole_time(codec, hint, writes_text=not self._narrows)
+            return codec
         if hint in (UUID, Decimal, date):
             return _as_text(hint)
         if isinstance(hint, typing.NewType):
@@ -698,7 +747,7 @@ class Types:
             # are structs, because a stored schema cannot change.
             Types(is_one_way=True, is_registered=self.is_registered,
                   has_exact_forms=False).struct(hint)
-        return self.struct(hint)
+        return self.struct(hint, is_nested=True)
 
     def _annotated(self, hint: Any, marks: tuple[Any, ...], place: str) -> Codec:
         """A Codec among the marks replaces the usual one. Other marks are constraints."""
@@ -714,7 +763,7 @@ class Types:
         check = _validating(pydantic.TypeAdapter(constrained).validate_python)
         return plain._replace(decode=lambda value: check(plain.decode(value)))
 
-    def struct(self, cls: type) -> Codec:
+    def struct(self, cls: type, is_nested: bool = False) -> Codec:
         if cls in self._codecs:
             return self._codecs[cls]
         record, construct = Record(), constructor_of(cls, self._validates)
@@ -724,7 +773,7 @@ class Types:
         check_unstored = None if self._is_one_way else _unstored.check_for(cls)
 
         def encode(value: Any) -> dict[str, Any]:
-            if (is_open or type(value) is not cls) and not self._is_one_way:
+            if (is_open if type(value) is cls else not self._narrows) and not self._is_one_way:
                 _check_nothing_is_lost(cls, check(value))
             encoded = record.encode_attributes(check(value))
             if check_unstored:
@@ -756,6 +805,11 @@ class Types:
             draft._structs[cls] = record.define(draft, fields_of(cls))
         except DefinitionError as error:
             raise misdeclared(cls, error) from None
+        if any(field.get("default") is _UNGENERATED and name not in record.earlier_fields
+               for name, field in record.schema.items()):
+            if is_nested:  # Earlier releases have stored the whole class in the exact form.
+                raise DefinitionError("a default that is not constant needs an exact form")
+            return codec
         if draft.has_retired:
             self.has_retired = True
         self._structs.update(draft._structs)
@@ -764,9 +818,10 @@ class Types:
 
 
 @functools.lru_cache(maxsize=1024)
-def codec_of(hint: Any, is_strict: bool = False) -> Codec:
-    """For a value that is no part of an app's schema."""
-    return Types(is_registered=False, mark_unset=_unset.list_names, is_strict=is_strict).codec(hint)
+def codec_of(hint: Any, is_strict: bool = False, narrows: bool = True) -> Codec:
+    """For a step's result, which is no part of an app's schema."""
+    return Types(is_registered=False, mark_unset=_unset.list_names, is_strict=is_strict,
+                 narrows=narrows).codec(hint)
 
 
 @functools.lru_cache(maxsize=1024)

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import enum
 import inspect
+import math
 from collections import OrderedDict, deque
 from collections.abc import Iterator
 from datetime import datetime
@@ -106,25 +107,27 @@ def _check_nothing_is_ignored(given: Any, kept: Any) -> None:
             raise error.inside(place) from None
 
 
-def _is_same(one: Any, other: Any) -> bool:
+def is_same(one: Any, other: Any) -> bool:
     """`==` takes an enum member for its text, and finds no time in a repeated hour equal."""
     if isinstance(one, enum.Enum) or isinstance(other, enum.Enum):
         return one is other
     if isinstance(one, datetime) and isinstance(other, datetime):
         return one.isoformat() == other.isoformat()
     if isinstance(one, dict) and isinstance(other, dict):
-        return (one.keys() == other.keys() and all(_is_same(one[key], other[key]) for key in one)
+        return (one.keys() == other.keys() and all(is_same(one[key], other[key]) for key in one)
                 and not (isinstance(one, OrderedDict) and list(one) != list(other)))
     if type(one) is type(other):
         if isinstance(one, (list, tuple, deque)):
-            return (len(one) == len(other) and all(map(_is_same, one, other))
+            return (len(one) == len(other) and all(map(is_same, one, other))
                     and getattr(one, "maxlen", None) == getattr(other, "maxlen", None))
         if isinstance(one, pydantic.BaseModel):
             names = [*type(one).model_fields, "__pydantic_extra__"]
-            return all(_is_same(getattr(one, name), getattr(other, name)) for name in names)
+            return all(is_same(getattr(one, name), getattr(other, name)) for name in names)
         if dataclasses.is_dataclass(one):
-            return all(_is_same(getattr(one, field.name), getattr(other, field.name))
-                       for field in dataclasses.fields(one))
+            return all(is_same(getattr(one, field.name), getattr(other, field.name))
+                       for field in dataclasses.fields(one) if field.init or field.compare)
+    if isinstance(one, float) and isinstance(other, float) and math.isnan(one):
+        return math.isnan(other)
     return bool(one == other)
 
 
@@ -177,7 +180,7 @@ class ExactForm:
 
     def verify(self, value: Any, encoded: Any) -> None:
         loaded = self.load(encoded)
-        if not _is_same(value, loaded):
+        if not is_same(value, loaded):
             raise Mismatch(f"{value!r:.100} would come back as {loaded!r:.100}; "
                            + self._advice(encoded))
 

@@ -1,4 +1,7 @@
-"""Describes the data in a variable as text, to compare it with another time or process."""
+"""Describes the data in a variable as text, to compare it with another time or process.
+
+The checks of `w.run` steps hash this text, so it must never change.
+"""
 
 import dataclasses
 import datetime
@@ -8,6 +11,7 @@ import functools
 import pathlib
 import uuid
 from collections import defaultdict, deque
+from collections.abc import Callable
 from typing import Any
 
 from .codecs import is_struct
@@ -56,6 +60,18 @@ def outline(value: Any, parts_max: int = 10_000) -> str:
     else:
         texts = [outline(each, share) for each in list(parts)]
     return f"[{','.join(sorted(texts) if isinstance(parts, (set, frozenset)) else texts)}]"
+
+
+def watch(read: Callable[[], dict[str, Any]]) -> Callable[[Any], str]:
+    """The returned function names a value that has changed since, and is not part of a result."""
+    before = {name: outline(value) for name, value in read().items()}
+
+    def changed(result: Any) -> str:
+        parts = result if isinstance(result, (tuple, list)) else (members(result) or {}).values()
+        return next((name for name, value in read().items() if outline(value) != before.get(name)
+                     and not any(value is each for each in (result, *parts))), "")
+
+    return changed
 
 
 _ZEROS = {outline(zero()) for zero in (int, float, str, list, decimal.Decimal)}

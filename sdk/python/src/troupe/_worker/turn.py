@@ -40,7 +40,8 @@ class Turn:
     _destroyed: dict[str, Any] | None  # The state at `c.destroy()`.
     _variables: contextvars.Context
 
-    def __init__(self, app: AppDefinition, turn: dict[str, Any], reader: Reader | None = None) -> None:
+    def __init__(self, app: AppDefinition, turn: dict[str, Any],
+                 reader: Reader | None = None) -> None:
         self.id: str = turn["id"]
         self.is_done = False
         self.task: asyncio.Task[None] | None = None

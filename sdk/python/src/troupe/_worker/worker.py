@@ -402,6 +402,7 @@ class Worker:
         if self._app._workflows:
             schema["live_runs"] = True
         query = urlencode({"worker": self._name}) + ("&keep_runs=true" if self._keep_runs else "")
+        first_error: Error | None = None
         while True:
             try:
                 response = await send("PUT", f"?{query}", to_json(schema), 14 if is_first else 1,
@@ -409,13 +410,24 @@ class Worker:
                 break
             except Error as error:
                 # A node of an earlier release rejects both. The first only serves OpenAPI.
-                if not (error._status in (400, 413) and schema.pop("json_schemas", None)
+                if (error._status in (400, 413) and schema.pop("json_schemas", None)
                         or error.message.startswith("live_runs: is unknown")
                         and schema.pop("live_runs", None)):
+                    continue
+                if first_error or error.code not in _VERDICTS:
+                    raise (first_error or error) if error.code in _VERDICTS else error
+                first_error, earlier = error, self._app._earlier_schema()
+                if earlier == self._schema:
                     raise
+                schema |= earlier
+        if first_error:
+            log.warning("a generated default stays frozen, as an earlier SDK registered it; "
+                        "replace that field with a new one: %s", first_error.message)
         self._has_live_runs = bool(response.get("live_runs"))
         if is_first and not self._has_live_runs:
             self._check_released_engine()
+        elif is_first and not self._system.is_simulated:
+            self._advise_on_cancellation()
         self._registration = response["registration"]
         if "warning" in response:
             log.warning("%s", response["warning"])
@@ -426,6 +438,12 @@ class Worker:
             log.info("serving version %d of %s through %s", self._app.version, self._app.name,
                      request.endpoint)
         return await post()
+
+    def _advise_on_cancellation(self) -> None:
+        if names := [name for name, each in self._app._workflows.items() if not each._cancellation]:
+            log.warning('cancelling a run of %s only interrupts one wait; give the app or the '
+                        'workflow cancellation="stop", or "interrupt" to keep that',
+                        ", ".join(names))
 
     def _check_released_engine(self) -> None:
         workflows = self._app._workflows.values()

@@ -59,7 +59,7 @@ class Attempt:
     number: int
     deadline: datetime
     traceparent: str | None
-    undone_key: str = ""  # In an undo step: the key of the `w.run` step that it undoes.
+    undone_key: str = ""  # In an undo step: the key of the effect that it undoes.
     result: Any = None  # In an undo step: the undone step's result, or None if that is unknown.
     _link: Link = field(default_factory=Link, repr=False, compare=False)
 
@@ -87,8 +87,8 @@ current: ContextVar[Attempt] = ContextVar("troupe.attempt")
 
 
 def attempt() -> Attempt:
-    """The current attempt, inside a function that `Workflow.run` runs."""
+    """The current attempt, inside a function that `Workflow.step` runs."""
     try:
         return current.get()
     except LookupError:
-        raise RuntimeError("troupe.attempt() works only in a function given to w.run") from None
+        raise RuntimeError("troupe.attempt() works only in a function given to w.step") from None

@@ -1,18 +1,18 @@
 """The operations that a workflow's function can use. An `Engine` carries them out."""
 
 import random
-import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
-from typing import Any, Concatenate, NoReturn, ParamSpec, Protocol, TypeVar, cast, overload
+from typing import Any, Concatenate, NoReturn, ParamSpec, Protocol, TypeVar, overload
 
 from typing_extensions import TypeVarTuple, Unpack
 
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import WorkflowType
 from .._values.codecs import Codec, from_time_ms, text
-from .steps import Command, Effect, Step, StepOptions
+from .effects import Effect, RetryOptions, StepOptions
+from .steps import Command, FunctionStep, Step, Winner
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -30,7 +30,7 @@ class Engine(Protocol):
     def generator(self) -> random.Random: ...
     def is_near_limit(self) -> bool: ...
     def log(self, message: str, args: tuple[object, ...]) -> None: ...
-    def effect(self, name: str, effect: Effect) -> Step[Any]: ...
+    def effect(self, name: str, effect: Effect) -> FunctionStep[Any]: ...
     def command(self, command: Command) -> Step[Any]: ...
     def sleep(self, name: str, until: timedelta | datetime) -> Step[None]: ...
     def signal(self, name: str, codec: Codec) -> Step[Any]: ...
@@ -39,18 +39,43 @@ class Engine(Protocol):
     def restart(self, given: dict[str, Any]) -> NoReturn: ...
 
 
-def _placed(step: S) -> S:
-    caller = sys._getframe(2)
-    step._call_site = caller.f_code, caller.f_lasti
-    return step
+class Steps:
+    """Starts steps with the options that were given to `Workflow.options`."""
+
+    def __init__(self, engine: Engine, options: StepOptions | None = None) -> None:
+        self._engine = engine
+        self._options = options or {}
+
+    def options(self, **options: Unpack[StepOptions]) -> "Steps":
+        """Takes `retries`, `retry_delay_min`, `retry_delay_max`, `retry_period`, `timeout`,
+        `at_most_once`, `limit` and `rejects`.
+
+            await w.options(retries=3, rejects=[CardDeclined]).step("charge", charge, card)
+        """
+        return Steps(self._engine, self._options | options)
+
+    @overload
+    def step(self, name: str, function: Callable[P, Awaitable[R]], /,
+             *args: P.args, **kwargs: P.kwargs) -> FunctionStep[R]: ...
+
+    @overload
+    def step(self, name: str, function: Callable[P, R], /,
+             *args: P.args, **kwargs: P.kwargs) -> FunctionStep[R]: ...
+
+    def step(self, name: str, function: Callable[..., Any], /,
+             *args: Any, **kwargs: Any) -> FunctionStep[Any]:
+        """Calls `function(*args, **kwargs)` until it returns or raises Reject, and records that.
+
+            room = await w.step("reserve", hotels.reserve, guest, nights=2)
+
+        The function starts later, may repeat, and is skipped in a replay. So pass data that
+        changes as arguments, and return whatever the workflow needs. See also `troupe.attempt`."""
+        return self._engine.effect(text(name), Effect.of(function, args, kwargs, self._options))
 
 
-class Workflow:
+class Workflow(Steps):
     """The first parameter of a workflow. Another worker may replay the function from its start,
     so it must do all I/O in steps, and otherwise be deterministic."""
-
-    def __init__(self, engine: Engine) -> None:
-        self._engine = engine
 
     @property
     def key(self) -> str:
@@ -82,20 +107,18 @@ class Workflow:
 
     @overload
     def run(self, name: str, function: Callable[[Unpack[Ts]], Awaitable[R]], /, *args: Unpack[Ts],
-            **options: Unpack[StepOptions]) -> Step[R]: ...
+            **options: Unpack[RetryOptions]) -> Step[R]: ...
 
     @overload
     def run(self, name: str, function: Callable[[Unpack[Ts]], R], /, *args: Unpack[Ts],
-            **options: Unpack[StepOptions]) -> Step[R]: ...
+            **options: Unpack[RetryOptions]) -> Step[R]: ...
 
     def run(self, name: str, function: Callable[[Unpack[Ts]], Any], /, *args: Unpack[Ts],
-            **options: Unpack[StepOptions]) -> Step[Any]:
-        """Runs `function(*args)` at least once, and records its result. After an exception it is
-        retried; after Reject it is not. See also `troupe.attempt`.
-
-        The options are `retries`, `retry_delay_min`, `retry_delay_max`, `retry_period`, `timeout`,
-        `at_most_once` and `limit`."""
-        return _placed(self._engine.effect(text(name), Effect.of(function, args, options)))
+            **options: Unpack[RetryOptions]) -> Step[Any]:
+        """The earlier form of `step`. Its keywords are options, and each attempt gets a copy of
+        the workflow's variables that the function uses."""
+        from .frozen.effects import CopyingEffect
+        return self._engine.effect(text(name), CopyingEffect.of_run(function, args, options))
 
     @overload
     def call(self, actor: type[A], key: str,
@@ -111,7 +134,7 @@ class Workflow:
         """Runs a command of an actor of this app, exactly once."""
         app = self._engine.workflow._app
         command = Command.of("call", app, actor, key, handler, *args, **kwargs)
-        return _placed(self._engine.command(command))
+        return self._engine.command(command)
 
     def send(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
              /, *args: P.args, **kwargs: P.kwargs) -> None:
@@ -126,7 +149,7 @@ class Workflow:
         """The oldest queued signal of this type. Only a wait that returns it consumes it."""
         workflow = self._engine.workflow
         name = workflow._signal_name(kind)
-        return _placed(self._engine.signal(name, workflow._app._known.signals.struct(kind)))
+        return self._engine.signal(name, workflow._app._known.signals.struct(kind))
 
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:
@@ -135,13 +158,28 @@ class Workflow:
             raise TypeError(f"{workflow.name} is a workflow of another app")
         command = Command("child", workflow.name, workflow.name, checked_key(key),
                           workflow._start, args, kwargs, workflow._result)
-        return _placed(self._engine.command(command))
+        return self._engine.command(command)
 
-    async def race(self, first: S, *others: S) -> S:
-        """Returns the step that finishes first, even if it failed. The others continue."""
-        if not all(isinstance(each, Step) for each in (first, *others)):
-            raise TypeError("w.race takes steps, such as those of w.run, w.sleep and w.signal")
-        return cast(S, await self._engine.race([first, *others]))
+    @overload
+    async def race(self, first: S, /, *others: S) -> S: ...
+
+    @overload
+    async def race(self, /, **named: Step[R]) -> Winner[R]: ...
+
+    async def race(self, /, *steps: Step[Any], **named: Step[Any]) -> Any:
+        """Waits for the step that finishes first. The others continue, and consume no signal.
+
+            name, value = await w.race(approved=w.signal(Approve), late=w.sleep(day))
+
+        Without names, it returns that step itself, even if it has failed."""
+        given = [*steps, *named.values()]
+        if bool(steps) == bool(named) or not all(isinstance(each, Step) for each in given):
+            raise TypeError("w.race takes steps, such as those of w.step, w.sleep and w.signal, "
+                            "either all with names or all without")
+        winner = await self._engine.race(given)
+        if steps:
+            return winner
+        return Winner(next(name for name, each in named.items() if each is winner), await winner)
 
     def shielded(self) -> AbstractContextManager[None]:
         """No cancellation stops the steps and waits inside `with w.shielded():`."""

@@ -2,5 +2,6 @@
 keeps its function alive between steps.
 
 `runs` holds a worker's runs, and `run` speaks the protocol for one. `function` runs its function
-on the event loop in `loop`, against the records in `journal`. `effects` runs the attempts.
+on the event loop in `loop`, against the records in `journal`. `executions` runs the attempts.
+Read `function` first.
 """

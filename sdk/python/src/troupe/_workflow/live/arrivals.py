@@ -26,7 +26,6 @@ class Arrivals:
         self._latest = 0
 
     def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
-        step._was_awaited = True
         step._watchers.append(watcher)
         if len(step._watchers) > 1:
             return

@@ -1,7 +1,21 @@
-"""Runs a workflow's function against its journal. Does no I/O, and one thread uses it at a time.
+"""The core of the live engine: runs a workflow's function against its journal. Does no I/O.
 
-The function's state depends only on the deliveries that it has had, and on their order. So nothing
+Take `room = await w.step("reserve", reserve, guest)`:
+
+1. `effect` gives the step the next number, and appends a `step` record to the journal.
+2. The `await` ends up in `wait`, and the function stops there, as a task on the run's own loop.
+3. `run` sends the record, has `reserve` called, and appends its `result`.
+4. `deliver_next` appends a `deliver` record, wakes the task, and lets the function go on until all
+   its branches wait again.
+
+Another worker gets to the same state by a *replay*. It calls the function from its start, compares
+each step with its record instead of appending one, and repeats the recorded deliveries in order.
+That works because the function's state depends only on its deliveries and their order. So nothing
 here that the function can observe may depend on a result before its delivery.
+
+When the function returns or raises, `_conclude` runs the undo and cleanup steps, and sets `end`.
+A bug or a difference from the journal makes the run *stuck* instead, which undoes nothing, so that
+a replay with corrected code can continue it. One thread uses a `Function` at a time.
 """
 
 import asyncio
@@ -11,35 +25,43 @@ import random
 import sys
 import traceback
 import types
+from collections import Counter
 from collections.abc import Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..._definitions.workflows import WorkflowType
-from ..._errors import Cancelled, RunCancelled, bounded, describe, locate, log
+from ..._errors import (Cancelled, RunCancelled, StepFailed, StepUncertain, bounded, describe,
+                        details, leaves, locate, log, warn_once)
+from ..._lazy import lazy
 from ..._values.codecs import VOID, Codec, Mismatch
 from ..attempts import current as current_attempt
 from ..context import Workflow
-from ..steps import Command, Effect, Step
-from . import endings, escapes, records, repairs, suspicions, undo, validation
+from ..effects import Effect
+from ..steps import Command, Step, UndoRequest
+from . import records, repairs, undo, validation
 from .arrivals import Arrivals
-from .captures import Captures, check_of_arguments
-from .effects import Execution, Plan
+from .endings import Endings
+from .executions import Execution, Plan, key_of, variables_for_attempts
 from .journal import Entry, Journal, Record, is_deadline, label
-from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
-from .snapshots import Scopes
-from .steps import AWAIT_IT, CANCELLED, LiveStep, Watcher
+from .loop import ONLY_STEPS, Ended, RunLoop, Task, callers, is_shielded
+from .records import check_of_arguments
+from .steps import CANCELLED, LiveStep, Watcher
+from .task_order import TaskOrder
+
+if TYPE_CHECKING:
+    from ..frozen.captures import Captures
 
 _CANCELLED_ERRORS_MAX = 100
 _LAST_ROUNDS_MAX = 100
-_IDENTITY = ("do", "name", "type", "key", "check")
+_IDENTITY = ("do", "name", "type", "key")
 
 
 class Function:
     """The `Engine` of a live run, and the `Owner` of its loop."""
 
-    checks_unused_undos = False
+    step_type: type[LiveStep[Any]] = LiveStep  # The simulation observes steps through a subclass.
 
     def __init__(self, workflow: WorkflowType[..., Any], key: str, version: int, seed: str,
                  journal: Journal, clock: Callable[[], int]) -> None:
@@ -50,15 +72,17 @@ class Function:
         self.cause: BaseException | None = None
         self.has_diverged = False
         self.effects = 0  # That are pending.
-        self.undo_variables = suspicions.UndoVariables()
-        self.tested: dict[LiveStep[Any], str] = {}  # Steps that were used as values, and where.
         self._seed = seed
         self._journal = journal
         self._clock = clock
         self._loop = RunLoop(self)
         self._arrivals = Arrivals(journal)
-        self._scopes = Scopes()
-        self._captures = Captures(seed)
+        self._endings = Endings()
+        self._task_order = TaskOrder(journal)
+        self._task_creators: dict[types.CodeType, dict[str, Any]] = {}  # Only `w.run` reads them.
+        self._equal_effects: Counter[tuple[str, str]] = Counter()  # By name and check.
+        self._cancelling: list[Entry] = []  # Until all branches wait.
+        self._given_up: list[LiveStep[Any]] = []  # Until the end has dealt with them.
         self._time_ms: int = journal.start["time_ms"]
         self._steps = 0
         self._orders = itertools.count(1)
@@ -70,7 +94,7 @@ class Function:
         self._unread: list[Task] = []
         self._interruptible: dict[asyncio.Future[Any], None] = {}
         self._stops = False  # The rule for cancellation.
-        self._is_cancelled = False  # Only with that rule, as are the following.
+        self._is_cancelled = False  # This and the next four are used only if `_stops`.
         self._in_flight: set[LiveStep[Any]] = set()
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
         self._has_raised_cancelled = False
@@ -81,11 +105,18 @@ class Function:
         self._time_reads = 0  # Since the last step or delivery.
         self._must_undo = False  # A `resume` has brought a cancellation.
         self._may_stick = True
-        self._is_undoing = False
+        self._is_undoing = False  # Also while it cleans up.
+        self._is_cleaning_up = False  # After success.
+        self._is_ending = False  # The function has returned, and its other tasks are cancelled.
+        self._restart: Record | None = None  # Until its cleanup steps have run.
 
     # The run calls these.
 
     def replay(self) -> None:
+        self.begin()
+        self.catch_up()
+
+    def begin(self) -> None:
         journal = self._journal
         if journal.is_new and self.workflow._cancellation == "stop":
             journal.set_options(cancellation="stop")
@@ -93,10 +124,9 @@ class Function:
         if self._read_input():
             journal.record_resume(self._stops)
             self._spawn(self._main())
-        self.catch_up()
 
-    def catch_up(self) -> None:
-        """Makes the recorded deliveries."""
+    def catch_up(self, must_pause: Callable[[], bool] = bool) -> bool:
+        """Makes the recorded deliveries. Returns whether it has made them all."""
         journal = self._journal
         while journal.deliveries and not self.end:
             delivery = journal.deliveries.popleft()
@@ -104,17 +134,25 @@ class Function:
                 self._deliveries += 1
             else:
                 self._deliver(delivery, delivery.get("taken"))
+            if journal.deliveries and must_pause():
+                return False
         self._is_repeating = False
         if self._steps < journal.recorded_steps:
             missed = journal.entries[self._steps + 1]
             self._diverge(f"it did not reach {missed}")
+        return True
 
     def deliver_next(self) -> bool:
         """Returns whether there was an arrival for the function."""
-        if self.end:
+        if self.end or self._is_cleaning_up:
             self._stop_remaining_effects()
+        if self.end:
+            self._report_unwanted_results()
             return False
-        arrival = self._arrivals.choose(self._stops, bool(self._interruptible))
+        # A restart would forget a cancellation that was delivered during its cleanup steps.
+        may_cancel = not self._is_cleaning_up
+        arrival = self._arrivals.choose(may_cancel and self._stops,
+                                        may_cancel and bool(self._interruptible))
         if arrival is None:
             if not self._arrivals.watched:
                 self._stick(f"{ONLY_STEPS}; no step can end this wait{self._loop.place()}")
@@ -212,18 +250,21 @@ class Function:
         if self._is_cancelled and all(not step._is_shielded and is_deadline(step._entry.record)
                                       for step in self._arrivals.watched):
             loop.is_open = False  # It waits for a lock or queue, where no error can reach it.
+        # A bug in a task group cancels the other tasks, but a repair still needs their steps.
+        while self._cancelling and not self.is_stuck:
+            self._cancel_attempts(self._cancelling.pop(0))
         if not loop.is_open:
             loop.unwind()
-            if not self.end:  # It has not obeyed the cancellation.
+            if not self.end:  # It restarts, or has not obeyed the cancellation.
                 self._loop = RunLoop(self)
                 self._held.clear()
-                self._spawn(self._conclude(records.failure(CANCELLED)))
+                self._spawn(self._conclude(self._restart or records.failure(CANCELLED)))
 
     def _check_branch(self, task: Task) -> None:
         if not task._log_traceback:  # Something has read its exception.
             return
-        for error in endings.leaves(getattr(task, "_exception")):
-            if not endings.is_outcome(error):
+        for error in leaves(getattr(task, "_exception")):
+            if not self._endings.is_outcome(error):
                 self.crash(error)
             elif not isinstance(error, RunCancelled):
                 self.log("a task has ended with %s", (describe(error),))
@@ -261,8 +302,9 @@ class Function:
         except BaseException as error:  # Even sys.exit().
             if not self._is_open():
                 return
-            errors = endings.leaves(error)
-            if bugs := [each for each in errors if not endings.fails_run(each, self._steps)]:
+            errors = leaves(error)
+            if bugs := [each for each in errors
+                        if not self._endings.fails_run(each, self._steps, self._stops)]:
                 self.crash(bugs[0], error)
                 return
             self.blame(error, is_retry=True)
@@ -282,11 +324,13 @@ class Function:
 
     async def _conclude(self, end: Record) -> None:
         """Ends the other branches as `asyncio.run` does, and runs the undo steps."""
+        phase = end.get("phase")  # A restart has none.
         try:
-            for _ in range(_LAST_ROUNDS_MAX if end["phase"] == "completed" else 0):
+            for _ in range(_LAST_ROUNDS_MAX if phase == "completed" else 0):
                 if self._loop.is_idle:
                     break
                 await asyncio.sleep(0)  # A task that was just created runs until it waits.
+            self._is_ending = True
             while len(self._loop.tasks) > 1:
                 others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
                 for task in others:
@@ -295,35 +339,54 @@ class Function:
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
             self._pass_resume_points()
-            if self._must_undo and end["phase"] == "completed" and not self._has_raised_cancelled:
-                end = records.failure(CANCELLED)
-            undoes = end["phase"] == "failed" or self._has_raised_cancelled
-            if undoes or self.checks_unused_undos:
-                self.suspect(self.undo_variables.missed_change())
-            for step, place in self.tested.items():
-                if not undoes and not step._was_awaited:
-                    self.suspect(f"a step is tested but never awaited{place}; {AWAIT_IT}, or "
-                                 "compare it with `is`")
-            if undoes and self._undos and self._is_open():
-                self._is_undoing = True
-                with self._loop.shielded():
-                    end = await undo.run_all(self, self._undos, end)
+            if self._must_undo and phase != "failed" and not self._has_raised_cancelled:
+                end, phase = records.failure(CANCELLED), "failed"
+            if self._is_open():
+                end = await self._undo(
+                    end, phase == "failed" or phase == "completed" and self._has_raised_cancelled)
         except BaseException as error:
             if self._is_open():
                 self.crash(error)
         if self._is_open():
             self._decide(end)
 
-    def add_undo(self, step: LiveStep[Any], action: Any, args: tuple[Any, ...],
-                 kwargs: Any) -> None:
+    async def _undo(self, end: Record, has_failed: bool) -> Record:
+        if undos := [each for each in self._undos if has_failed or each.runs_after_success]:
+            self._is_undoing, self._is_cleaning_up = True, not has_failed
+            with self._loop.shielded():
+                if has_failed:
+                    return await undo.after_failure(self, undos, end)
+                await undo.after_success(self, undos)
+        return end
+
+    def add_undo(self, step: LiveStep[Any], request: UndoRequest) -> None:
         if self._is_running():
-            self._undos.append(undo.prepare(self, step, action, args, kwargs))
+            self._undos.append(undo.prepare(self, step, request))
+            step._undos += 1
+
+    def _report_unwanted_results(self) -> None:
+        """The engine reports a cancelled step that has failed, but not one that has completed."""
+        if self.is_stuck:
+            return
+        for step in self._given_up:
+            number = step._entry.number
+            if (step._is_unwanted and not step._undos and step._state == "completed"
+                    and number not in self._journal.reported):
+                problem = f"{step} was cancelled but has completed, and has no undo step"
+                log.warning("in %s %r, %s", self.workflow.name, self.key, problem)
+                self._journal.set_options(reported=number)
+                self._journal.write({"kind": "deliver", "step": number, "peek": True,
+                                     "time_ms": self._time_ms, "error": problem})
+        self._given_up = [step for step in self._given_up if not step._entry.result]
 
     def restart(self, given: dict[str, Any]) -> NoReturn:
         if self._is_running():
             self._refuse_if_cancelled()
             if self._is_open():
-                self._decide(records.checked({"kind": "restart", "input": given}))
+                self._restart = records.checked({"kind": "restart", "input": given})
+                self._loop.is_open = False  # `_run` goes on with the cleanup steps.
+                if not any(each.runs_after_success for each in self._undos):
+                    self._decide(self._restart)
         raise Ended
 
     def _decide(self, end: Record) -> None:
@@ -333,6 +396,15 @@ class Function:
             if end.get("phase") in ("stuck", "failed"):
                 end |= self._journal.from_level_5(**{"steps": [], **self._repair})
         self._loop.is_open = False
+
+    def note_error(self, error: Exception, step: LiveStep[Any]) -> None:
+        """For the error of a step, before a wait raises it."""
+        self.failures.note_error(error, step)
+        if isinstance(error, StepUncertain):
+            if step._is_ordinary and step._undos:
+                self._endings.note_final(error)
+        elif not isinstance(error, StepFailed):  # Its class is in `rejects`.
+            self._endings.note_final(error)
 
     def blame(self, error: BaseException, is_retry: bool = False) -> None:
         """For the exception that stops the run."""
@@ -357,8 +429,7 @@ class Function:
             self._stick(problem + (place or locate(traceback.walk_stack(inspect.currentframe()))))
 
     def suspect(self, problem: str) -> None:
-        if problem:
-            suspicions.warn_once(self.workflow.name, problem)
+        warn_once(self.workflow.name, problem)
 
     def end_stuck(self, problem: str) -> NoReturn:
         self.stick(problem)
@@ -373,7 +444,7 @@ class Function:
             is_foreign = isinstance(error, RuntimeError) and any(
                 text in str(error) for text in ("different loop", "event loop", "bad yield"))
             advice = f"{ONLY_STEPS}; " if is_foreign else ""
-            self._stick(advice + describe(error, self.workflow._function))
+            self._stick(advice + describe(error, self.workflow._function) + details(error))
 
     def _diverge(self, difference: str) -> None:
         self.has_diverged = True
@@ -384,6 +455,8 @@ class Function:
             if first <= self._steps + 1 <= last:
                 advice = (f"that step was started to handle {bug}, and may have undone earlier "
                           "steps; keep it in the code for this run, or terminate the run")
+            elif self._task_order.may_differ:
+                advice = f"if the code is unchanged: {self._task_order.advice}"
             self._stick(f"the code differs from the journal: {difference}; {advice}")
 
     # Resuming.
@@ -440,6 +513,17 @@ class Function:
             for entry in self._journal.entries.values():
                 if entry.plan and entry.step is not None and not entry.step._is_shielded:
                     self._cancel_attempts(entry)
+
+    def cancel_step(self, step: LiveStep[Any]) -> None:
+        if self._is_running() and step._entry.number and not step._is_given_up:
+            step._is_given_up = True
+            self._given_up.append(step)
+            self._cancelling.append(step._entry)
+
+    def give_up(self, awaited: object) -> None:
+        """The task that awaited this was cancelled. Steps outlast the function's end, though."""
+        if isinstance(awaited, LiveStep) and awaited._is_ordinary and not self._is_ending:
+            self.cancel_step(awaited)
 
     def _cancel_attempts(self, entry: Entry) -> None:
         self.end_retries(entry)
@@ -547,7 +631,6 @@ class Function:
     @types.coroutine
     def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
         winner = yield from self.wait(steps, is_race=True)
-        winner._has_won = True
         if winner._ends_with_cancellation():
             yield from self.raise_cancelled(winner)
         return winner
@@ -584,14 +667,14 @@ class Function:
     def start(self, record: Record, result: Codec) -> LiveStep[Any]:
         is_running = self._is_running()
         if not is_running or self._is_refused() and not is_deadline(record):
-            step: LiveStep[Any] = LiveStep(self, Entry({**record, "step": 0}, 0), result)
+            step = self.step_type(self, Entry({**record, "step": 0}, 0), result)
             step._is_cancelled = step._is_delivered = True
             step._order = next(self._orders)
             return step
         journal = self._journal
         number = record["step"] = self._steps + 1
         if isinstance(error := sys.exc_info()[1], Exception):
-            self._check_handled(error, number)
+            self._note_handled(error, number)
         if number <= journal.recorded_steps:
             entry = journal.entries[number]
             self._compare(entry, record)
@@ -599,95 +682,94 @@ class Function:
             self._is_repeating = False
             if is_shielded.get():
                 record["shielded"] = True
+            if self._loop.most_tasks > 1 or journal.pythons:
+                self._task_order.record_side(number)
             journal.write(record)
-            kept = {name: record[name] for name in (*_IDENTITY, "step", "limit") if name in record}
+            kept = {name: record[name] for name in (*_IDENTITY, "check", "step", "limit")
+                    if name in record}
             entry = journal.entries[number] = Entry(kept, self._clock())
         self._steps, self._time_reads = number, 0
         self._repair.clear()
         self.failures.note_step(number, self._deliveries)
-        step = entry.step = LiveStep(self, entry, result)
+        step = entry.step = self.step_type(self, entry, result)
         step._is_shielded = is_shielded.get()
         if record["do"] == "send":
             del journal.entries[number]
         return step
 
-    def check_child(self, error: BaseException, parent: Task) -> None:
-        bug = endings.bug_in(error)
-        is_new = self._steps >= self._journal.recorded_steps
-        if (bug is not None and (is_new or self._is_undone_instead())
-                and escapes.will_escape_group(error, parent, Function._main.__code__)):
-            self.crash(bug)
+    def note_task(self, work: Any) -> None:
+        """Before the function creates a task."""
+        self._task_creators |= callers()
+        if self._loop.most_tasks == 1:
+            # The SDKs that recorded no side had an empty `asyncio.all_tasks()`.
+            self._loop.hides_tasks = (self._steps < self._journal.recorded_steps
+                                      and self._task_order.side_at(self._steps + 1) is None)
 
-    def _check_handled(self, error: Exception, number: int) -> None:
-        """Before a step that starts in an `except` or `finally` block."""
-        bug = endings.bug_in(error)
-        if bug is None:
-            return
-        is_new = number > self._journal.recorded_steps or self._is_undone_instead()
-        if is_new and escapes.will_escape(error, Function._main.__code__):
-            self.crash(bug)
-            raise Ended
-        if not self._handled or self._handled[0] is not bug:
+    def _note_handled(self, error: Exception, number: int) -> None:
+        """For a step in an `except` or `finally` block. It only serves the text of `_diverge`."""
+        bug = self._endings.bug_in(error)
+        if bug is not None and (not self._handled or self._handled[0] is not bug):
             self._handled = bug, number
 
     def _compare(self, entry: Entry, record: Record) -> None:
-        for name in _IDENTITY:
-            if entry.record.get(name, "") != record.get(name, ""):
-                if name != "check":
-                    self._diverge_here(f"{entry} is now {label(record)}")
-                if check_of_arguments(entry.record) != check_of_arguments(record):
-                    self._diverge_here(f"{entry} now has other arguments")
+        if any(entry.record.get(name, "") != record.get(name, "") for name in _IDENTITY):
+            self._diverge_here(f"{entry} is now {label(record)}")
+        # Where `w.run` has become `w.step`, its captured variables have become arguments.
+        if (check_of_arguments(entry.record) != check_of_arguments(record)
+                and records.is_ordinary(entry.record) == records.is_ordinary(record)):
+            self._diverge_here(f"{entry} now has other arguments")
+        if self._task_order.may_differ:
+            task = hash(asyncio.current_task())
+            if self._loop.most_tasks <= 2:  # The further tasks have run one after another.
+                task = min(task, 2)
+            if confusion := self._task_order.confusion(entry, record, task):
+                self._diverge_here(confusion)
 
     def _diverge_here(self, difference: str) -> NoReturn:
         self._diverge(difference + locate(traceback.walk_stack(inspect.currentframe())))
         raise Ended
 
-    def _capture(self, record: Record, variables: dict[str, Any], code: bytes) -> None:
-        number = self._steps + 1
-        if moved := self._captures.add(number, record, variables, code,
-                                       self._journal.entries.get(number)):
-            self._diverge_here(moved)
-
     def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
-        record = records.effect(name, effect)
-        function = effect.function
-        if (not isinstance(function, types.FunctionType) or function.__closure__
-                or function.__defaults__ or function.__kwdefaults__):
-            if self._is_running() and not self._is_refused():
-                self.note_callers()
-                code = (function.__code__.co_code if isinstance(function, types.FunctionType)
-                        else b"")
-                self._capture(record, self._scopes.variables(function), code)
-        step = self.start_effect(record, effect.result(is_strict=True),
-                                 lambda: self.plan(record, effect))
+        record, result = records.effect(name, effect), effect.result(is_strict=True)
+        if not effect.is_ordinary and self._is_running() and not self._is_refused():
+            self._capture(record, effect)
+        step = self.start_effect(record, result, lambda: self._plan(record, effect, result))
+        step._is_ordinary, step._rejects = effect.is_ordinary, effect.rejects
         step._is_at_most_once = bool(effect.at_most_once)
         return step
 
-    def plan(self, record: Record, effect: Effect) -> Plan:
+    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan:
+        if not effect.is_ordinary:
+            self._captures.adopt(effect, self._callers, is_undo=True)
+        return self._plan(record, effect, result)
+
+    def _plan(self, record: Record, effect: Effect, result: Codec) -> Plan:
         if mismatch := effect.mismatch():
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
-        result = effect.result(is_strict=True)
-        effect.function, effect.args = self._scopes.snapshot(effect.function, effect.args)
-        return Plan(effect, result, self._scopes, self._now_ms())
+        return Plan(effect.copied(), result, variables_for_attempts(), self._now_ms())
 
-    def start_effect(self, record: Record, result: Codec,
-                     make_plan: Callable[[], Plan]) -> LiveStep[Any]:
+    def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
+                     key_basis: list[Any] | None = None) -> LiveStep[Any]:
+        if not self._is_running() or self._is_refused():
+            return self.start(record, result)
         recorded = self._journal.entries.get(self._steps + 1)
-        plan = None if recorded and recorded.result or not self._is_running() else make_plan()
+        plan = None if recorded and recorded.result else make_plan()
         step = self.start(record, result)
         entry = step._entry
-        if plan and entry.number:
-            plan.key = self.key_of(entry)
+        # The record fixes the rule, so changing the method under a pending step changes no key.
+        look = entry.record["name"], check_of_arguments(entry.record)
+        if records.is_ordinary(entry.record):
+            entry.key_basis = key_basis or [self._seed, *look, self._equal_effects[look]]
+            self._equal_effects[look] += 1
+        else:
+            entry.key_basis = [self._seed, entry.number, *look]
+        if plan:
+            plan.key = key_of(entry)
             entry.plan = plan
             self.effects += 1
             self._journal.changed.append(entry)
         return step
-
-    def key_of(self, entry: Entry) -> str:
-        record = entry.record
-        return records.digest([self._seed, entry.number, record["name"],
-                               check_of_arguments(record), entry.new_keys])
 
     def command(self, command: Command) -> LiveStep[Any]:
         record = records.command(command)
@@ -701,14 +783,29 @@ class Function:
     def signal(self, name: str, codec: Codec) -> LiveStep[Any]:
         return self.start({"kind": "step", "do": "signal", "name": name}, codec)
 
-    # What the function reads. Inside an attempt, it gets that attempt's own.
+    # Only `w.run` uses these.
 
-    def note_callers(self) -> None:
-        self._scopes.note_callers()
+    @lazy
+    def _captures(self) -> "Captures":
+        from ..frozen.captures import Captures
+        return Captures(self._seed, self.workflow._function)
+
+    def _callers(self) -> dict[types.CodeType, dict[str, Any]]:
+        return self._task_creators | callers()
+
+    def _capture(self, record: Record, effect: Effect) -> None:
+        self._captures.adopt(effect, self._callers, is_undo=False)
+        number = self._steps + 1
+        entry = self._journal.entries.get(number)
+        recorded, result = (entry.record, entry.result) if entry else (None, None)
+        if moved := self._captures.add(number, record, effect.function, recorded, result or {}):
+            self._diverge_here(moved)
 
     def frames(self) -> Iterator[types.FrameType]:
         yield from (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
         yield from (frame for task in self._loop.tasks for frame, _ in task.frames())
+
+    # What the function reads. Inside an attempt, it gets that attempt's own.
 
     def now_ms(self) -> int:
         if execution := _current_execution():

@@ -28,7 +28,7 @@ class Entry:
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
                  "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms",
-                 "must_not_begin")
+                 "must_not_begin", "key_basis")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -40,6 +40,7 @@ class Entry:
         self.plan: Any = None  # The Plan of a pending effect.
         self.execution: Any = None  # Its attempt, from the moment it is recorded.
         self.ran_before = False  # Before a `repeat`, and with the same key.
+        self.key_basis: list[Any] = []  # An effect's key is a hash of this and `new_keys`.
         self.new_keys = 0
         self.is_stopped = False  # It gets no further attempt.
         self.must_not_begin = False  # It gets no first one.
@@ -54,7 +55,7 @@ class Entry:
         self.attempts = self.timeouts = 0
         self.is_lost = False  # Its last attempt, by an earlier owner.
         self.error = ""
-        self.rejection: Record | None = None  # The subclass of Reject that it has raised.
+        self.rejection: Record | None = None  # The class and fields of its final exception.
 
     def note_permit(self, time_ms: int) -> None:
         if self.attempts:
@@ -98,6 +99,9 @@ class Journal:
         self.resume_points: list[ResumePoint] = []
         self.last_resume: Record | None = None  # Until a function has continued after it.
         self.time_reads = 0  # Of a stuck function, since its last step or delivery.
+        self.reported: set[int] = set()  # Cancelled steps that have become dead letters.
+        # From which step on a Python of 3.12 or later, or else an earlier one, has run it.
+        self.pythons: list[tuple[int, bool]] = []
         self.options: dict[str, Any] = {}
         self.validated: dict[int, Any] = {}  # Signals that validation has changed, by number.
         self.entries: dict[int, Entry] = {}  # Until their delivery.
@@ -117,6 +121,8 @@ class Journal:
         if record["number"] <= self._last:
             return
         number = self._last = record["number"]
+        if record.get("peek") and record["step"] in self.reported:
+            return  # The function has not seen it.
         if record["kind"] in ("step", "deliver"):
             self.last_resume, self.time_reads = None, 0
         match record["kind"]:
@@ -185,6 +191,10 @@ class Journal:
         elif "resumed" in options:
             self.resume_points.append(ResumePoint(*options["resumed"]))
             self.last_resume = None
+        elif "reported" in options:
+            self.reported.add(options["reported"])
+        elif "python_3_12" in options:
+            self.pythons.append((options["from_step"], options["python_3_12"]))
         elif "time_reads" in options:
             self.time_reads = options["time_reads"]
         elif "rejection" in options:

@@ -8,12 +8,12 @@ import sys
 import weakref
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from types import FrameType
+from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
-from ..._errors import locate
+from ..._errors import _PACKAGE, locate
 
-ONLY_STEPS = "a workflow can await only its own steps; use w.run for I/O"
+ONLY_STEPS = "a workflow can await only its own steps; use w.step for I/O"
 is_shielded = contextvars.ContextVar("troupe.is_shielded", default=False)
 # More than any nesting of `finally` needs. A loop around a bare `except` would go on forever.
 _UNWINDS_MAX = 100
@@ -29,8 +29,8 @@ class Owner(Protocol):
     def now_ms(self) -> int: ...
     def stick(self, problem: str, place: str = "") -> None: ...
     def crash(self, error: BaseException) -> None: ...
-    def check_child(self, error: BaseException, parent: "Task") -> None: ...
-    def note_callers(self) -> None: ...
+    def note_task(self, work: Any) -> None: ...
+    def give_up(self, awaited: object) -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
                     sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
@@ -50,14 +50,20 @@ class Future(asyncio.Future[Any]):
 
 class Task(asyncio.Task[Any]):
     def __init__(self, loop: "RunLoop", work: Coroutine[Any, Any, Any], **options: Any) -> None:
-        self._number = loop.next_number()
+        number = loop.next_number()
         self.shields = 0
-        self.parent: Task | None = None  # In a task group.
+        self.wrapped: object = None  # What it awaits, if it was not given a coroutine.
         self.is_awaited = False
         self.is_cancel_deferred = False
-        super().__init__(work, loop=loop, **options)
-        # All runs use the same numbers, which would collide in asyncio's set of all tasks.
-        asyncio._unregister_task(self)
+        # asyncio's weak set of all tasks keeps the hash that it sees now. All runs use the same
+        # numbers, which would collide there.
+        self._number = object.__hash__(self)
+        super().__init__(work, loop=loop, **{"name": f"Task-{number}", **options})
+        if loop.hides_tasks:
+            asyncio._unregister_task(self)
+        self._number = number
+        # It has just scheduled its start. `get_context` needs Python 3.12.
+        self.variables: contextvars.Context = getattr(loop._ready[-1], "_context")
         self._log_destroy_pending = False
 
     def __hash__(self) -> int:
@@ -65,7 +71,6 @@ class Task(asyncio.Task[Any]):
 
     def add_done_callback(self, callback: Any, /, **options: Any) -> None:
         self.is_awaited = True
-        self.parent = getattr(getattr(callback, "__self__", None), "_parent_task", self.parent)
         super().add_done_callback(callback, **options)
 
     def cancel(self, msg: Any = None) -> bool:
@@ -93,14 +98,24 @@ async def _result_of(awaited: Awaitable[Any]) -> Any:
     return await awaited
 
 
-def _is_called_for_a_set() -> bool:
-    """Coroutines hash by their address, and these functions of asyncio put them into a set."""
-    frame: FrameType | None = sys._getframe(2)
-    while frame and frame.f_globals is vars(asyncio.tasks):
-        if frame.f_code.co_name in ("as_completed", "wait", "__init__"):
-            return True
+def _wrapped_by(work: Any) -> object:
+    """`asyncio.ensure_future` puts a step into a coroutine, which a cancellation may keep from
+    ever reaching the step."""
+    frame = getattr(work, "cr_frame", None) or getattr(work, "gi_frame", None)
+    if frame is None:
+        return work
+    return frame.f_locals.get("awaitable") if frame.f_globals is vars(asyncio.tasks) else None
+
+
+def callers() -> dict[CodeType, dict[str, Any]]:
+    """The functions that the current task is in, with their globals."""
+    found = {}
+    frame: FrameType | None = sys._getframe(1)
+    while frame and frame.f_code is not RunLoop.run_until_idle.__code__:
+        if not frame.f_code.co_filename.startswith(_PACKAGE):
+            found[frame.f_code] = frame.f_globals
         frame = frame.f_back
-    return False
+    return found
 
 
 if TYPE_CHECKING:
@@ -113,6 +128,8 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
     def __init__(self, owner: Owner) -> None:
         self.is_open = True
         self.tasks: dict[Task, None] = {}  # The unfinished ones, in order.
+        self.most_tasks = 0  # That were unfinished at once.
+        self.hides_tasks = False  # From `asyncio.all_tasks`.
         self.failed: list[Task] = []
         self._owner: Owner = weakref.proxy(owner)  # A cycle would burden the garbage collector.
         self._ready: deque[asyncio.Handle] = deque()
@@ -153,10 +170,11 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         asyncio._set_running_loop(self)
         try:
             while self.tasks:
-                work: Any = self.tasks.popitem()[0].get_coro()
+                task = self.tasks.popitem()[0]
+                work: Any = task.get_coro()
                 with contextlib.suppress(BaseException):
                     for _ in range(_UNWINDS_MAX if getattr(work, "cr_frame", None) else 0):
-                        work.throw(Ended())
+                        task.variables.run(work.throw, Ended())
         finally:
             asyncio._set_running_loop(None)
             self._ready.clear()
@@ -184,17 +202,17 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         return Future(self)
 
     def create_task(self, coro: Any, **options: Any) -> Task:
+        if self.tasks:
+            self._owner.note_task(coro)
+        wrapped = _wrapped_by(coro)
         if not inspect.iscoroutine(coro):  # Such as a step.
             coro = _result_of(coro)
-        elif coro.cr_code.co_name != "_wrap_awaitable" and _is_called_for_a_set():
-            self._owner.stick("as_completed and wait start coroutines in no fixed order; wrap each "
-                              "in asyncio.create_task")
-        if self.tasks:
-            self._owner.note_callers()
         # Each version of Python has other options, and an eager start would only change the order.
         task = Task(self, coro, **{name: value for name, value in options.items()
                                    if value is not None and name != "eager_start"})
         self.tasks[task] = None
+        self.most_tasks = max(self.most_tasks, len(self.tasks))
+        task.wrapped = wrapped
         task.add_done_callback(self._forget)
         task.is_awaited = False
         return task
@@ -203,8 +221,8 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self.tasks.pop(task, None)
         if task._exception is not None:
             self.failed.append(task)
-            if task.parent:
-                self._owner.check_child(task._exception, task.parent)
+        elif task.cancelled():
+            self._owner.give_up(task.wrapped)
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
         handle = asyncio.Handle(callback, args, self, context)

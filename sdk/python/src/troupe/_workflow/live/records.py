@@ -11,23 +11,41 @@ from pydantic_core import to_json
 from ..._errors import bounded
 from ..._values.codecs import REQUIRED, encode_untyped, fields_of, is_struct, milliseconds, time_ms
 from ..._values.sizes import check_size
-from ..steps import Command, Effect
+from ..arguments import digest, shown
+from ..effects import Effect
+from ..steps import Command
 from .journal import Record
 
-_SHOWN_BYTES_MAX = 4096
+_NAME_BYTES_MAX = 256
+_ORDINARY = "="  # Starts the check of a step that has the key of `w.step`.
 _DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
 _SIMPLE = frozenset({str, int, bool, type(None)})
 
 
+def is_ordinary(step: Record) -> bool:
+    return bool(step.get("check", "").startswith(_ORDINARY))
+
+
+def check_of_arguments(step: Record) -> str:
+    check: str = step.get("check", "")
+    return check.partition(".")[0]
+
+
+def recorded_name(name: str) -> str:
+    if len(whole := name.encode()) <= _NAME_BYTES_MAX:
+        return name
+    return f"{whole[:200].decode(errors='ignore')}~{hashlib.sha256(whole).hexdigest()[:32]}"
+
+
 def effect(name: str, given: Effect) -> Record:
-    record: Record = {"kind": "step", "do": "effect", "name": name}
-    if given.args:
-        encoded = encode_untyped(given.args)
-        record["check"] = digest(_canonical(given.args, encoded))
-        if len(shown := to_json(encoded)) <= _SHOWN_BYTES_MAX:
-            record["shown"] = shown.decode()
-        else:
-            record["truncated"] = True
+    record: Record = {"kind": "step", "do": "effect", "name": recorded_name(name)}
+    if given.is_ordinary:
+        record["check"] = _ORDINARY + given.hash_of_arguments()
+    elif given.args:
+        record["check"] = digest(_canonical(given.args, encode_untyped(given.args)))
+    if given.args or given.kwargs:
+        text = shown(given.args, given.kwargs)
+        record |= {"truncated": True} if text is None else {"shown": text}
     if limit := given.limit:
         record["limit"] = {"name": limit.name, "key": limit.key, "max": limit.max}
     return record
@@ -60,10 +78,6 @@ def checked(record: Record) -> Record:
     """Raises Mismatch if the server would reject a whole request for it."""
     check_size(record, to_json(record))
     return record
-
-
-def digest(value: Any) -> str:
-    return hashlib.sha256(to_json(value)).hexdigest()[:32]
 
 
 @functools.lru_cache(maxsize=1024)

@@ -3,8 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ..._errors import StepUncertain
-from .endings import leaves
+from ..._errors import StepUncertain, leaves
 from .journal import Entry, Record
 from .steps import LiveStep
 
@@ -57,6 +56,8 @@ class Failures:
     def _joins(self, entry: Entry) -> bool:
         """The function may have given up on any other step, and compensated for it."""
         step = entry.step
-        return step is not None and not step._is_at_most_once and step._state != "completed" and (
+        if step is None or step._is_at_most_once or step._is_given_up:
+            return False
+        return step._state != "completed" and (
             entry.number >= self._first_of_batch or bool(step._watchers)
             or step._steps_at_last_wait == self._steps)

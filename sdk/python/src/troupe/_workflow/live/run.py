@@ -6,7 +6,7 @@ An attempt begins only when a turn has confirmed its record. At most one append 
 
 import threading
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, Protocol
 
@@ -15,10 +15,12 @@ from pydantic_core import to_json
 from ..._definitions.workflows import WorkflowType
 from ..._errors import describe, log
 from ..._values.codecs import milliseconds
-from .effects import GRACE_MS, Execution, final_error
+from .executions import GRACE_MS, Execution, final_error
 from .function import Function
 from .journal import Entry, Journal, Record
 
+# A turn has a time limit, so a function that is busy for longer than this asks for another.
+_BUSY_SECONDS_MAX = 1.0
 _RECORDS_MAX = 1000
 _BYTES_MAX = 1 << 19  # Proxies often accept 1 MiB.
 _EVENT_BYTES_MAX = 8 << 20  # Of a run's events that wait to be sent, each counted with 200 more.
@@ -113,7 +115,10 @@ class LiveRun:
         self._inbox: deque[Callable[[], None]] = deque()
         self._lock = threading.Lock()
         self._history: list[Record] = []
-        self._journal: Journal | None = None
+        self._replaying: Iterator[bool] | None = None  # It yields to finish a turn.
+        self._pause_at = 0.0
+        self._is_busy = False  # The function has paused, and needs another turn.
+        self._journal: Journal | None = None  # Once the replay is complete.
         self._function: Function | None = None
         self._end: Record | None = None  # Once it is written.
         self._keeps_version = False
@@ -202,10 +207,14 @@ class LiveRun:
         return begun
 
     def _work(self) -> None:
+        self._pause_at = self._host.clock() + _BUSY_SECONDS_MAX
+        self._is_busy = False
         for _ in range(len(self._inbox)):
             work = self._inbox.popleft()
             if not self.is_dropped:
                 work()
+        if self._replaying and self._turn and not (self.is_dropped or self.is_leaving):
+            self._is_busy = next(self._replaying, False)
         if self._journal and not self.is_dropped:
             if self._function:
                 self._advance(self._function, self._journal)
@@ -218,6 +227,9 @@ class LiveRun:
             self._abort_attempts()
             self._host.forget(self)
 
+    def _must_pause(self) -> bool:
+        return self._host.clock() > self._pause_at
+
     def _give_up(self, problem: str) -> None:
         if self._turn and not self.is_dropped:
             self._turn.append = Append([_stuck(problem)], position=self._position, release=True)
@@ -226,7 +238,7 @@ class LiveRun:
             self.abort()
 
     def _drop_function(self) -> None:
-        function, self._function = self._function, None
+        function, self._function, self._replaying = self._function, None, None
         if function:
             function.drop()
 
@@ -247,21 +259,24 @@ class LiveRun:
         self.asked_at = turn.asked_at
         self._turn, self._position = turn, run["position"]
         records = run.get("records", [])
-        self._must_finish = bool(records or run.get("more"))
+        self._must_finish = bool(records or run.get("more") or self._replaying)
         if self._journal is None:
             self._history += records
             if self._host.is_draining(self) or any(each["kind"] == "terminate" for each in records):
                 self.is_leaving = True
-            elif not run.get("more"):
-                self._replay(run)
-            return
+            elif not run.get("more") and not self._replaying:
+                self._replaying = self._replay(run)
+        else:
+            self._read(self._journal, records)
+
+    def _read(self, journal: Journal, records: list[Record]) -> None:
         for record in records:
             if record["kind"] in ("resume", "repeat"):  # Only a replay can repair the function.
                 self.is_leaving = True
                 self._drop_function()
             elif record["kind"] == "terminate":
                 self._terminate()
-            self._journal.read(record)
+            journal.read(record)
 
     def _terminate(self) -> None:
         """The engine waits for the attempts that have permits."""
@@ -281,32 +296,34 @@ class LiveRun:
             self._confirmed += count
         self._append = None
 
-    def _replay(self, run: dict[str, Any]) -> None:
+    def _replay(self, run: dict[str, Any]) -> Iterator[bool]:
         history, self._history = self._history, []
-
-        def replay(version: int) -> Function:
-            self._journal = self.journal_type(history)
+        # If neither version fits, the run must still find the workers and code of its earlier one.
+        for member in [each for each in ("version", "earlier_version") if each in run]:
+            journal = self.journal_type(history)
             function = self._function = self.function_type(
-                self._workflow, self.address[1], version, run["seed"], self._journal, self.now_ms)
-            function.replay()
-            if function.has_diverged:
-                function.drop()
-                self._journal.unconfirmed.clear()
-            return function
-
-        if replay(run["version"]).has_diverged and "earlier_version" in run:
-            # Also if neither fits: the run must still find the workers and code of its version.
-            replay(run["earlier_version"])
-            self._keeps_version = True
+                self._workflow, self.address[1], run[member], run["seed"], journal, self.now_ms)
+            function.begin()
+            while not function.catch_up(self._must_pause):
+                yield True
+            if not function.has_diverged:
+                break
+            function.drop()
+            journal.unconfirmed.clear()
+        self._keeps_version = member == "earlier_version"
+        self._journal, self._replaying = journal, None
+        self._read(journal, self._history)  # These have arrived during the replay.
 
     def _finish_turn(self) -> None:
         turn = self._turn
         pending = self._journal.unconfirmed if self._journal else []
         if turn is None:
             sent = len(self._append.records) if self._append else 0
-            self._host.expect_turn(self, bool(self.executions) or len(pending) > sent)
+            self._host.expect_turn(
+                self, bool(self.executions or self._replaying) or len(pending) > sent)
             return
         is_idle = not self.executions
+        self._must_finish |= self._is_busy
         # Such a turn has nothing to wait for, so a new owner must find out why it came.
         is_needless = is_idle and not (pending or self._must_finish or self._runnable)
         leaves = is_idle and (self.is_leaving or is_needless or self._host.is_draining(self))
@@ -326,6 +343,8 @@ class LiveRun:
             append.members["more"] = True
         elif leaves:
             append.members["release"] = True
+        elif self._is_busy:
+            append.members["more"] = True
         self._turn, self._append, turn.append = None, append, append
         self._sent += 1
         self._host.expect_turn(self, not is_idle or "more" in append.members)
@@ -337,10 +356,15 @@ class LiveRun:
     # The function and its effects.
 
     def _advance(self, function: Function, journal: Journal) -> None:
+        has_delivered = False
         while True:
             while journal.changed:
                 self._decide(journal.changed.popleft(), function, journal)
-            if not function.deliver_next() and not journal.changed:
+            if has_delivered and self._turn and not function.end and self._must_pause():
+                self._is_busy = True
+                break
+            has_delivered = function.deliver_next()
+            if not has_delivered and not journal.changed:
                 break
         end = function.end
         if end and self._end is None and (end["kind"] == "end" or not function.effects):

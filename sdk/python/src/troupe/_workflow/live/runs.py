@@ -16,7 +16,7 @@ from typing import Any, Protocol
 from ..._definitions.app import AppDefinition
 from ..._definitions.workflows import WorkflowType
 from ..._errors import log
-from .effects import GRACE_MS, Execution
+from .executions import GRACE_MS, Execution
 from .run import LiveRun, RunTurn
 
 # Runs on a pool thread, and returns the jobs that follow from it.

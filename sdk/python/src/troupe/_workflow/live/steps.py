@@ -1,28 +1,44 @@
 """The handle of a live run's step: waiting for its result, and reading that."""
 
 import asyncio
-import sys
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from datetime import timedelta
-from typing import Any, TypeVar
+from types import FrameType
+from typing import Any, NoReturn, Protocol, TypeVar
 
 from pydantic_core import from_json
 
-from ..._errors import RunCancelled, StepFailed, StepTimeout, StepUncertain, _place
-from ..._values.codecs import VOID, Codec
-from ..._values.outlines import outline
-from ..steps import Step
-from . import call_sites, rejections
+from ..._errors import DETAILS, RunCancelled, StepFailed, StepTimeout, StepUncertain
+from ..._values.codecs import Codec
+from .. import rejects, results
+from ..steps import FunctionStep, UndoRequest
 from .journal import Entry
+from .records import is_ordinary
 
 T = TypeVar("T", covariant=True)
 CANCELLED = "the run was cancelled"
-AWAIT_IT = "await the step to get its result"
 Watcher = Callable[[Any], object]
 
 
-class LiveStep(Step[T]):
-    def __init__(self, function: Any, entry: Entry, result: Codec) -> None:
+class Owner(Protocol):
+    """What a step needs from the function that has started it."""
+
+    def wait(self, steps: "Sequence[LiveStep[Any]]", is_race: bool = False) -> Any: ...
+    def watch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
+    def unwatch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
+    def sleep(self, name: str, until: timedelta) -> "LiveStep[None]": ...
+    def abandon(self, step: "LiveStep[Any]") -> None: ...
+    def cancel_step(self, step: "LiveStep[Any]") -> None: ...
+    def give_up(self, awaited: object) -> None: ...
+    def raise_cancelled(self, step: "LiveStep[Any]") -> Generator[Any, None, None]: ...
+    def add_undo(self, step: "LiveStep[Any]", request: UndoRequest) -> None: ...
+    def note_error(self, error: Exception, step: "LiveStep[Any]") -> None: ...
+    def end_stuck(self, problem: str) -> NoReturn: ...
+    def frames(self) -> Iterator[FrameType]: ...
+
+
+class LiveStep(FunctionStep[T]):
+    def __init__(self, function: Owner, entry: Entry, result: Codec) -> None:
         self._function = function
         self._entry = entry
         self._codec = result
@@ -35,9 +51,11 @@ class LiveStep(Step[T]):
         self._is_at_most_once = False
         self._is_cancelled = False  # The run was cancelled before the delivery.
         self._has_raised = False
-        self._has_won = False  # A race.
-        self._was_awaited = False
-        self._was_read = False
+        self._rejects: rejects.Classes = ()
+        self._undos = 0  # Its undo and cleanup steps.
+        self._is_given_up = False  # The function has cancelled it.
+        self._was_read = False  # A wait has returned its value.
+        self._leaves_rejection_unread = False  # A race reads only its other outcomes.
         self._watchers: list[Watcher] = []
 
     def __repr__(self) -> str:
@@ -46,31 +64,12 @@ class LiveStep(Step[T]):
     def __hash__(self) -> int:
         return self._entry.number
 
-    def __bool__(self) -> bool:
-        """`if step:` is correct for a variable that may also be None."""
-        if self._call_site and call_sites.is_condition(*self._call_site):
-            self._function.end_stuck(f"{self} is used as a condition; {AWAIT_IT}")
-        self._note_test()
-        return True
-
-    def __eq__(self, other: object) -> bool:
-        """Searching a list of steps and results also compares them, so this is only suspect."""
-        if type(other) is LiveStep:
-            return self is other
-        is_colliding_key = type(other) is int and other == hash(self)
-        if other is not None and not is_colliding_key and not self._was_read and outline(other, 0):
-            if self._has_won:
-                self._was_awaited = False  # The race has not given its result.
-            self._note_test()
-        return NotImplemented
-
-    def _note_test(self) -> None:
-        if not self._was_awaited and self._codec is not VOID:
-            caller = sys._getframe(2)
-            self._function.tested[self] = _place(caller.f_code, caller.f_lineno)
-
     def __await__(self) -> Generator[Any, None, T]:
-        yield from self._function.wait([self])
+        try:
+            yield from self._function.wait([self])
+        except asyncio.CancelledError:
+            self._function.give_up(self)
+            raise
         if self._ends_with_cancellation():
             yield from self._function.raise_cancelled(self)
         return self.result()
@@ -80,12 +79,28 @@ class LiveStep(Step[T]):
         try:
             if await self._function.wait([self, deadline]) is deadline:
                 raise StepTimeout(f"{self} took longer than {timeout}")
+        except asyncio.CancelledError:
+            self._function.give_up(self)
+            raise
         finally:
             self._function.abandon(deadline)
         return await self
 
-    def _add_undo(self, action: Any, args: tuple[Any, ...], kwargs: Any) -> None:
-        self._function.add_undo(self, action, args, kwargs)
+    def cancel(self) -> None:
+        if not self._is_ordinary:
+            raise TypeError(f"only a step of w.step can be cancelled, and {self} is none")
+        self._function.cancel_step(self)
+
+    def _add_undo(self, request: UndoRequest) -> None:
+        self._function.add_undo(self, request)
+
+    @property
+    def _is_unwanted(self) -> bool:
+        return self._is_given_up and not self._was_read
+
+    @property
+    def _is_rejected(self) -> bool:
+        return self._state == "failed" and not (self._entry.result or {}).get("threw")
 
     @property
     def _state(self) -> str:
@@ -97,8 +112,10 @@ class LiveStep(Step[T]):
         return self._state not in ("failed", "abandoned") or bool(result.get("may_have_run"))
 
     def _is_repeatable(self, is_retry: bool) -> bool:
+        if self._is_given_up:
+            return False
         if self._state == "failed":
-            return is_retry or bool((self._entry.result or {}).get("threw"))
+            return is_retry or not self._is_rejected
         return self._state == "uncertain" and self._entry.record["do"] == "effect"
 
     def _ends_with_cancellation(self) -> bool:
@@ -108,6 +125,8 @@ class LiveStep(Step[T]):
 
     def _needs_only_peek(self) -> bool:
         """A failure that a race has only returned is still unread, and `resume` may repeat it."""
+        if self._leaves_rejection_unread:
+            return self._is_rejected
         return (self._races == len(self._watchers) and not self._is_cancelled
                 and self._state in ("failed", "uncertain"))
 
@@ -115,8 +134,13 @@ class LiveStep(Step[T]):
         result = self._entry.result or {}
         if "unreadable" in result:
             raise ValueError(result["unreadable"])
-        return self._codec.decode(from_json(result["text"]) if "text" in result
-                                  else result.get("value"))
+        if "text" not in result:
+            return self._codec.decode(result.get("value"))
+        encoded = from_json(result["text"])
+        if self._codec is results.PLAIN and results.has_tag(encoded):
+            from ..frozen.unhinted import STRICT_UNHINTED  # `w.run` has recorded it.
+            return STRICT_UNHINTED.decode(encoded)
+        return self._codec.decode(encoded)
 
     # `asyncio.wait` uses these, as it does those of a future.
 
@@ -138,29 +162,40 @@ class LiveStep(Step[T]):
     def exception(self) -> Exception | None:
         if not self.done():
             raise asyncio.InvalidStateError(f"{self} has no result yet; await it")
-        self._was_awaited = self._was_read = True
         if self._ends_with_cancellation():
             return RunCancelled(CANCELLED)
         if (error := self._error()) is not None:
-            self._function.failures.note_error(error, self)
+            self._function.note_error(error, self)
         return error
 
     def _error(self) -> Exception | None:
         result = self._entry.result or {}
         if self._state == "uncertain":
-            return StepUncertain(f"{self} has an unknown outcome: {result['error']}")
+            summary, _, details = result["error"].partition(DETAILS)
+            uncertain = StepUncertain(f"{self} has an unknown outcome: {summary}")
+            uncertain._details = details
+            return uncertain
+        if self._state == "abandoned" and self._is_given_up:
+            return StepFailed(f"{self} was cancelled before it began")
         if self._state != "failed":
             return None
-        if self._entry.rejection:
-            return rejections.rebuild(result["error"], self._entry.rejection, self._function.frames)
-        error = StepFailed(result["error"])
+        message, described = result["error"], self._entry.rejection or {}
+        if is_ordinary(self._entry.record):
+            message = message.partition(DETAILS)[0]
+        if "classes" in described:
+            from ..frozen import rejections  # `w.run` has recorded it.
+            return rejections.rebuild(message, described, self._function.frames)
+        if described and (listed := rejects.rebuild(message, described, self._rejects)) is not None:
+            return listed
+        error = StepFailed(message)
         if result.get("threw"):
             error._bug_at_step = self._steps_at_delivery
         return error
 
     def result(self) -> T:
-        if error := self.exception():
+        if (error := self.exception()) is not None:
             raise error
+        self._was_read = True
         try:
             value: T = self._read()
         except Exception as mismatch:

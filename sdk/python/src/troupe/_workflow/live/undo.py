@@ -1,69 +1,82 @@
-"""The undo steps that a function has registered, and the order in which they run."""
+"""The undo and cleanup steps that a function has registered, and the order in which they run."""
 
-import sys
-from collections.abc import Callable
-from types import FunctionType
-from typing import Any
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple, Protocol
 
-from ..._errors import _PACKAGE, StepFailed
-from ..steps import Command, Effect
-from . import call_sites, records
-from .journal import Record
+from ..._definitions.workflows import WorkflowType
+from ..._values.codecs import Codec
+from .. import results
+from ..effects import Effect
+from ..steps import Command, UndoRequest
+from . import records
+from .executions import Plan, key_of
+from .journal import Entry, Record
 from .steps import CANCELLED, LiveStep
 
-Undo = tuple[LiveStep[Any], Callable[[], LiveStep[Any]]]  # A step, and what starts its undo step.
+
+class Owner(Protocol):
+    """What undoing needs from the function."""
+
+    workflow: WorkflowType[..., Any]
+
+    def wait(self, steps: Sequence[LiveStep[Any]], is_race: bool = False) -> Any: ...
+    def start(self, record: Record, result: Codec) -> LiveStep[Any]: ...
+    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan: ...
+    def end_retries(self, entry: Entry) -> None: ...
+    def stop_waiting_for_permits(self) -> None: ...
+    def blame(self, error: BaseException, is_retry: bool = False) -> None: ...
+
+    def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
+                     key_basis: list[Any] | None = None) -> LiveStep[Any]: ...
 
 
-def prepare(function: Any, step: LiveStep[Any], action: Any, args: tuple[Any, ...],
-            kwargs: Any) -> Undo:
-    """Takes the arguments and variables as they are now."""
-    undone = step._entry.record
+class Undo(NamedTuple):
+    step: LiveStep[Any]
+    start: Callable[[], LiveStep[Any]]
+    is_cleanup: bool
+
+    @property
+    def runs_after_success(self) -> bool:
+        return self.is_cleanup or self.step._is_unwanted
+
+
+def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
+    """Takes the arguments and the context as they are now."""
+    kind, action, args, kwargs, is_ordinary = request
+    undone, index = step._entry.record, step._undos
     if undone["do"] not in ("effect", "call", "child"):
-        raise TypeError("only the steps of w.run, w.call and w.child can have an undo step")
+        raise TypeError("only the steps of w.step, w.call and w.child can have an undo step")
     if isinstance(action, type) and hasattr(action, "__troupe_type__"):
         command = Command.of("call", function.workflow._app, action, *args, **kwargs)
         call = records.command(command)
-        return step, lambda: function.start(call, command.result)
-    effect = Effect.of(action, args, kwargs)
-    record = records.effect(f"undo {undone['name']}", effect)
-    function.note_callers()
-    plan = function.plan(record, effect)
-    if isinstance(action, FunctionType) and action.__closure__:
-        function.undo_variables.add(action, plan.effect.function, _assigned_below(action))
+        return Undo(step, lambda: function.start(call, command.result), kind == "cleanup")
+    if is_ordinary:
+        effect, result = Effect.of(action, args, kwargs, step._undo_options or {}), results.IGNORED
+    else:
+        from ..frozen.effects import CopyingEffect
+        effect = CopyingEffect.of_undo(action, args, kwargs)
+        result = effect.result(is_strict=True)
+    record = records.effect(f"{kind} {undone['name']}", effect)
+    plan = function.plan_undo(record, effect, result)
 
-    def start() -> Any:
+    def start() -> LiveStep[Any]:
+        key_basis = None
         if undone["do"] == "effect":
-            plan.undone_key = function.key_of(step._entry)
+            plan.undone_key = key_of(step._entry)
+            key_basis = [plan.undone_key, "undo", index]
         if step._state == "completed":
             plan.undone_result = step._read
-        return function.start_effect(record, plan.result, lambda: plan)
+        return function.start_effect(record, result, lambda: plan, key_basis)
 
-    return step, start
-
-
-def _assigned_below(action: FunctionType) -> frozenset[str]:
-    """The variables that the caller of `undo` assigns later. Rejects that of the step's result."""
-    caller = sys._getframe(1)
-    while caller.f_back and caller.f_code.co_filename.startswith(_PACKAGE):
-        caller = caller.f_back
-    code, offset = caller.f_code, caller.f_lasti
-    if action.__code__ not in code.co_consts:
-        return frozenset()
-    cells = dict(zip(action.__code__.co_freevars, action.__closure__ or ()))
-    name = call_sites.assigned_by(code, offset)
-    if name in cells and cells[name].cell_contents is None:  # It may restore any other value.
-        raise TypeError(f"an undo step sees the variables as they are at undo(), before {name} is "
-                        "assigned; use troupe.attempt().result for the step's result, or pass the "
-                        "earlier value as an argument")
-    return call_sites.assigned_below(code, offset)
+    return Undo(step, start, kind == "cleanup")
 
 
-async def run_all(function: Any, undos: list[Undo], end: Record) -> Record:
+async def after_failure(function: Owner, undos: list[Undo], end: Record) -> Record:
     """Returns the run's end, with the errors of rejected undo steps."""
-    for step, _ in undos:
-        function.end_retries(step._entry)
+    for each in undos:
+        function.end_retries(each.step._entry)
     has_begun = False
-    for step, start in reversed(undos):
+    for step, start, _ in reversed(undos):
         await function.wait([step])
         if not step._needs_undo:
             continue
@@ -72,9 +85,21 @@ async def run_all(function: Any, undos: list[Undo], end: Record) -> Record:
             function.stop_waiting_for_permits()
         undo = await function.wait([start()])
         error = undo.exception()
-        if isinstance(error, StepFailed) and error._bug_at_step is None:
+        if undo._is_rejected:
             end = records.failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
             function.blame(error, is_retry=True)
         elif error:
             raise error
     return end
+
+
+async def after_success(function: Owner, undos: list[Undo]) -> None:
+    """A race does not read a failure, so the engine reports that as a dead letter."""
+    for step, start, _ in reversed(undos):
+        await function.wait([step], is_race=not step._is_unwanted)
+        if step._needs_undo:
+            undo = start()
+            undo._leaves_rejection_unread = True
+            await function.wait([undo], is_race=True)
+            if undo.done() and (error := undo.exception()):
+                raise error

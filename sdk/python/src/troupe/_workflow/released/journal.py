@@ -21,6 +21,7 @@ class Entry(TypedDict, total=False):
     name: str
     to: str  # "type/key"
     args: Any
+    check: str  # Of a `w.step`: the hash of its arguments. `args` is then only for display.
     began: int
     due: int
     ended: Arrival

@@ -1,6 +1,11 @@
-"""One pass of a workflow's function over its journal. Does no I/O.
+"""The core of the earlier engine: one pass of a workflow's function over its journal. Does no I/O.
 
-A pass replays the recorded steps, appends new ones, and ends at the first wait that has no result.
+This engine keeps nothing in memory. Whenever a result or signal arrives, the run's actor (`runs`)
+calls the function again from its start, which is a *pass*. Steps that the journal has return their
+recorded results, and new ones are appended. At the first wait without a result, the function is
+unwound, and the actor sends the new steps. An effect goes to an actor of its own (`steps`), which
+makes another pass just to find the function to call.
+
 Every arrival has a number, and a wait returns the candidate with the lowest. Later arrivals have
 higher numbers, so every later pass decides the same.
 """
@@ -17,19 +22,23 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NoReturn, TypeVar
 
+from pydantic_core import from_json
+
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded,
                         describe, locate, log, needs_live_runs)
 from ..._values.codecs import (LOST, VOID, Codec, Mismatch, encode_untyped, is_replaying,
                                milliseconds, same, time_ms, upgrade_untyped)
+from .. import arguments
 from .. import steps as _steps
 from ..context import Workflow
-from ..steps import Command, Effect
+from ..effects import Effect
+from ..steps import Command, UndoRequest
 from .journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
 
 S = TypeVar("S", bound="Step[Any]")
 T = TypeVar("T", covariant=True)
-_ONLY_STEPS = "a workflow can await only its own steps; use w.run, w.sleep or w.race"
+_ONLY_STEPS = "a workflow can await only its own steps; use w.step, w.sleep or w.race"
 _DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
 # More than any nesting of `finally` needs. A loop around a bare `except` would go on forever.
 _UNWINDS_MAX = 100
@@ -48,7 +57,7 @@ class _PassEnded(BaseException):
     """Unwinds the function. Not an Exception, so that `except Exception` lets it through."""
 
 
-class Step(_steps.Step[T]):
+class Step(_steps.FunctionStep[T]):
     def __init__(self, current: "Pass", entry: Entry, result: Codec) -> None:
         self._pass = current
         self._entry = entry
@@ -88,8 +97,11 @@ class Step(_steps.Step[T]):
             self._pass.abandon(deadline._entry)
         return await self
 
-    def _add_undo(self, action: Any, args: tuple[Any, ...], kwargs: Any) -> None:
-        raise needs_live_runs("undo")
+    def cancel(self) -> None:
+        raise needs_live_runs("cancel")
+
+    def _add_undo(self, request: UndoRequest) -> None:
+        raise needs_live_runs(request.kind)
 
 
 class Pass:
@@ -217,7 +229,7 @@ class Pass:
         self.steps.append(step)
         if effect and step._number == self._wanted:
             # The function runs after the workflow's `finally` blocks.
-            effect.args = copy.deepcopy(effect.args)
+            effect.args, effect.kwargs = copy.deepcopy((effect.args, effect.kwargs))
             self.end(Outcome.FOUND, effect)
         return step
 
@@ -235,11 +247,16 @@ class Pass:
         raise needs_live_runs("w.shielded")
 
     def effect(self, name: str, effect: Effect) -> Step[Any]:
-        for option in ("timeout", "at_most_once", "limit"):
+        if effect.is_ordinary and effect.retries is not None:  # Lost attempts are not counted here.
+            raise needs_live_runs("the option retries of w.step")
+        for option in ("timeout", "at_most_once", "limit", "rejects"):
             if getattr(effect, option):
                 raise needs_live_runs(f"the option {option}")
         entry: Entry = {"kind": "effect", "name": name}
-        if effect.args:
+        if effect.is_ordinary:
+            entry["check"] = effect.hash_of_arguments()
+            entry["args"] = from_json(arguments.shown(effect.args, effect.kwargs) or "null")
+        elif effect.args:
             entry["args"] = encode_untyped(effect.args)
         return self.start(entry, effect.result(), functools.partial(upgrade_untyped, effect.args),
                           effect)
@@ -339,6 +356,8 @@ class Pass:
 def _is_repeated(known: Entry, entry: Entry, upgrade: Callable[[Any], Any]) -> bool:
     if any(known.get(part) != entry.get(part) for part in ("kind", "name", "to")):
         return False
+    if "check" in known or "check" in entry:  # `w.run` may have become `w.step`, or the reverse.
+        return "check" not in known or "check" not in entry or known["check"] == entry["check"]
     recorded, given = known.get("args"), entry.get("args")
     try:
         return bool(recorded == given or upgrade(recorded) == upgrade(given))

@@ -284,7 +284,7 @@ class RunActor(RunFields):
             if "cancel" in journal:
                 replayed["cancel"] = journal["cancel"]
             # With the arguments, because a run that is restored may take another path.
-            key = digest(tag, entry["name"], entry.get("args"))
+            key = digest(tag, entry["name"], entry.get("check", entry.get("args")))
             action = c._send(self._workflow._steps.name, key, "run", {
                 "key": c.key, "version": self.version, "journal": to_json(replayed).decode(),
                 "number": number})

@@ -16,7 +16,7 @@ from ..._errors import Reject, Retry, bounded, describe, log
 from ..._values.codecs import Mismatch, from_time_ms
 from ..attempts import Attempt
 from ..attempts import current as _attempt
-from ..steps import LATENESS_MAX, Effect
+from ..effects import LATENESS_MAX, Effect
 from . import journal as _journal
 from .replay import Outcome, Pass
 
@@ -56,7 +56,7 @@ class _Execution:
             return _reply(uncertain=True, error="the step waited too long for a worker")
         token = _attempt.set(self._attempt)
         try:
-            value = self._effect.function(*self._effect.args)
+            value = self._effect.function(*self._effect.args, **self._effect.kwargs)
         except Exception as error:
             return self._failed(error)
         finally:

@@ -28,7 +28,8 @@ from collections.abc import Callable, Iterator
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType
 from typing import Any
 
-from ..._errors import _LIBRARIES, _PACKAGE, _place
+from ..._errors import _PACKAGE, _place, is_library
+from .clock import ShiftedClock
 
 _HOOKS = "<the hooks of troupe>"  # A constant that is replaced after the compilation.
 _CLOCK, _RANDOM = "reads the clock", "draws a random value"
@@ -131,7 +132,8 @@ class Hooks:
 
     @staticmethod
     def callee(function: Any) -> Any:
-        kind, identity = type(function), id(function)
+        kind = type(function)
+        identity = id(function.real if kind is ShiftedClock else function)
         if identity in _FORBIDDEN:
             _report(_FORBIDDEN[identity][1])
         elif kind is FunctionType:
@@ -271,7 +273,7 @@ def version_of(function: Any) -> Any:
         return function
     path = function.__code__.co_filename
     module = function.__globals__.get("__name__", "")
-    is_own = not path.startswith(_LIBRARIES) and "site-packages" not in path or (
+    is_own = not is_library(path) or (
         module.partition(".")[0] == observer.package and not path.startswith(_PACKAGE))
     code = _code_of(path, function.__code__) if is_own else None
     if code is None or code is function.__code__:

@@ -8,19 +8,20 @@ end.
 
 import copy
 import re
-from functools import cached_property
 from typing import Any
 
 from ..._errors import _place
-from ..._values.outlines import outline
+from ..._values.codecs import Codec
+from ..._workflow.effects import Effect
+from ..._workflow.live.executions import Plan
 from ..._workflow.live.function import Function
-from ..._workflow.live.journal import Entry, Journal, Record, label
-from . import instrumented
+from ..._workflow.live.journal import Entry, Journal, Record
+from ..._workflow.live.steps import LiveStep
+from . import captured, clock, instrumented
 from .failures import Failure, finding
 from .loops import without_logging
 
 _FRESH_STEPS = 4  # Until a run has more, every replay starts afresh.
-_PARTS_MAX = 256  # Of a captured value.
 _DIVERGENCE = re.compile(r"the code differs from the journal: (.*); it must be", re.S)
 _ADVICE = "use w.now, w.random and sorted(), or do it in a step"
 
@@ -54,25 +55,46 @@ class _ReplayedJournal(Journal):
 class CapturingFunction(Function):
     """Here the code and its surroundings are the same in a replay, so captured values must be."""
 
-    original: "CapturingFunction | None" = None  # Of a replay.
-    suspicion = ""
+    def __init__(self, *given: Any) -> None:
+        super().__init__(*given)
+        self.original: CapturingFunction | None = None  # Of a replay.
+        self.suspicion = ""
+        self.warnings: list[str] = []
+        self._captured: dict[tuple[str, int], dict[str, captured.Picture]] = {}
+        self._undo_effects: list[tuple[str, Effect]] = []
 
     def suspect(self, problem: str) -> None:
         self.suspicion = self.suspicion or problem
 
-    @cached_property
-    def _captured(self) -> dict[int, dict[str, int]]:
-        return {}
+    def warn(self, problem: str) -> None:
+        (self.original or self).warnings.append(problem)
 
-    def _capture(self, record: Record, variables: dict[str, Any], code: bytes) -> None:
-        number = self._steps + 1
-        own = {name: hash(outline(value, _PARTS_MAX)) for name, value in variables.items()}
-        self._captured[number] = own
-        first = (self.original or self)._captured.get(number, own)
-        for name in own:
-            if own[name] != first.get(name, own[name]):
-                self._diverge_here(f"step {number} ({label(record)}) has another value of {name}")
-        super()._capture(record, variables, code)
+    def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
+        if self._is_running() and not self._is_refused():
+            self._compare_captured(f"step {self._steps + 1} (effect {name})", 0, effect)
+        return super().effect(name, effect)
+
+    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan:
+        self._undo_effects.append((f"the step {record['name']}", effect))
+        self._compare_captured(self._undo_effects[-1][0], len(self._undo_effects), effect)
+        return super().plan_undo(record, effect, result)
+
+    async def _undo(self, end: Record, has_failed: bool) -> Record:
+        for index, (name, effect) in enumerate(self._undo_effects):
+            if effect.is_ordinary:  # It reads its variables only now.
+                self._compare_captured(f"{name}, at the end,", index, effect)
+        return await super()._undo(end, has_failed)
+
+    def _compare_captured(self, what: str, index: int, effect: Effect) -> None:
+        own = captured.pictures(effect.function)
+        if self.original is None:
+            self._captured[what, index] = own
+            return
+        for name, first in self.original._captured.get((what, index), {}).items():
+            for in_library in set(captured.differences(first, own.get(name, first))):
+                if not in_library:
+                    self._diverge_here(f"{what} has another value of {name}")
+                self.warn(f"a step captures {name}, where a library's object differs in a replay")
 
 
 def _facts(records: list[Record]) -> dict[tuple[object, ...], Record]:
@@ -108,7 +130,7 @@ class ReplayCheck:
         unread = self._unread(live, journal.records)
         if self._replay and not live.end and not unread:
             return None
-        with without_logging(), self._observer.observing():
+        with without_logging(), self._observer.observing(), clock.shifted():
             replay = self._follow(unread)
         problem = self._observer.problem or (not live.is_stuck and self._difference(replay))
         if not problem:

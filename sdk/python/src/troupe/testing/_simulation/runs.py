@@ -9,10 +9,14 @@ from functools import partial
 from inspect import isawaitable
 from typing import Any
 
+from pydantic_core import from_json
+
 from ..._definitions.workflows import WorkflowType
-from ..._errors import Reject, RunCancelled, describe
-from ..._values.codecs import encode_untyped
-from ..._workflow.live.effects import Execution, Plan
+from ..._errors import Reject, RunCancelled, describe, log
+from ..._values.outlines import watch
+from ..._workflow.arguments import shown
+from ..._workflow.effects import Effect
+from ..._workflow.live.executions import Execution, Plan
 from ..._workflow.live.function import Function
 from ..._workflow.live.journal import Entry, Journal, Record
 from ..._workflow.live.run import LiveRun, RunTurn
@@ -21,8 +25,9 @@ from ..._workflow.live.steps import LiveStep
 from . import watchdog
 from .failures import Abandoned, Failure, ends_test, finding
 from .faults import Fault
-from .replays import CapturingFunction, RecordingJournal, ReplayCheck
+from .replays import RecordingJournal, ReplayCheck
 from .stage import Stage
+from .suspicions import WatchedFunction
 from .timeline import duration_text, json_text, record_text, shortened, with_value
 from .world import Host
 
@@ -31,9 +36,12 @@ _CHECKS_MAX = 10_000  # Further runs are replayed from their start each time.
 _REPEAT = ", as a late repeat"
 
 
-class _Function(CapturingFunction):
+def _shown(effect: Effect) -> Any:
+    return from_json(shown(effect.args, effect.kwargs) or '["..."]')
+
+
+class _Function(WatchedFunction):
     _journal: RecordingJournal
-    checks_unused_undos = True
 
     def _note(self, text: str) -> None:
         if not self._is_repeating:
@@ -62,6 +70,7 @@ class _Attempt(Execution):
         self.is_async = False  # A stub may be of either kind, and `run_plain` handles both.
         self._stage: Stage = run.stage
         self._name: str = entry.record["name"]
+        self._is_rejection = plan.effect.is_rejection
         self._fault: Fault | None = None
         self._has_chosen = False
         self._remark = ""
@@ -89,7 +98,7 @@ class _Attempt(Execution):
                 self._after(self._fault.amount, partial(self.run._host._run_plain, self))
                 return True
         if self._fault and self._fault.kind in ("error", "reject"):
-            is_final = self._fault.kind == "reject" or isinstance(self._fault.error, Reject)
+            is_final = self._fault.kind == "reject" or self._is_rejection(self._fault.error)
             cause = f": {shortened(str(self._fault.error))}" if self._fault.error else ""
             self._log(f" fails{' permanently' * is_final} without running{cause}", self._fault.kind)
             super()._failed(self._injected(self._fault))
@@ -97,17 +106,28 @@ class _Attempt(Execution):
         with watchdog.watching(self.timeout_ms):
             return super().run_plain()
 
-    def _is_inspected(self) -> bool:
-        return self._stage.checks is not None
+    def _watch_copies(self, effect: Effect) -> Callable[[Any], str] | None:
+        variables = super()._watch_copies(effect)
+        if self._stage.checks is None:
+            return variables
+        if isinstance(function := self.run._function, _Function):
+            function.check_first_attempt(self.entry.number, self._name)
+        given = watch(lambda: {f"its argument {name}": each for name, each
+                               in (*enumerate(effect.args, 1), *effect.kwargs.items())})
+        return lambda result: variables and variables(result) or given(result)
 
-    def _suspect(self, problem: str) -> None:
-        self._stage.world.fail(self.run.mistake(problem))
+    def _report_lost_change(self, problem: str, result: Any) -> None:
+        if result is None and self._stage.checks is not None:
+            self._stage.world.fail(self.run.mistake(problem))
+        else:  # The change may only serve the result, as sorting does for a median.
+            self.run.warn(problem)
 
     def _choose(self) -> None:
         self._has_chosen = True
         faults, effect = self._stage.faults, self.plan.effect
         fault = self._fault = faults.for_step(self._name, self.plan.key)
-        if fault and fault.kind == "repeat" and effect.at_most_once:
+        if fault and fault.kind == "repeat" and (
+                effect.at_most_once or effect.is_exhausted(self.number)):
             self._fault = None
         if stub := faults.stubs.get(self._name):
             effect = dataclasses.replace(effect, function=stub)
@@ -126,10 +146,10 @@ class _Attempt(Execution):
         self.run.host.loop.call_later(ms / 1000, self.run._host._worker.submit, [job])
 
     def _log(self, text: str, outcome: str = "") -> None:
-        name, args = self._name, self.plan.effect.args
+        name, effect = self._name, self.plan.effect
         self._stage.world.timeline.add(
             self.run.actor, name,
-            lambda: with_value(f"attempt {self.number}", encode_untyped(args)) + text,
+            lambda: with_value(f"attempt {self.number}", _shown(effect)) + text,
             "step" if outcome else "", outcome)
 
     def _returned(self, value: Any) -> None:
@@ -143,7 +163,7 @@ class _Attempt(Execution):
     def _failed(self, error: BaseException) -> None:
         if ends_test(error):
             self._stage.world.fail(error)
-        is_final = isinstance(error, Reject)
+        is_final = self._is_rejection(error)
         text = f" is rejected: {error}" if is_final else f" raises {describe(error)}"
         self._conclude(shortened(text), "rejects" if is_final else "raises",
                        partial(super()._failed, error))
@@ -194,7 +214,7 @@ class _Attempt(Execution):
                 return again._failed(error)
             return finish(value) if isawaitable(value) else again._returned(value)
 
-        self._stage.repeat_later(ms, run)
+        self._stage.repeat_later(ms, run, self.plan.variables.copy())
 
 
 class ObservedRun(LiveRun):
@@ -212,6 +232,11 @@ class ObservedRun(LiveRun):
     def mistake(self, problem: str) -> Failure:
         return finding(f"finds a mistake in the workflow {self.address[0]}",
                        f"in the run {self.actor}, {problem}")
+
+    def warn(self, problem: str) -> None:
+        if (text := f"in the workflow {self.address[0]}, {problem}") not in self.stage.warnings:
+            self.stage.warnings[text] = None
+            log.warning("%s", text)
 
     def _is_repeated_end(self, note: Record | str, function: Function,
                          journal: RecordingJournal) -> bool:
@@ -234,17 +259,20 @@ class ObservedRun(LiveRun):
         texts = [each if isinstance(each, str) else record_text(each, now_ms) for each in notes]
         if text := "; ".join(filter(None, texts)):
             world.timeline.add(self.actor, "(run)", lambda: text)
-        if self._is_settled:
-            return
+        if not self._is_settled:
+            self._check(function, journal)
+        while function.warnings and self.stage.checks is not None:
+            self.warn(function.warnings.pop())
+
+    def _check(self, function: _Function, journal: RecordingJournal) -> None:
         failure = function.cause if function.cause and ends_test(function.cause) else None
         checks = self.stage.checks
         if checks is not None and not failure and not function.has_diverged:
             check = checks[function._seed] = checks.get(function._seed) or ReplayCheck(function)
-            failure = check.compare(function, journal)
-            if function.suspicion and not failure:
-                failure = self.mistake(function.suspicion)
+            failure = (self.mistake(function.suspicion) if function.suspicion
+                       else check.compare(function, journal))
             if failure or function.end or len(checks) > _CHECKS_MAX:
                 checks.pop(function._seed).close()
         self._is_settled = bool(failure or function.end)
         if failure:
-            world.fail(failure)
+            self.stage.world.fail(failure)

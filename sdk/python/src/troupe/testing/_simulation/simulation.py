@@ -1,6 +1,7 @@
 """A cluster with workers in virtual time, as a test uses it."""
 
 import atexit
+import contextlib
 import math
 import warnings
 from collections.abc import Callable
@@ -15,6 +16,7 @@ from ..._client.blocking import Client
 from ..._definitions.actors import type_of
 from ..._definitions.context import checked_key
 from ..._values.codecs import from_time_ms, milliseconds, text, time_ms
+from ..._workflow.live.records import recorded_name
 from .clients import SimulatedAsyncClient, SimulatedClient
 from .faults import Fault
 from .loops import outside_any_loop, without_logging
@@ -81,6 +83,9 @@ class Simulation:
             if missed:
                 warnings.warn(f"the simulation has reached no step named {', '.join(missed)}, so "
                               "its fault had no effect", stacklevel=2)
+            while self._stage.warnings:  # pytest hides the log of a test that passes.
+                with contextlib.suppress(UserWarning):  # The code may be correct, even with -W.
+                    warnings.warn(self._stage.warnings.popitem()[0], stacklevel=2)
 
     def _close_world(self) -> None:
         if hasattr(self, "_workers"):
@@ -139,7 +144,7 @@ class Simulation:
         step of "reserve" is named "undo reserve"."""
         if not callable(function):
             raise TypeError(f"a stub must be a function, not {function!r:.60}")
-        self._stage.faults.stubs[text(name)] = function
+        self._stage.faults.stubs[recorded_name(text(name))] = function
 
     def fail_step(self, name: str, error: BaseException | None = None, *,
                   times: int | None = 1) -> None:

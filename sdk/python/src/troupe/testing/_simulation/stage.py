@@ -1,5 +1,6 @@
 """The state that the workers of one simulation share."""
 
+import contextvars
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
@@ -14,6 +15,7 @@ from .world import World
 class Stage:
     world: World
     checks: dict[str, ReplayCheck] | None  # By the seed of each unfinished run.
+    warnings: dict[str, None] = field(default_factory=dict)
     faults: Faults = field(default_factory=Faults)
     # Gets an actor's class and key, and a function that loads the state that a handler has stored.
     on_state: Callable[[type, str, Callable[[], Any]], None] = lambda *_: None
@@ -22,10 +24,11 @@ class Stage:
     nested: int = 0
     held_back: list[Callable[[], None]] = field(default_factory=list)
 
-    def repeat_later(self, ms: float, run: Callable[[], Any]) -> None:
+    def repeat_later(self, ms: float, run: Callable[[], Any],
+                     given: contextvars.Context | None = None) -> None:
         """As a request that is on its way, this outlives its worker. `run` may return an
         awaitable, and handles its own exceptions."""
-        world, variables = self.world, fresh_context()
+        world, variables = self.world, given or fresh_context()
 
         def end(_: object = None) -> None:
             world.holds -= 1

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from pydantic_core import to_json
 
+from ..._errors import DETAILS
 from ..._workflow.live.journal import Record, is_deadline
 
 _VALUE_LENGTH_MAX = 160
@@ -146,6 +147,7 @@ def handler_text(item: dict[str, Any], before: dict[str, Any], result: dict[str,
 
 def record_text(record: Record, now_ms: int) -> str:
     """Of a record that a run's function has caused. An effect has lines for its attempts."""
+    error = record.get("error", "").partition(DETAILS)[0]
     match record["kind"], record.get("do") or record.get("phase") or record.get("state"):
         case "step", "call" | "send" | "child":
             verb = {"call": "calls", "send": "sends", "child": "starts"}[record["do"]]
@@ -159,13 +161,13 @@ def record_text(record: Record, now_ms: int) -> str:
         case "step", "signal":
             return f"waits for {record['name']}"
         case "result", "uncertain":
-            return f"step {record['step']} is uncertain: {shortened(record['error'])}"
+            return f"step {record['step']} is uncertain: {shortened(error)}"
         case "end", "completed":
             return with_value("completes", record["value"]).replace(" ", " with ", 1)
         case "end", "failed":
-            return f"fails: {shortened(record['error'])}"
+            return f"fails: {shortened(error)}"
         case "end", _:
-            return f"is stuck: {record['error']}"
+            return f"is stuck: {error}"
         case "restart", _:
             return with_value("restarts", record["input"])
     return ""

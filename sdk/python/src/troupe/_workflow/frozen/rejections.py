@@ -16,8 +16,8 @@ from types import FrameType
 from typing import Any
 
 from ..._errors import TEXT_BYTES_MAX, Reject, StepFailed
-from .journal import Record
 
+Record = dict[str, Any]
 Frames = Callable[[], Iterable[FrameType]]
 _LOST = object()
 
@@ -48,7 +48,7 @@ class _Rejected(StepFailed):
         return value
 
 
-def describe(error: Reject) -> Record:
+def describe(error: BaseException) -> Record:
     """Empty for Reject itself."""
     classes = [[each.__module__, each.__qualname__] for each in type(error).__mro__
                if issubclass(each, Reject) and each is not Reject]

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import contextvars
+import logging
 import random
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
@@ -15,16 +16,18 @@ from pydantic_core import to_json
 from typing_extensions import TypeVar
 
 from ... import _tracing
-from ..._errors import Reject, Retry, bounded, describe, log
+from ..._errors import (TEXT_BYTES_MAX, Retry, _place, bounded, causes_of, describe, details, log,
+                        warn_once)
 from ..._lazy import lazy
-from ..._values.codecs import Codec, Mismatch, encode_untyped, from_time_ms, milliseconds
-from ..._variables import await_through, fresh_context
+from ..._values.codecs import (Codec, Mismatch, encode_untyped, from_time_ms, is_replaying,
+                               milliseconds)
+from ..._variables import await_through, copy_of_context
+from ..arguments import digest
 from ..attempts import Attempt, Link
 from ..attempts import current as current_attempt
-from ..steps import LATENESS_MAX, Effect
-from . import rejections, suspicions
+from ..effects import LATENESS_MAX, Effect
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
-from .snapshots import Scopes
+from .records import is_ordinary
 
 _RESULT_BYTES_MAX = 1 << 20
 _EVENT_BYTES_MAX = 1 << 16
@@ -40,17 +43,30 @@ class Plan:
 
     effect: Effect
     result: Codec
-    scopes: Scopes
+    variables: contextvars.Context
     now_ms: int
     key: str = ""
     undone_key: str = ""
     undone_result: Callable[[], Any] | None = None
 
 
+def variables_for_attempts() -> contextvars.Context:
+    """The workflow's context variables, without those that mark its own code."""
+    variables = copy_of_context()
+    variables.run(is_replaying.set, False)
+    return variables
+
+
+def key_of(entry: Entry) -> str:
+    return digest([*entry.key_basis, entry.new_keys])
+
+
 def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
     """Why an effect that is not running gets no further attempt; empty if it does."""
     if entry.is_stopped:
         return f"its retries were ended{entry.error and ' after: '}{entry.error}"
+    if plan.effect.is_exhausted(entry.attempts):
+        return "its worker was lost during its last attempt" if entry.is_lost else entry.error
     if entry.is_lost and plan.effect.at_most_once:
         return "its worker was lost, and the step has at_most_once"
     if entry.record.get("limit") and not entry.attempts:
@@ -101,9 +117,9 @@ class Execution(Link, Generic[R]):
         self._lock = threading.Lock()  # For the last three.
         self._is_interrupted = False
         self.task: asyncio.Task[None] | None = None
-        self._variables: contextvars.Context | None = None
+        self._variables = plan.variables.copy().run(copy_of_context)
         self._pending: Awaitable[Any] | None = None
-        self._inputs: suspicions.AttemptInputs | None = None
+        self._lost_change: Callable[[Any], str] | None = None
         self._span: _tracing.Span | None = None
 
     def __str__(self) -> str:
@@ -135,22 +151,21 @@ class Execution(Link, Generic[R]):
         """Returns whether it has ended. Otherwise it continues in `run_async`."""
         if not self._may_run():
             return True
-        variables = fresh_context()
         try:
-            value = variables.run(self._call)
+            value = self._variables.run(self._call)
         except BaseException as error:
             self.leave_code()
             self._failed(error)
             return True
         if isawaitable(value):
-            self._pending, self._variables = value, variables
+            self._pending = value
             return False
         self.leave_code()
         self._returned(value)
         return True
 
     def start_task(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, None]) -> None:
-        self.task = (self._variables or fresh_context()).run(loop.create_task, work)
+        self.task = self._variables.run(loop.create_task, work)
 
     async def run_async(self) -> None:
         if not self._may_run():
@@ -211,9 +226,8 @@ class Execution(Link, Generic[R]):
     def _call(self) -> Any:
         self.has_run_code = self._is_in_code = True
         plan = self.plan
-        function, args = plan.scopes.snapshot(plan.effect.function, plan.effect.args)
-        if self._is_inspected():
-            self._inputs = suspicions.AttemptInputs(plan.scopes, function, args)
+        effect = plan.effect.copied()
+        self._lost_change = self._watch_copies(effect)
         traceparent = self.run.traceparent
         if not self.is_simulated and (tracer := _tracing.tracer()):
             workflow, key = self.run.address
@@ -226,13 +240,13 @@ class Execution(Link, Generic[R]):
             plan.key, self.number, from_time_ms(self.run.now_ms() + self.timeout_ms),
             traceparent, plan.undone_key,
             plan.undone_result() if plan.undone_result else None, self))
-        return function(*args)
+        return effect.function(*effect.args, **effect.kwargs)
 
-    def _is_inspected(self) -> bool:
-        return suspicions.is_sampled(self.plan.effect.function)
+    def _watch_copies(self, effect: Effect) -> Callable[[Any], str] | None:
+        return effect.watch_copies()
 
-    def _suspect(self, problem: str) -> None:
-        suspicions.warn_once(self.run.address[0], problem)
+    def _report_lost_change(self, problem: str, result: Any) -> None:
+        warn_once(self.run.address[0], problem)
 
     def _end_span(self, error: BaseException | str | None = None) -> None:
         if self._span:
@@ -251,28 +265,29 @@ class Execution(Link, Generic[R]):
         else:
             self._end_span()
             self._end("completed", text=text.decode())
-            if self._inputs and (problem := self._inputs.lost_change(value)):
-                if value is None:
-                    self._suspect(problem)
-                else:  # The change may only serve the result, as sorting does for a median.
-                    suspicions.warn_once(self.run.address[0], problem)
+            if self._lost_change and (name := self._lost_change(value)):
+                code = getattr(self.plan.effect.target, "__code__", None)
+                place = _place(code, code.co_firstlineno) if code else ""
+                self._report_lost_change(f"a step changes {name}, which the workflow does not see"
+                                         f"{place}; return the new value, or change a copy", value)
 
     def _failed(self, error: BaseException) -> None:
         if self._was_cut_short():
             return
         self._end_span(error)
-        if isinstance(error, Reject):
+        if self.plan.effect.is_rejection(error):
             self._reject(error)
             return
         log.warning("attempt %d of %s failed", self.number, self, exc_info=error)
         effect, entry = self.plan.effect, self.entry
         age = timedelta(milliseconds=self.run.now_ms() - entry.began_ms - entry.queued_for_ms)
-        is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
-        if is_ordinary and effect.has_retry(self.number, age):
-            self._retry("error", describe(error),
+        text = bounded(describe(error) + details(error))
+        may_retry = isinstance(error, (Exception, asyncio.CancelledError))
+        if may_retry and effect.has_retry(self.number, age):
+            self._retry("error", text,
                         error.after if isinstance(error, Retry) else effect.delay(self.number))
         else:
-            self._end("uncertain", error=describe(error))
+            self._end("uncertain", error=text)
 
     def time_out(self, cause: str = "") -> None:
         error = f"{TIMED_OUT} {cause or f'after {timedelta(milliseconds=self.timeout_ms)}'}"
@@ -294,8 +309,13 @@ class Execution(Link, Generic[R]):
     def _end(self, state: str, **members: str) -> None:
         self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))
 
-    def _reject(self, error: Reject) -> None:
-        message, described = bounded(str(error)), rejections.describe(error)
+    def _reject(self, error: BaseException) -> None:
+        message, described = bounded(str(error)), self.plan.effect.describe_rejection(error)
+        log.log(logging.WARNING if causes_of(error) else logging.INFO, "%s was rejected", self,
+                exc_info=error)
+        # An earlier SDK would give the details of a `w.run` step to the workflow.
+        if is_ordinary(self.entry.record) and len(message.encode()) < TEXT_BYTES_MAX // 2:
+            message = bounded(message + details(error))
 
         def record(journal: Journal) -> None:
             if described:
@@ -308,7 +328,8 @@ class Execution(Link, Generic[R]):
 
     def _retry(self, cause: str, error: str, pause: timedelta) -> None:
         def record(journal: Journal) -> None:
-            if self.entry.is_stopped and cause != "not_begun":
+            is_last = self.entry.is_stopped or self.plan.effect.is_exhausted(self.number)
+            if is_last and cause != "not_begun":
                 journal.end(self.entry, "uncertain", self.run.now_ms(), error=error)
             else:
                 journal.fail(self.entry, cause, error, self.run.now_ms(), milliseconds(pause))

@@ -6,10 +6,9 @@ import importlib
 from collections.abc import Callable
 from typing import Annotated, Any
 
-from .._errors import DefinitionError
-from .._values.codecs import JSON, Codec, Exact, Mismatch, codec_of, each_element, each_member
-
-_CLASS = "$troupe.class"
+from ..._errors import DefinitionError
+from ..._values.codecs import JSON, Codec, Exact, Mismatch, codec_of, each_element, each_member
+from ..results import CLASS_TAG, without_reserved_key
 
 
 def _codec_of(name: str, is_strict: bool = False) -> tuple[Any, Codec]:
@@ -25,11 +24,11 @@ def _encode(value: Any) -> Any:
     if isinstance(value, list):
         return each_element(_encode, value)
     if isinstance(value, dict):
-        if _CLASS in value:
-            raise Mismatch("is a reserved key", _CLASS)
+        if CLASS_TAG in value:
+            raise Mismatch("is a reserved key", CLASS_TAG)
         return each_member(_encode, value)
     try:
-        return JSON.encode(value)
+        encoded = JSON.encode(value)
     except Mismatch as not_json:
         name = f"{type(value).__module__}:{type(value).__qualname__}"
         try:
@@ -38,7 +37,8 @@ def _encode(value: Any) -> Any:
             raise not_json from None
         if cls is not type(value):
             raise
-        return {_CLASS: name, "value": codec.encode(value)}
+        return {CLASS_TAG: name, "value": without_reserved_key(codec.encode(value))}
+    return without_reserved_key(encoded)
 
 
 def _decoder(is_strict: bool) -> Callable[[Any], Any]:
@@ -47,8 +47,8 @@ def _decoder(is_strict: bool) -> Callable[[Any], Any]:
             return each_element(decode, encoded)
         if not isinstance(encoded, dict):
             return encoded
-        if _CLASS in encoded:
-            return _codec_of(encoded[_CLASS], is_strict)[1].decode(encoded["value"])
+        if CLASS_TAG in encoded:
+            return _codec_of(encoded[CLASS_TAG], is_strict)[1].decode(encoded["value"])
         return each_member(decode, encoded)
 
     return decode

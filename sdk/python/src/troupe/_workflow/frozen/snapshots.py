@@ -2,21 +2,22 @@
 
 The workflow goes on while its steps run, and a replay must not depend on which of them ran. So an
 attempt neither sees later changes of those variables, nor changes them. Data is copied. Any other
-object, such as a client or a lock, is shared, and so are variables from outside the workflow.
+object, such as a client or a lock, is shared, and so is whatever belongs to the outside.
 """
 
 import contextlib
 import copy
 import functools
 import random
-import sys
 from collections import deque
 from collections.abc import Iterator
-from types import CellType, CodeType, FrameType, FunctionType
+from types import CellType, CodeType, FunctionType
 from typing import Any
 
 from ..._values.codecs import is_struct
+from .outside import Outside
 
+Callers = dict[CodeType, dict[str, Any]]  # With their globals.
 _IMMUTABLE = frozenset({str, int, float, bool, bytes, type(None)})
 
 
@@ -31,19 +32,24 @@ def _slots(value: object) -> list[str]:
             if name in getattr(value, "__slots__", ())]
 
 
+def _is_data(value: object) -> bool:
+    return (isinstance(value, (list, dict, set, deque, bytearray)) or type(value) is random.Random
+            or is_struct(type(value)))
+
+
 class Scopes:
     """The functions that a run has been seen in. Closures defined in them belong to the run."""
 
-    def __init__(self) -> None:
+    def __init__(self, workflow: Any) -> None:
+        self._outside = Outside(workflow)
         self._seen: set[CodeType] = set()
         self._own: dict[CodeType, set[str]] = {}  # The run's variables, for each closure.
 
-    def note_callers(self) -> None:
-        frame: FrameType | None = sys._getframe(1)
-        while frame and frame.f_code.co_name != "run_until_idle":
-            code, frame = frame.f_code, frame.f_back
+    def note_callers(self, callers: Callers) -> None:
+        for code, namespace in callers.items():
             if code not in self._seen:
                 self._seen.add(code)
+                self._outside.add_module(namespace)
                 for inner in nested(code):
                     self._own.setdefault(inner, set()).update(code.co_cellvars)
 
@@ -61,6 +67,15 @@ class Scopes:
             parts = [self._copy(each, made) for each in value]
             is_same = all(one is other for one, other in zip(parts, value))
             return value if is_same else getattr(value, "_make", tuple)(parts)
+        if not _is_data(value) or value in self._outside:
+            return value
+        try:
+            return self._copy_data(value, made)
+        except TypeError:  # It is read-only.
+            made[id(value)] = value
+            return value
+
+    def _copy_data(self, value: Any, made: dict[int, Any]) -> Any:
         if isinstance(value, (set, bytearray)) or type(value) is random.Random:
             return made.setdefault(id(value), copy.copy(value))
         if isinstance(value, (list, deque, dict)):
@@ -69,12 +84,10 @@ class Scopes:
                 if type(each) not in _IMMUTABLE:
                     twin[key] = self._copy(each, made)
             return twin
-        if is_struct(type(value)):
-            twin = made[id(value)] = copy.copy(value)
-            for name in [*getattr(value, "__dict__", ()), *_slots(value)]:
-                object.__setattr__(twin, name, self._copy(getattr(value, name), made))
-            return twin
-        return value
+        twin = made[id(value)] = copy.copy(value)
+        for name in [*getattr(value, "__dict__", ()), *_slots(value)]:
+            object.__setattr__(twin, name, self._copy(getattr(value, name), made))
+        return twin
 
     def _copy_function(self, function: FunctionType, made: dict[int, Any]) -> FunctionType:
         code = function.__code__
@@ -111,6 +124,10 @@ class Scopes:
                 elif value not in functions:
                     functions.append(value)
         return found
+
+    def copied_variables(self, function: Any) -> dict[str, Any]:
+        return {name: value for name, value in self.variables(function).items()
+                if not (_is_data(value) and value in self._outside)}
 
     def _bound(self, function: Any) -> Iterator[tuple[str, Any]]:
         if type(function) is functools.partial:

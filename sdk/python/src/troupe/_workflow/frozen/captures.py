@@ -9,17 +9,17 @@ because the same values may mean something else to other code.
 """
 
 import hashlib
+from collections.abc import Callable
+from types import FunctionType
 from typing import Any, NamedTuple
 
 from ..._values.outlines import outline
-from .journal import Entry, Record
+from ..effects import Effect
+from .effects import CopyingEffect
+from .snapshots import Callers, Scopes
 
+Record = dict[str, Any]
 _PARTS_MAX = 64  # Keeps a replay linear if each step captures a growing list.
-
-
-def check_of_arguments(step: Record) -> str:
-    check: str = step.get("check", "")
-    return check.partition(".")[0]
 
 
 class _Step(NamedTuple):
@@ -28,14 +28,25 @@ class _Step(NamedTuple):
 
 
 class Captures:
-    def __init__(self, seed: str) -> None:
+    def __init__(self, seed: str, workflow: Any) -> None:
         self._seed = seed
+        self._scopes = Scopes(workflow)
         self._left: dict[str, _Step] = {}  # The recorded checks that their steps no longer have.
         self._came: dict[str, _Step] = {}  # Those that they have instead.
 
-    def add(self, number: int, record: Record, variables: dict[str, Any], code: bytes,
-            recorded: Entry | None) -> str:
+    def adopt(self, effect: Effect, callers: Callable[[], Callers], is_undo: bool) -> None:
+        """Lets the effect copy this run's variables."""
+        assert isinstance(effect, CopyingEffect)
+        effect.scopes, function = self._scopes, effect.function
+        if (is_undo or not isinstance(function, FunctionType) or function.__closure__
+                or function.__defaults__ or function.__kwdefaults__):
+            self._scopes.note_callers(callers())
+
+    def add(self, number: int, record: Record, function: Any, recorded: Record | None,
+            result: Record) -> str:
         """Extends the step's check. Returns the divergence, if there is one."""
+        variables = self._scopes.variables(function)
+        code = function.__code__.co_code if isinstance(function, FunctionType) else b""
         data = {name: text for name, value in variables.items()
                 if (text := outline(value, _PARTS_MAX))}
         if not data:
@@ -44,10 +55,9 @@ class Captures:
         check = record["check"] = f"{record.get('check', '')}.{digest.hexdigest()[:16]}"
         if recorded is None:
             moves = [(self._left.get(check), _Step(number, None))]
-        elif (before := recorded.record.get("check", "")) == check:
+        elif (before := recorded.get("check", "")) == check:
             return ""
         else:
-            result = recorded.result or {}
             step = _Step(number, hash(result["text"]) if "text" in result else None)
             self._left[before] = self._came[check] = step
             moves = [(self._left.get(check), step)]

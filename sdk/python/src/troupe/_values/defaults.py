@@ -1,0 +1,51 @@
+"""Decides whether a default factory is constant, so that its value can be part of the schema.
+
+Comparing two values is not enough: `int(time.time())` gives the same for a whole second. So this
+also observes whether the factory calls a clock or a source of random numbers.
+"""
+
+import gc
+import os
+import random
+import sys
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from datetime import date, datetime
+from typing import Any
+
+_SOURCES = (time.time, time.time_ns, time.monotonic, time.monotonic_ns, time.perf_counter,
+            time.perf_counter_ns, time.localtime, time.gmtime, time.strftime, time.ctime,
+            time.asctime, datetime.now, datetime.utcnow, datetime.today, date.today,
+            random.random, random.getrandbits, os.urandom, os.getpid)
+
+
+def repeats_its_value(factory: Callable[[], Any], encode: Callable[[Any], Any]) -> bool:
+    first = factory()
+    if isinstance(first, datetime):
+        is_now = abs(first.timestamp() - time.time()) < 86_400
+    else:
+        is_now = isinstance(first, date) and abs((first - date.today()).days) <= 1
+    return not is_now and encode(first) == encode(factory())
+
+
+def reads_changing_source(factory: Callable[[], Any]) -> bool:
+    called: list[object] = []
+
+    def observe() -> None:
+        was_collecting = gc.isenabled()
+        gc.disable()  # A finalizer's calls would count as the factory's.
+        sys.setprofile(lambda _, event, callee: called.append(callee) if event == "c_call" else 0)
+        try:
+            factory()
+        finally:
+            sys.setprofile(None)
+            if was_collecting:
+                gc.enable()
+
+    if sys.getprofile() is None:
+        observe()
+    else:  # A profiler that is written in C could not be put back.
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(observe).result()
+    return any(each in _SOURCES for each in called)

@@ -1,0 +1,164 @@
+"""An effect is a step that calls the user's function. This holds its arguments and options."""
+
+import functools
+import inspect
+import types
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, ClassVar
+
+from typing_extensions import Self, TypedDict
+
+from .._errors import DefinitionError, Reject, Retry, misdeclared
+from .._values.codecs import Codec, text
+from . import arguments, rejects, results
+from .rejects import Classes
+
+# No attempt starts this long after the retry period, so that a receiver may forget its keys.
+LATENESS_MAX = timedelta(hours=11)
+_DELAY_MIN, _DELAY_MAX = timedelta(milliseconds=1), timedelta(hours=6)
+_TIMEOUT_MIN, _TIMEOUT_MAX = timedelta(milliseconds=100), timedelta(hours=24)
+
+
+@dataclass(frozen=True)
+class Limit:
+    """At most `max` steps with this name and key run at once, across all workers of the app."""
+
+    name: str
+    max: int
+    key: str = ""
+
+    def __post_init__(self) -> None:
+        if type(self.max) is not int or not 1 <= self.max <= 1_000_000:
+            raise ValueError(f"a limit's max must be from 1 to 1,000,000, not {self.max!r}")
+        size = len((text(self.name) + text(self.key)).encode())
+        if not self.name or "/" in self.name or size > 255:
+            raise ValueError("a limit needs a name without /, of up to 255 bytes with its key")
+
+
+class RetryOptions(TypedDict, total=False):
+    retries: int | None
+    retry_delay_min: timedelta
+    retry_delay_max: timedelta
+    retry_period: timedelta
+    timeout: timedelta | None
+    at_most_once: bool
+    limit: Limit | None
+
+
+class StepOptions(RetryOptions, total=False):
+    rejects: Classes
+
+
+@dataclass
+class Effect:
+    """The arguments of `Workflow.step`. A subclass in `frozen` has the rules of `Workflow.run`."""
+
+    is_ordinary: ClassVar[bool] = True
+    function: Callable[..., Any]
+    args: tuple[Any, ...]
+    kwargs: dict[str, Any]
+    retries: int | None = None
+    retry_delay_min: timedelta = timedelta(seconds=1)
+    retry_delay_max: timedelta = timedelta(minutes=10)
+    retry_period: timedelta = timedelta(hours=12)
+    timeout: timedelta | None = None
+    at_most_once: bool = False
+    limit: Limit | None = None
+    rejects: Classes = ()
+
+    @staticmethod
+    def of(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any],
+           options: StepOptions) -> "Effect":
+        if not callable(function):
+            raise TypeError("pass the function and its arguments, as in w.step(name, f, x)")
+        if unknown := options.keys() - StepOptions.__optional_keys__:
+            raise TypeError(f"a step has no option {min(unknown)!r}")
+        made = Effect(function, args, kwargs, **options)
+        if getattr(made.target, "__name__", "") == "<lambda>":
+            raise TypeError("a lambda has no return hint, and reads its variables too late; pass "
+                            "the function and its arguments, as in w.step(name, charge, card, "
+                            "cents=500) or step.undo(refund, card)")
+        if made.retries is not None and (type(made.retries) is not int or made.retries < 0):
+            raise ValueError(f"retries must be None or an integer from 0, not {made.retries!r}")
+        made.rejects = rejects.checked(made.rejects)
+        made.at_most_once = made.at_most_once or made.retries == 0
+        made._check_options()
+        return made
+
+    def _check_options(self) -> None:
+        if not _DELAY_MIN <= self.retry_delay_min <= self.retry_delay_max <= _DELAY_MAX:
+            raise ValueError("the retry delays must be in order, from 1 ms to 6 hours")
+        if self.timeout is not None and not _TIMEOUT_MIN <= self.timeout <= _TIMEOUT_MAX:
+            raise ValueError(f"the timeout must be from 100 ms to 24 hours, not {self.timeout}")
+        if not (self.limit is None or isinstance(self.limit, Limit)):
+            raise TypeError(f"the limit must be a troupe.Limit, not {self.limit!r:.60}")
+        if self.at_most_once and self.retries is None:
+            self.retries = 0
+
+    @property
+    def target(self) -> Callable[..., Any]:
+        """The function inside any `partial`."""
+        function = self.function
+        while isinstance(function, functools.partial):
+            function = function.func
+        return function
+
+    def hash_of_arguments(self) -> str:
+        return arguments.digest(arguments.canonical([self.args, self.kwargs]))
+
+    def copied(self) -> Self:
+        """With its own copy of the arguments."""
+        twin = object.__new__(type(self))
+        vars(twin).update(vars(self), args=arguments.copied(self.args),
+                          kwargs=arguments.copied(self.kwargs))
+        return twin
+
+    def watch_copies(self) -> Callable[[Any], str] | None:
+        """Call the returned function with the result, to learn of a change that was lost."""
+        return None
+
+    def result(self, is_strict: bool = False) -> Codec:
+        try:
+            return self._result(is_strict)
+        except DefinitionError as error:
+            named = self.target if hasattr(self.target, "__qualname__") else type(self.target)
+            raise misdeclared(named, f"result: {error}") from None
+
+    def _result(self, is_strict: bool) -> Codec:
+        if (hint := results.hint_of(self.target)) is Any:
+            return results.PLAIN
+        return results.codec_for(hint, is_strict, must_be_equal=True)
+
+    def is_rejection(self, error: BaseException | None) -> bool:
+        return isinstance(error, (Reject, *self.rejects)) and not isinstance(error, Retry)
+
+    def describe_rejection(self, error: BaseException) -> dict[str, Any]:
+        return rejects.describe(error, self.rejects)
+
+    def mismatch(self) -> str:
+        """Why the function cannot take the arguments; empty if it can, or if that is unknown."""
+        function = self.function
+        if (isinstance(function, types.FunctionType) and not function.__code__.co_kwonlyargcount
+                and function.__code__.co_argcount == len(self.args) and not self.kwargs):
+            return ""  # A signature would cost more than the rest of the step.
+        try:  # A decorator may supply arguments of the function that it wraps.
+            signature = inspect.signature(function, follow_wrapped=False)
+        except (TypeError, ValueError):  # Many built-in functions have none.
+            return ""
+        try:
+            signature.bind(*self.args, **self.kwargs)
+        except TypeError as error:
+            return str(error)
+        return ""
+
+    def is_exhausted(self, attempts: int) -> bool:
+        """Whether no attempt may follow these, however they have ended."""
+        return self.is_ordinary and self.retries is not None and attempts > self.retries
+
+    def has_retry(self, attempts: int, age: timedelta) -> bool:
+        return age < self.retry_period and (self.retries is None or attempts <= self.retries)
+
+    def delay(self, attempts: int) -> timedelta:
+        return min(self.retry_delay_max, self.retry_delay_min * (1 << min(attempts - 1, 25)))

@@ -1,0 +1,70 @@
+"""How a step's result is stored: by its function's return hint, or else as plain JSON."""
+
+import functools
+import inspect
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Annotated, Any, get_args, get_origin
+
+from pydantic_core import from_json, to_json
+
+from .._errors import Mismatch
+from .._values.codecs import Codec, Exact, codec_of, is_struct, return_hint
+from .._values.exact import is_same
+
+# Marks a value that `w.run` has stored with the name of its class, for want of a hint.
+CLASS_TAG = "$troupe.class"
+IGNORED = Codec("json", lambda _: None, lambda _: None)
+
+
+def has_tag(encoded: Any) -> bool:
+    return isinstance(encoded, (dict, list)) and f'"{CLASS_TAG}":'.encode() in to_json(encoded)
+
+
+def without_reserved_key(encoded: Any) -> Any:
+    """Data from outside must not be able to make a worker import a module."""
+    if has_tag(encoded):
+        raise Mismatch("is a reserved key", CLASS_TAG)
+    return encoded
+
+
+def _untagged(encoded: Any) -> Any:
+    if isinstance(encoded, dict):
+        return (encoded["value"] if CLASS_TAG in encoded
+                else {name: _untagged(each) for name, each in encoded.items()})
+    return list(map(_untagged, encoded)) if isinstance(encoded, list) else encoded
+
+
+def hint_of(function: Callable[..., Any]) -> Any:
+    if inspect.isclass(function):
+        return function if is_struct(function) else Any
+    is_object = not inspect.isroutine(function) and not hasattr(function, "__wrapped__")
+    hint = return_hint(type(function).__call__ if is_object else function)
+    return get_args(hint)[-1] if get_origin(hint) in (Awaitable, Coroutine) else hint
+
+
+@functools.lru_cache(maxsize=1024)
+def codec_for(hint: Any, is_strict: bool, must_be_equal: bool) -> Codec:
+    usual = codec_of(hint, is_strict, narrows=not must_be_equal)
+
+    def encode(value: Any) -> Any:
+        encoded = without_reserved_key(usual.encode(value))
+        if hint is Any:  # A member of an enum would pass for its value.
+            encoded = from_json(to_json(encoded))
+        if must_be_equal and not is_same(value, usual.decode(encoded)):
+            raise Mismatch(f"this {type(value).__name__} would not come back equal; give the "
+                           "function a return hint that describes all of it")
+        return encoded
+
+    def decode(encoded: Any) -> Any:
+        try:
+            return usual.decode(encoded)
+        except Exception:
+            if not has_tag(encoded):
+                raise
+        exact: Any = Annotated[hint, Exact]  # The function has gained its hint since.
+        return codec_of(exact, is_strict).decode(_untagged(encoded))
+
+    return Codec(usual.type, encode, decode)
+
+
+PLAIN = codec_for(Any, is_strict=True, must_be_equal=True)

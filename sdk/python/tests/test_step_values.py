@@ -1,0 +1,123 @@
+"""How a step's arguments, result and listed errors are stored, and generated defaults."""
+
+import dataclasses
+import enum
+import json
+import random
+import time
+from collections.abc import Awaitable, Callable
+from datetime import date, datetime, timedelta, timezone
+from typing import Any
+
+import pydantic
+import pytest
+
+import troupe
+from troupe._errors import Mismatch
+from troupe._values.codecs import Codec, Field, Record, Types
+from troupe._workflow import arguments, rejects
+from troupe._workflow.effects import Effect
+from troupe._workflow.frozen.unhinted import UNHINTED
+
+
+class Login(pydantic.BaseModel):
+    password: str = pydantic.Field(default="", exclude=True)
+    tags: list[str] = pydantic.Field(default_factory=list)
+    day: int = pydantic.Field(default_factory=lambda: 5)
+
+
+class Color(str, enum.Enum):
+    RED = "red"
+
+
+@dataclasses.dataclass
+class Receipt:
+    at: datetime
+
+
+NOW = datetime(2030, 1, 1, 0, 0, 0, 1, timezone(timedelta(hours=2)))
+
+
+def test_the_hash_has_hidden_and_generated_fields_and_the_journal_shows_no_hidden_one() -> None:
+    given = Login(), Login(password="x"), {"b": 1.0, 2: {Color.RED, "a"}}, NOW
+    assert json.dumps(arguments.canonical(given)) == (
+        '[{"day": 5}, {"day": 5, "password": "x"}, {"$2": ["a", "red"], "b": 1}, '
+        '"2030-01-01T00:00:00.000001+02:00"]')
+    assert arguments.shown((), {"as": given[1]}) == '[{"as":{"tags":[],"day":5}}]'
+
+
+def test_the_copy_of_a_model_shares_nothing_that_can_change() -> None:
+    login = Login(password="x")
+    twin = arguments.copied(login)
+    assert twin == login
+    twin.tags.append("a")
+    twin.day = 6
+    assert (login, login.model_fields_set) == (Login(password="x"), {"password"})
+
+
+def codec(hint: Any) -> Codec:
+    def function(unknown: Any) -> Any: ...
+
+    function.__annotations__ = {"unknown": "OnlyForTypeCheckers", "return": hint}
+    return Effect.of(function, (), {}, {}).result(is_strict=True)
+
+
+@pytest.mark.parametrize("hint, value", [
+    ("Receipt", Receipt(NOW)), (Awaitable[Color], Color.RED), (timedelta, timedelta(0, 0, 1)),
+    (list["Login"], [Login(password="x")]), (float, float("nan")), (Any, {"a": [1.5, None]})])
+def test_a_result_comes_back_equal(hint: Any, value: Any) -> None:
+    back = codec(hint).decode(json.loads(json.dumps(codec(hint).encode(value))))
+    assert type(back) is type(value) and (back == value or value != value and back != back)
+
+
+@pytest.mark.parametrize("hint, value", [
+    (Any, Color.RED), (Any, (1,)), (Any, Receipt(NOW)), (list[int], {1})])
+def test_a_result_that_would_change_is_rejected(hint: Any, value: Any) -> None:
+    with pytest.raises(Mismatch):
+        codec(hint).encode(value)
+
+
+@pytest.mark.parametrize("writer", [UNHINTED, codec(Any), codec(tuple[int, Any])])
+def test_no_writer_accepts_the_reserved_key(writer: Codec) -> None:
+    with pytest.raises(Mismatch, match="reserved key"):
+        writer.encode((200, {"$troupe.class": "fractions:Fraction", "value": "1/3"}))
+
+
+def test_stored_tags_load_under_a_new_hint_and_from_a_former_module() -> None:
+    assert codec(list[Receipt]).decode(UNHINTED.encode([Receipt(NOW)])) == [Receipt(NOW)]
+    assert codec(Login).decode(UNHINTED.encode(Login(day=1))) == Login(day=1)
+    stored = {"$troupe.class": "troupe._context:Cron", "value": {"expression": "x"}}
+    assert UNHINTED.decode(stored) == troupe.Cron("x")
+
+
+class Declined(Exception):
+    def __init__(self, code: int, token: str) -> None:
+        self.code, self._token, self.at = code, token, NOW
+
+    def __str__(self) -> str:
+        return f"declined in {self.at.year}"
+
+
+@pytest.mark.parametrize("error, field", [
+    (Declined(54, "secret"), "code"), (KeyError("a"), "args"),
+    (FileNotFoundError(2, "missing", "a.txt"), "errno")])
+def test_a_listed_error_keeps_its_class_message_and_fields(error: Exception, field: str) -> None:
+    classes = [Exception, Declined, KeyError, FileNotFoundError]
+    described = rejects.describe(error, classes)
+    back = rejects.rebuild(str(error), described, classes[::-1])
+    assert isinstance(back, type(error)) and "secret" not in str(described)
+    assert (str(back), getattr(back, field)) == (str(error), getattr(error, field))
+
+
+@pytest.mark.parametrize("factory, kind", [
+    (lambda: int(time.time()), "json"), (lambda: date.today().year, "json"),
+    (lambda: datetime.now().year, "json"), (lambda: random.choice([1, 1]), "json"),
+    (lambda: len("abc"), "int64")])
+def test_only_a_constant_default_is_registered(factory: Callable[[], int], kind: str) -> None:
+    assert Record().define(Types(), [Field("f", int, factory=factory)]).schema["f"]["type"] == kind
+
+
+def test_a_generated_default_may_be_optional() -> None:
+    record = Record().define(Types(), [Field("f", float | None, factory=time.time)])
+    assert record.decode(record.with_defaults({}))["f"] > 0
+    assert record.decode(record.encode({"f": None})) == {"f": None}
