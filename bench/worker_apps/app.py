@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import troupe
 
-app = troupe.App("bench")
+app = troupe.App("bench", cancellation="interrupt")
 
 
 @app.actor(name="counter")
@@ -43,7 +43,7 @@ async def add_one(value: int) -> int:
 @app.workflow
 async def chain(w: troupe.Workflow, value: int, steps: int) -> int:
     for _ in range(steps):
-        value = await w.run("add_one", add_one, value)
+        value = await w.step("add_one", add_one, value)
     return value
 
 
@@ -57,8 +57,8 @@ async def hang() -> None:
 async def held(w: troupe.Workflow, steps: int) -> int:
     value = 0
     for _ in range(steps):
-        value = await w.run("add_one", add_one, value)
-    await w.run("hang", hang)
+        value = await w.step("add_one", add_one, value)
+    await w.step("hang", hang)
     return value
 
 
@@ -73,14 +73,14 @@ async def tool(number: int) -> str:
 @app.workflow
 async def agent(w: troupe.Workflow, calls: int) -> int:
     history: list[str] = []
-    while await w.run("model", length, history) < calls:
-        history.append(await w.run("tool", tool, len(history)))
+    while await w.step("model", length, history) < calls:
+        history.append(await w.step("tool", tool, len(history)))
     return len(history)
 
 
 @app.workflow
 async def documents(w: troupe.Workflow, texts: list[str]) -> int:
-    return sum(await asyncio.gather(*(w.run("measure", length, text) for text in texts)))
+    return sum(await asyncio.gather(*(w.step("measure", length, text) for text in texts)))
 
 
 @app.workflow

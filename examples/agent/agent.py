@@ -106,7 +106,7 @@ async def converse(w: troupe.Workflow, chat: str) -> str:
     """Calls the model and its tools in turn, until the model needs no more tools."""
     for _ in range(ROUNDS_MAX):
         recent = await w.call(Chat, chat, Chat.recent)
-        text, calls = await w.run("model", generate, recent, limit=MODEL_LIMIT, retries=5)
+        text, calls = await w.options(limit=MODEL_LIMIT, retries=5).step("model", generate, recent)
         if not calls:
             return text
         w.send(Chat, chat, Chat.add, Message("assistant", text))
@@ -125,13 +125,13 @@ async def converse(w: troupe.Workflow, chat: str) -> str:
 
 async def use_tool(w: troupe.Workflow, call: ToolCall) -> str:
     if call.name == "email":
-        return await w.run("email", tools.email, call.argument)
+        return await w.step("email", tools.email, call.argument)
     if call.name not in ("search", "summarize"):
         return f"There is no tool named {call.name}."
-    found = await w.run("search", tools.search, call.argument)
+    found = await w.step("search", tools.search, call.argument)
     if call.name == "summarize":
         summaries = await asyncio.gather(*(
-            w.run("summarize", model.summarize, document, limit=MODEL_LIMIT, retries=5)
+            w.options(limit=MODEL_LIMIT, retries=5).step("summarize", model.summarize, document)
             for document in found), return_exceptions=True)
         found = [each if isinstance(each, str) else f"No summary: {each}" for each in summaries]
     return "\n".join(found) or "No document matches."

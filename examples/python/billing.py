@@ -17,7 +17,7 @@ async def subscription(w: troupe.Workflow, cents: int) -> str:
     due = w.now
     while True:
         try:
-            await w.run("charge", charge, w.key, cents)
+            await w.step("charge", charge, w.key, cents)
         except troupe.StepFailed:
             return "declined"
         due += MONTH

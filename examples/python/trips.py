@@ -30,11 +30,11 @@ class Approve:
 @app.workflow(signals=[Approve], cancellation="stop")
 async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
     for what in (f"flight for {guest}", f"hotel for {guest}"):
-        await w.run("reserve", agency, "reserve", what).undo(agency, "release", what)
+        await w.step("reserve", agency, "reserve", what).undo(agency, "release", what)
     if cents > 100_000 and not (await w.signal(Approve).within(timedelta(hours=48))).ok:
         raise troupe.StepFailed("not approved")
     bill = f"{cents} from {guest}"
-    await w.run("charge", agency, "charge", bill).undo(agency, "refund", bill)
+    await w.step("charge", agency, "charge", bill).undo(agency, "refund", bill)
     return "booked"
 
 

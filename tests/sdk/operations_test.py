@@ -33,8 +33,8 @@ def reserve(item: str) -> None:
 
 @app.workflow
 async def order(w: troupe.Workflow, item: str) -> str:
-    await w.run("reserve", reserve, item)
-    return await w.run("charge", charge, retry_delay_max=timedelta(seconds=1))
+    await w.step("reserve", reserve, item)
+    return await w.options(retry_delay_max=timedelta(seconds=1)).step("charge", charge)
 
 app.run()
 """

@@ -17,7 +17,7 @@ def charge(invoice: str, cents: int) -> bool:
 
 @app.workflow(cancellation="stop")
 async def invoice(w: troupe.Workflow, cents: int) -> str:
-    return "paid" if await w.run("charge", charge, w.key, cents) else "declined"
+    return "paid" if await w.step("charge", charge, w.key, cents) else "declined"
 
 
 if __name__ == "__main__":

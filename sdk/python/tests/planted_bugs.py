@@ -18,7 +18,7 @@ from troupe.testing import Failure, explore
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "examples/python"
 TESTS = {"shop": "try_orders", "theatre": "try_holds", "trips": "try_trips"}
-CHARGE = 'await w.run("charge", agency, "charge", bill).undo(agency, "refund", bill)'
+CHARGE = 'await w.step("charge", agency, "charge", bill).undo(agency, "refund", bill)'
 PARTS = 'f"flight for {guest}", f"hotel for {guest}"'
 
 
@@ -43,8 +43,8 @@ BUGS = [
     Bug("trips", "the idempotency key includes the attempt's number", "troupe.attempt().key",
         'f"{troupe.attempt().key}-{troupe.attempt().number}"'),
     Bug("trips", "the undo step is registered after the await",
-        'await w.run("reserve", agency, "reserve", what).undo(',
-        'await (step := w.run("reserve", agency, "reserve", what))\n        step.undo('),
+        'await w.step("reserve", agency, "reserve", what).undo(',
+        'await (step := w.step("reserve", agency, "reserve", what))\n        step.undo('),
     Bug("trips", "a declined charge is caught, so nothing is undone",
         f"    {CHARGE}\n",
         f'    try:\n        {CHARGE}\n    except troupe.StepFailed:\n        return "declined"\n'),

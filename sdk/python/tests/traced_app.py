@@ -77,15 +77,15 @@ async def ship() -> None:
 
 @app.workflow
 async def pack(w: troupe.Workflow) -> None:
-    await w.run("wrap", lambda: None)
+    await w.step("wrap", int)
 
 
 @app.workflow(signals=[Go])
 async def order(w: troupe.Workflow) -> None:
-    await w.run("charge", charge, "secret")
+    await w.step("charge", charge, "secret")
     await w.child(pack, w.key)
     await w.signal(Go)
-    await w.run("ship", ship)
+    await w.step("ship", ship)
 
 
 if __name__ == "__main__":
