@@ -12,10 +12,10 @@ from troupe._workflow.live import task_order
 from troupe._workflow.live.run import LiveRun, RunTurn
 
 
-def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None):
+def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None, **options):
     """Confirms each append and runs its attempts. Returns the appended records."""
     app = troupe.App("a")
-    workflow = app.workflow(flow)
+    workflow = app.workflow(flow, **options)
     app.schema()
     host = Mock(clock=clock, was_paused=lambda _: False, is_draining=lambda _: False)
     start = {"kind": "start", "input": {}, "level": level}
@@ -263,3 +263,14 @@ def test_the_unread_result_of_a_cancelled_step_is_reported_once():
     history = continued(flow, [])
     assert "step 1 (effect pay) was cancelled but has completed" in history[-2]["error"]
     assert [each.get("phase") for each in continued(flow, history)] == ["completed"]
+
+
+def test_a_replay_sends_only_its_last_progress_which_needs_level_5():
+    async def flow(w: troupe.Workflow) -> None:
+        for number in range(3):
+            w.set_progress(await w.step("a", int, number))
+
+    history = continued(flow, [], level=5, progress=int)
+    assert [each["value"] for each in history if each["kind"] == "progress"] == [0, 1, 2]
+    assert continued(flow, history, level=5, progress=int) == history[-2:]
+    assert "needs feature level 5" in continued(flow, [], progress=int)[-1]["error"]

@@ -560,3 +560,22 @@ def test_a_result_of_a_subclass_has_only_the_fields_of_its_hint(engine):
         return [await w.run("make", make), make()]
 
     assert Run(flow, engine).after()["result"] == [{"ok": True}] * 2
+
+
+def test_a_library_finds_the_workflow_and_can_skip_its_replays(engine):
+    counted = []
+
+    def count(what):
+        w = troupe.current_workflow()
+        if w is None or not w.is_replaying:
+            counted.append((what, w and w.key))
+
+    async def flow(w: troupe.Workflow) -> None:
+        count("first")
+        await w.step("a", count, "step")
+        count("second")
+        await w.sleep(60 * SECOND)
+        count("third")
+
+    Run(flow, engine).after(61)
+    assert counted == [("first", "k"), ("step", None), ("second", "k"), ("third", "k")]

@@ -113,7 +113,7 @@ def test_what_pydantic_can_write_comes_back_equal(hint, value):
     (list[Message], [ToolCall(role="a", tool="b")], r"f\.0\.tool: .*ToolCall \| Message"),
     (Usage, Usage(tokens=1, cost=0.5), r"f\.cost: .*Annotated\[Usage, troupe.Exact\]"),
     (Annotated[Message, troupe.Exact], ToolCall(role="a", tool="b"), "f: .*would come back as"),
-    (dict, {"a": (1,)}, "f: .*would come back as"), (dict, {"a": 2**64}, "f.'a': .*64 bits"),
+    (dict, {"a": (1,)}, "f: .*would come back as"),
     (OrderedDict[str, int], OrderedDict(b=1, a=2), "f: .*would come back as"),
     (int | str, 1.5, "f.int: "), (pydantic.SecretStr, pydantic.SecretStr("a"), "f: .*come back"),
 ])
@@ -347,3 +347,8 @@ def test_generated_values_come_back_equal_or_are_rejected_by_name(typed, data):
         assert stored(hint, value) == value
     except Mismatch as error:
         assert error.path.partition(".")[0] == "f"
+
+
+@pytest.mark.parametrize("hint", [Any, dict])
+def test_an_untyped_integer_may_have_any_size(hint):
+    assert stored(hint, {"a": 10**20 + 1}) == {"a": 10**20 + 1}

@@ -659,11 +659,13 @@ def test_inputs_and_signals_are_validated_and_keep_their_generated_defaults(site
     run = site.deploy(flow, signals=[Ticket, Approve])
     with pytest.raises(troupe.Error, match="invalid_argument"):
         run.start(Ticket.model_construct(seats=0))
+    site.stop()  # A worker would have them rejected.
     site.post("start", "invalid", first={"seats": 0})
-    assert settled(site.run("invalid")).error == "first.seats: Input should be greater than 0"
     site.post("start", first={})
     for seats in (0, 2):
         site.post("ticket", seats=seats)
+    site.serve()
+    assert settled(site.run("invalid")).error == "first.seats: Input should be greater than 0"
     site.take_over(run, 2)
     run.signal(Approve(True))
     run.result()

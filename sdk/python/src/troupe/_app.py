@@ -95,11 +95,12 @@ class App(AppDefinition):
     @overload
     def actor(self, /, *, name: str | None = None, event: object = None,
               indexes: Sequence[str] = (), expiry: timedelta | None = None,
-              timeout: timedelta | None = None,
+              timeout: timedelta | None = None, retry_exceptions: bool = False,
               shard_separator: str | None = None) -> Callable[[type[A]], type[A]]: ...
 
     def actor(self, cls: type | None = None, /, *, name: str | None = None, **options: Any) -> Any:
-        """Declares an actor type, whose annotated attributes are its stored fields."""
+        """Declares an actor type, whose annotated attributes are its stored fields. With
+        `retry_exceptions`, a command that raises anything but Reject runs again after a pause."""
         def declare(cls: type) -> type:
             declared = ActorType(self.name, self._known, cls, name or cls.__name__, **options)
             self._add(declared, cls)
@@ -115,19 +116,21 @@ class App(AppDefinition):
     @overload
     def workflow(self, /, *, name: str | None = None, signals: Sequence[type] = (),
                  step_timeout: timedelta = ..., cancellation: Cancellation = ...,
-                 shard_separator: str | None = None) -> Callable[
+                 shard_separator: str | None = None, progress: object = None) -> Callable[
         [Callable[Concatenate[Workflow, P], Coroutine[Any, Any, R]]], WorkflowType[P, R]]: ...
 
     def workflow(self, function: Callable[..., Any] | None = None, /, *, name: str | None = None,
                  signals: Sequence[type] = (), step_timeout: timedelta = timedelta(seconds=60),
                  cancellation: Cancellation | None = None,
-                 shard_separator: str | None = None) -> Any:
+                 shard_separator: str | None = None, progress: object = None) -> Any:
         """Declares a workflow: an `async` function whose parameters after `w` are its input.
-        With `cancellation="stop"`, a cancelled run starts no further step, and undoes its work."""
+        With `cancellation="stop"`, a cancelled run starts no further step, and undoes its work.
+        `progress` is the type that `w.set_progress` takes."""
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
             declared: WorkflowType[Any, Any] = WorkflowType(
                 self, function, name or function.__name__, signals, step_timeout,
-                cancellation or self._cancellation, shard_separator, _released_run, _released_step)
+                cancellation or self._cancellation, shard_separator, progress, _released_run,
+                _released_step)
             self._add(declared._runs, function)
             self._add(declared._steps, function)
             self._workflows[declared.name] = declared

@@ -8,7 +8,7 @@ import itertools
 import math
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, cast, overload
 from urllib.parse import quote, urlencode
 
@@ -18,8 +18,8 @@ from typing_extensions import Self, Unpack
 from .. import _tracing
 from .._definitions.actors import ActorType, type_of
 from .._definitions.context import Context, checked_key
-from .._definitions.workflows import WorkflowType
-from .._errors import Error
+from .._definitions.workflows import RunStatus, WorkflowType
+from .._errors import Error, needs_level_5
 from .._network.access import Token
 from .._network.connection import (EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply,
                                    TokenFunctionFailed, is_transient)
@@ -57,28 +57,16 @@ class Observed(Generic[R]):
 
 
 @dataclass(frozen=True)
-class RunStatus(Generic[R]):
-    phase: str  # "" before the start, "running", "stuck", "completed" or "failed"
-    version: int
-    result: R | None
-    error: str
-    cancel_requested: bool
-    started: datetime | None
-    ended: datetime | None
-    steps: int
-    queued_signals: int
-    waiting_for: list[dict[str, Any]]
-
-
-@dataclass(frozen=True)
 class RunEvent:
-    """A change of a run's phase or, if `step` is not 0, the `data` that an attempt published."""
+    """A change of a run's phase or `progress`, or, if `step` is not 0, the `data` that an attempt
+    published."""
 
     phase: str
     error: str
     step: int
     attempt: int
     data: Any
+    progress: Any = None
 
 
 class _Target(NamedTuple):
@@ -424,14 +412,6 @@ class AsyncRef(Generic[A]):
                 span.end()
 
 
-def _validate(decode: Callable[[Any], object], message: dict[str, Any]) -> None:
-    """The cluster accepts an input or signal before a worker has validated it."""
-    try:
-        decode(message)
-    except (ValueError, OverflowError) as error:
-        raise Error("invalid_argument", str(error)) from None
-
-
 class AsyncRun(Generic[P, R]):
     """One run of a workflow. Failures raise Error."""
 
@@ -443,7 +423,7 @@ class AsyncRun(Generic[P, R]):
     async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """A repeat with the same input changes nothing, and another input is rejected."""
         given = self._workflow._input(args, kwargs)
-        _validate(self._workflow._start.validate, given)
+        self._validate("start", given)
         reply = await self._ref._post("start", given)
         self._start_cursor = reply.cursor
 
@@ -451,8 +431,41 @@ class AsyncRun(Generic[P, R]):
         """A repeat with the same `idempotency_key` is not queued again."""
         ref = self._ref.options(idempotency_key=idempotency_key)
         name, value = self._workflow._signal(signal)
-        _validate(self._workflow._app._known.validating.struct(type(signal)).decode, value)
+        self._validate(name, value)
         await ref._post(name, value)
+
+    def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
+                traceparent: str | None = None) -> Self:
+        """The same run, with the options of `AsyncRef.options` for its requests."""
+        other = copy.copy(self)
+        other._ref = self._ref.options(idempotency_key=idempotency_key, timeout=timeout,
+                                       traceparent=traceparent)
+        return other
+
+    async def start_and_signal(self, signal: object, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Starts the run unless it exists, and signals it, both or neither. An unfinished run
+        keeps its input. Needs feature level 5.
+
+            await cart.start_and_signal(Add("nut"), customer="ann")
+        """
+        given, (name, value) = self._workflow._input(args, kwargs), self._workflow._signal(signal)
+        self._validate("start", given)
+        self._validate(name, value)
+        try:
+            reply = await self._ref._post(f"start.{name}", {"input": given, "signal": value})
+        except Error as error:
+            if f"'start.{name}' is unknown" not in error.message:
+                raise
+            advice = needs_level_5("start_and_signal")
+            raise Error(error.code, f"{error.message}; {advice}") from None
+        self._start_cursor = reply.cursor
+
+    def _validate(self, name: str, message: dict[str, Any]) -> None:
+        """Without a worker, the cluster accepts an input or signal that has the right types."""
+        try:
+            self._workflow._validate(name, message)
+        except (ValueError, OverflowError) as error:
+            raise Error("invalid_argument", str(error)) from None
 
     async def cancel(self) -> None:
         await self._ref._post("cancel", {})
@@ -497,9 +510,10 @@ class AsyncRun(Generic[P, R]):
             while True:
                 for event in await watch.next():
                     value = event["value"]
+                    progress = self._workflow._decode_progress(value)
                     yield Observed(RunEvent(value.get("phase", ""), value.get("error", ""),
                                             value.get("step", 0), value.get("attempt", 0),
-                                            value.get("data")), event["cursor"])
+                                            value.get("data"), progress), event["cursor"])
 
     async def _explain(self, status: RunStatus[Any]) -> str:
         if status.error or not status.waiting_for:
@@ -529,13 +543,6 @@ class AsyncRun(Generic[P, R]):
         headers = {"Prefer": EXACT_JSON["Prefer"] + (f", wait={wait}" if wait else "")}
         reply = await self._ref._send("status", {}, headers, True,
                                       max(self._ref._timeout, timeout_min), wait)
-        body = reply.body
-        result = (self._workflow._result.decode(body["result"]) if body["phase"] == "completed"
-                  else None)
-        started, ended = (None if body[name] is None else from_time_ms(body[name])
-                          for name in ("started_ms", "ended_ms"))
-        status = RunStatus(body["phase"], body["version"], result, body["error"],
-                           body["cancel_requested"], started, ended, body["steps"],
-                           body["queued_signals"], body["waiting_for"])
+        status = self._workflow._decode_status(reply.body)
         return (Observed(status, reply.headers.get("Troupe-Cursor", "")),
                 "wait=" in reply.headers.get("Preference-Applied", ""))

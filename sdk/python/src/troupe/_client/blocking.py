@@ -14,11 +14,11 @@ from typing_extensions import Self, Unpack
 
 from .. import _forks
 from .._definitions.context import Context
-from .._definitions.workflows import WorkflowType
+from .._definitions.workflows import RunStatus, WorkflowType
 from .._network.access import Token
 from .._network.connection import Access
 from .asynchronous import (TIMEOUT, TOKEN_LIFETIME, AsyncClient, AsyncRef, AsyncRun, Observed,
-                           RunEvent, RunStatus)
+                           RunEvent)
 from .misuse import warn_in_workflow
 from .tokens import IssuedToken, Permission
 
@@ -268,6 +268,14 @@ class Run(Generic[P, R]):
 
     def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         self._client._run(self._run.signal(signal, idempotency_key=idempotency_key))
+
+    def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
+                traceparent: str | None = None) -> "Run[P, R]":
+        return Run(self._client, self._run.options(idempotency_key=idempotency_key,
+                                                   timeout=timeout, traceparent=traceparent))
+
+    def start_and_signal(self, signal: object, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        self._client._run(self._run.start_and_signal(signal, *args, **kwargs))
 
     def cancel(self) -> None:
         self._client._run(self._run.cancel())

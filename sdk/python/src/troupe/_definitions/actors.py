@@ -139,11 +139,13 @@ class ActorType:
 
     def __init__(self, app: str, known: Types, cls: type, name: str, *, event: Any = None,
                  indexes: Sequence[str] = (), expiry: timedelta | None = None,
-                 timeout: timedelta | None = None, shard_separator: str | None = None) -> None:
+                 timeout: timedelta | None = None, shard_separator: str | None = None,
+                 retry_exceptions: bool = False) -> None:
         self.app = app
         self.cls = cls
         self.name = check_name(name)
         self.migrate: Callable[..., None] | None = getattr(cls, "migrate", None)
+        self.retries_exceptions = retry_exceptions
         self.has_warned_of_destroy = False
         self._known = known
         self._event = event
@@ -238,7 +240,8 @@ class ActorType:
     def command(self, method: Callable[..., Any]) -> Handler:
         found = self.handler(method)
         if found.kind == "query":
-            raise TypeError(f"{self.name}.{found.name} is a query, which only clients can call")
+            raise TypeError(f"{self.name}.{found.name} is a query, which only clients and w.call "
+                            "can call")
         return found
 
     def load(self, state: dict[str, Any], rows: Rows | None = None) -> Any:

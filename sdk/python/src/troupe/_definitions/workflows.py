@@ -8,13 +8,13 @@ import inspect
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, make_dataclass
-from datetime import timedelta
-from typing import Annotated, Any, Generic, Literal, ParamSpec, TypeVar
+from datetime import datetime, timedelta
+from typing import Annotated, Any, Generic, Literal, ParamSpec, TypeVar, get_args, get_origin
 
-from .._errors import misdeclared
+from .._errors import DefinitionError, misdeclared
 from .._lazy import lazy
-from .._values.codecs import (JSON, VOID, Codec, Field, fields_of, is_struct, milliseconds, or_null,
-                              same)
+from .._values.codecs import (JSON, VOID, Codec, Field, fields_of, from_time_ms, is_struct,
+                              milliseconds, or_null, same)
 from .actors import ActorType, Catalog, Handler, signature_of
 
 P = ParamSpec("P")
@@ -67,6 +67,36 @@ class WorkflowSteps:
     steps: list[WorkflowStep]
 
 
+@dataclass(frozen=True)
+class RunStatus(Generic[R]):
+    phase: str  # "" before the start, "running", "stuck", "completed" or "failed"
+    version: int
+    result: R | None
+    error: str
+    cancel_requested: bool
+    started: datetime | None
+    ended: datetime | None
+    steps: int
+    queued_signals: int
+    waiting_for: list[dict[str, Any]]
+    progress: Any = None  # The last value of `w.set_progress`, with the declared type.
+
+
+def _stored(codec: Codec) -> Any:
+    """The hint of a field that has such a value in its encoded form, or null."""
+    is_nullable = codec in (VOID, JSON) or "optional" in codec.type
+    return Annotated[Any, Codec({"optional": codec.type} if not is_nullable
+                                else "json" if codec is VOID else codec.type, same, same,
+                                or_null(codec.json_schema))]
+
+
+def _has_rules(hint: Any) -> bool:
+    """False only for types of which the cluster checks everything."""
+    if get_origin(hint) is list and get_args(hint):
+        return _has_rules(get_args(hint)[0])
+    return hint not in (str, int, float, bool, bytes, Any)
+
+
 class WorkflowType(Generic[P, R]):
     """What `@app.workflow` makes of a function. Pass it to `Client.workflow`, `Workflow.child`
     or `Context.start`."""
@@ -74,7 +104,7 @@ class WorkflowType(Generic[P, R]):
     def __init__(self, app: Catalog, function: Callable[..., Any], name: str,
                  signals: Sequence[type], step_timeout: timedelta,
                  cancellation: Cancellation | None, shard_separator: str | None,
-                 load_run: Loader, load_step: Loader) -> None:
+                 progress: Any, load_run: Loader, load_step: Loader) -> None:
         if not inspect.iscoroutinefunction(function):
             raise misdeclared(function, "a workflow must be an async function")
         if cancellation not in ("interrupt", "stop", None):
@@ -84,6 +114,7 @@ class WorkflowType(Generic[P, R]):
         self.__doc__ = function.__doc__
         self._app = app
         self._function = function
+        self._progress_hint = progress
         self._load_run, self._load_step = load_run, load_step
         self._cancellation = cancellation
         self._signals: dict[type, str] = {}
@@ -108,17 +139,55 @@ class WorkflowType(Generic[P, R]):
         return self._signature[1]
 
     @lazy
+    def _progress(self) -> Codec:
+        try:
+            return self._app._known.result(self._progress_hint)
+        except DefinitionError as error:
+            raise misdeclared(self._function, f"progress: {error}") from None
+
+    def _progress_fields(self) -> list[Any]:
+        """Only a workflow that declares progress has it in its schema."""
+        return [] if self._progress is VOID else [("progress", _stored(self._progress), None)]
+
+    @lazy
+    def _event(self) -> type:
+        if fields := self._progress_fields():
+            return make_dataclass(f"{self.name}_run_event", fields, bases=(WorkflowEvent,))
+        return WorkflowEvent
+
+    @lazy
     def _status(self) -> type:
-        result = self._result
-        is_nullable = result in (VOID, JSON) or "optional" in result.type
-        # The journal has the result in its encoded form.
-        stored = Codec({"optional": result.type} if not is_nullable
-                       else "json" if result is VOID else result.type, same, same,
-                       or_null(result.json_schema))
         return make_dataclass(f"{self.name}_run_status", [
-            ("phase", str), ("version", _Count), ("result", Annotated[Any, stored]), ("error", str),
+            ("phase", str), ("version", _Count), ("result", _stored(self._result)), ("error", str),
             ("cancel_requested", bool), ("started_ms", int | None), ("ended_ms", int | None),
-            ("steps", _Count), ("queued_signals", _Count), ("waiting_for", list[WorkflowWait])])
+            ("steps", _Count), ("queued_signals", _Count), ("waiting_for", list[WorkflowWait]),
+            *self._progress_fields()])
+
+    def _decode_status(self, body: dict[str, Any]) -> RunStatus[Any]:
+        result = self._result.decode(body["result"]) if body["phase"] == "completed" else None
+        started, ended = (None if body[name] is None else from_time_ms(body[name])
+                          for name in ("started_ms", "ended_ms"))
+        return RunStatus(body["phase"], body["version"], result, body["error"],
+                         body["cancel_requested"], started, ended, body["steps"],
+                         body["queued_signals"], body["waiting_for"], self._decode_progress(body))
+
+    def _decode_progress(self, body: dict[str, Any]) -> Any:
+        return None if body.get("progress") is None else self._progress.decode(body["progress"])
+
+    @property
+    def _needs_checks(self) -> bool:
+        """Whether a start or signal that the cluster accepts may be invalid."""
+        fields = self._signature[0] + [each for kind in self._signals for each in fields_of(kind)]
+        return any(_has_rules(each.hint) for each in fields) or any(
+            hasattr(kind, "__post_init__") or hasattr(kind, "__pydantic_validator__")
+            or not getattr(kind, "__dataclass_params__").init for kind in self._signals)
+
+    def _validate(self, name: str, message: dict[str, Any]) -> None:
+        """For `start` or a signal. Raises ValueError or OverflowError."""
+        self._runs.handlers[name].validate(message)
+        for kind, route in self._signals.items():
+            if route == name:
+                self._app._known.validating.struct(kind).decode(message)
 
     @property
     def _start(self) -> Handler:
@@ -147,11 +216,15 @@ def _forward(method: str, *leading: object) -> Callable[..., Any]:
 class _RunType(ActorType):
     def __init__(self, workflow: WorkflowType[Any, Any], shard_separator: str | None) -> None:
         app = workflow._app
-        super().__init__(app.name, app._known, RunFields, workflow.name, event=WorkflowEvent,
-                         indexes=["phase"], shard_separator=shard_separator)
+        super().__init__(app.name, app._known, RunFields, workflow.name, indexes=["phase"],
+                         shard_separator=shard_separator)
         self._options["is_workflow"] = True
         self._workflow = workflow
         self.responses = {"troupe_response": _forward("troupe_response")}
+
+    @lazy
+    def event(self) -> Codec:
+        return self._known.codec(self._workflow._event)
 
     def load(self, state: dict[str, Any], rows: object = None) -> Any:
         return self._workflow._load_run(self._workflow, self.state.decode(state))

@@ -157,12 +157,10 @@ def _warn_of_tuples() -> None:
 
 
 def _json(value: Any) -> Any:
-    if value is None or isinstance(value, bool):
+    if value is None or isinstance(value, int):
         return value
     if isinstance(value, str):
         return text(value)
-    if isinstance(value, int):
-        return _integer(value)
     if isinstance(value, float) and math.isfinite(value):
         return value
     if isinstance(value, (list, tuple)):
@@ -833,8 +831,8 @@ def _codec_of_class(cls: type, is_sent: bool = False) -> Codec:
 def encode_untyped(value: Any, is_sent: bool = False) -> Any:
     """Encodes a value that has no hint by its type at run time. Unless it `is_sent` to a handler,
     it is only compared, as a step's arguments are."""
-    if type(value) is str:
-        return text(value)
+    if type(value) in (str, int):
+        return _json(value)
     if isinstance(value, (list, tuple)):
         return [encode_untyped(each, is_sent) for each in value]
     if isinstance(value, (set, frozenset)):

@@ -24,6 +24,14 @@ from .._variables import await_through, fresh_context
 # A turn ends early after this time or size, and its other items come again.
 _SECONDS_MAX = 0.1
 _BYTES_MAX = 1 << 20
+_RETRY_MS_MIN, _RETRY_MS_MAX = 100, 60_000
+
+
+def _validated(validate: Callable[..., Any], *given: Any) -> Any:
+    try:
+        return validate(*given)
+    except (ValueError, OverflowError) as error:
+        raise CodedReject("invalid_argument", str(error)) from None
 
 
 class Turn:
@@ -32,11 +40,13 @@ class Turn:
 
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
-                 "_function", "_result", "_awaited", "_variables", "_rows", "_span", "_destroyed")
+                 "_function", "_result", "_awaited", "_variables", "_rows", "_span", "_destroyed",
+                 "_may_retry")
     is_simulated = False
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
+    _may_retry: bool  # An exception would come from the handler, and its type retries those.
     _destroyed: dict[str, Any] | None  # The state at `c.destroy()`.
     _variables: contextvars.Context
 
@@ -121,9 +131,16 @@ class Turn:
             _unstored.is_strict.set(True)
         context._on_destroy = self._note_destroy
         self._function = self._destroyed = None
+        self._may_retry = False
+        retries = self._type.retries_exceptions and item["kind"] != "query"
         if rows := self._rows:
             rows.begin()
         try:
+            if item["kind"] == "check":
+                _validated(self._app._workflows[self._type.name]._validate, item["name"],
+                           item["params"])
+                self._end(b"{}")
+                return
             if not self.is_simulated and (tracer := _tracing.tracer()):
                 self._span = _tracing.start_work(
                     tracer, item["kind"], f"{self._type.name}.{item['name']}", context.key,
@@ -137,6 +154,7 @@ class Turn:
             if item["kind"] == "response":
                 self._result = VOID
                 self._function, response = self._response(item)
+                self._may_retry = retries
                 value = self._function(actor, context, response)
             else:
                 handler = self._type.handlers[item["name"]]
@@ -144,10 +162,8 @@ class Turn:
                 context._is_open = item["kind"] != "query"
                 if rows:
                     rows.may_write = context._is_open
-                try:
-                    params = handler.validate(item["params"])
-                except (ValueError, OverflowError) as error:
-                    raise CodedReject("invalid_argument", str(error)) from None
+                params = _validated(handler.validate, item["params"])
+                self._may_retry = retries
                 value = handler.function(actor, context, **params)
             if value is not None and type(value) not in (int, str) and isawaitable(value):
                 self._awaited = value
@@ -176,6 +192,7 @@ class Turn:
 
     def _succeed(self, value: Any) -> None:
         context, rows = self._context, self._rows
+        self._may_retry = False
         if rows and rows.is_stale:  # The handler has caught it.
             raise Stale
         if rows and (problem := rows.unfinished_read(has_returned=True)):
@@ -222,6 +239,10 @@ class Turn:
         elif isinstance(error, Reject):
             code = {"code": error.code} if isinstance(error, CodedReject) else {}
             self._end(to_json({"reject": bounded(str(error)), **code}))
+        elif self._may_retry and isinstance(error, Exception):
+            pause_ms = min(_RETRY_MS_MIN << min(self._context.attempt - 1, 10), _RETRY_MS_MAX)
+            log.warning("%s failed, and runs again in %d ms", self, pause_ms, exc_info=error)
+            self._end(to_json({"retry_ms": pause_ms}), is_last=True)
         else:
             problem = describe(error, self._function)
             log.error("%s failed: %s", self, problem, exc_info=error)

@@ -38,6 +38,7 @@ _LISTED_MAX = 16_384
 _LIST_BYTES_MAX = 1 << 19
 _LIST_PARTS_MAX = 4
 _HINT_MAX = 2000  # A longer turn ID might not fit into a request line.
+_CHECKED_BYTES_MAX = 1024
 _WAIT_MS = 1000
 _RENEWAL_SECONDS = 0.25
 _BLOCKED_SECONDS = 1.0
@@ -96,6 +97,8 @@ class Worker:
         self._is_removed = False
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
         self._hints: dict[str, Any] = {"bytes_max": max_bytes} if max_bytes else {}
+        if checked := ",".join(name for name, each in app._workflows.items() if each._needs_checks):
+            self._hints["check"] = checked if len(checked) <= _CHECKED_BYTES_MAX else "*"
         self._watch = LoopWatch()
         self.handler_loop = self._watch.loop
         self._queued: set[Turn] = set()  # For the handlers' loop. Removing a turn claims it.
@@ -295,7 +298,10 @@ class Worker:
                         "wait_ms": 0 if self._ready_file else _WAIT_MS}
         elif self._alone and not self._running and not self._runs.is_busy:
             return {} if self._requests else {"alone": next(iter(self._alone))}
-        return {"own_runs": True, "wait_ms": _WAIT_MS} if self._runs else {}
+        # Checks of starts and signals also come to a worker that is full.
+        checks = ("check" in self._hints and self._has_live_runs and self._takes_work
+                  and not self._alone)
+        return {"own_runs": True, "wait_ms": _WAIT_MS} if self._runs or checks else {}
 
     def _unsent_ids(self) -> list[str]:
         batches = (self._outbox.waiting, *(each.batch for each in self._requests))

@@ -3,22 +3,25 @@
 import random
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractContextManager
+from contextvars import ContextVar
 from datetime import datetime, timedelta
-from typing import Any, Concatenate, NoReturn, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol, TypeVar, overload
 
+from pydantic_core import to_json
 from typing_extensions import TypeVarTuple, Unpack
 
 from .._definitions.context import Context, checked_key
-from .._definitions.workflows import WorkflowType
-from .._values.codecs import Codec, from_time_ms, text
+from .._definitions.workflows import RunStatus, WorkflowType
+from .._values.codecs import VOID, Codec, from_time_ms, text
 from .effects import Effect, RetryOptions, StepOptions
-from .steps import Command, FunctionStep, Step, Winner
+from .steps import RUN_RESULT, Command, FunctionStep, Step, Winner, checked_workflow
 
 A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 S = TypeVar("S", bound=Step[Any])
 Ts = TypeVarTuple("Ts")
+_PROGRESS_BYTES_MAX = 16 << 10
 
 
 class Engine(Protocol):
@@ -28,6 +31,8 @@ class Engine(Protocol):
 
     def now_ms(self) -> int: ...
     def generator(self) -> random.Random: ...
+    def is_replaying(self) -> bool: ...
+    def set_progress(self, encoded: Any) -> None: ...
     def is_near_limit(self) -> bool: ...
     def log(self, message: str, args: tuple[object, ...]) -> None: ...
     def effect(self, name: str, effect: Effect) -> FunctionStep[Any]: ...
@@ -73,6 +78,28 @@ class Steps:
         return self._engine.effect(text(name), Effect.of(function, args, kwargs, self._options))
 
 
+class RunRef(Generic[R]):
+    """Another run, inside a workflow. Each method starts a step, which fails if there is no such
+    run; only `status` then has an empty phase."""
+
+    def __init__(self, w: "Workflow", workflow: WorkflowType[..., R], key: str) -> None:
+        self._w, self._workflow, self._key = w, workflow, key
+
+    def signal(self, signal: object) -> Step[None]:
+        return self._w.call(self._workflow, self._key, signal)
+
+    def cancel(self) -> Step[None]:
+        return self._w.call(self._workflow, self._key, "cancel")
+
+    def status(self) -> Step[RunStatus[R]]:
+        return self._w.call(self._workflow, self._key, "status")
+
+    def result(self) -> Step[R]:
+        """Waits for its end, and raises StepFailed if it has failed."""
+        return self._w._engine.command(Command("call", RUN_RESULT, self._workflow.name, self._key,
+                                               None, (), {}, self._workflow._result))
+
+
 class Workflow(Steps):
     """The first parameter of a workflow. Another worker may replay the function from its start,
     so it must do all I/O in steps, and otherwise be deterministic."""
@@ -100,6 +127,21 @@ class Workflow(Steps):
     def should_restart(self) -> bool:
         """Whether the journal is 80% full, so that a long loop should call `restart`."""
         return self._engine.is_near_limit()
+
+    @property
+    def is_replaying(self) -> bool:
+        """True where `log` would print nothing. Use it for metrics, and never to choose steps."""
+        return self._engine.is_replaying()
+
+    def set_progress(self, progress: object) -> None:
+        """Stores a value that `status` returns and watchers get, also while no worker runs."""
+        workflow = self._engine.workflow
+        if workflow._progress is VOID:
+            raise TypeError(f"{workflow.name} has no progress; use @app.workflow(progress=TYPE)")
+        encoded = workflow._progress.encode(progress)
+        if (size := len(to_json(encoded))) > _PROGRESS_BYTES_MAX:
+            raise ValueError(f"the progress has {size} bytes as JSON, and the limit is 16 KiB")
+        self._engine.set_progress(encoded)
 
     def log(self, message: str, *args: object) -> None:
         """Logs the message, but not again in a replay."""
@@ -129,18 +171,34 @@ class Workflow(Steps):
     def call(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], R], /,
              *args: P.args, **kwargs: P.kwargs) -> Step[R]: ...
 
-    def call(self, actor: type, key: str, handler: Callable[..., Any], /,
-             *args: Any, **kwargs: Any) -> Step[Any]:
-        """Runs a command of an actor of this app, exactly once."""
+    @overload
+    def call(self, workflow: WorkflowType[..., Any], key: str, message: object, /,
+             *args: Any, **kwargs: Any) -> Step[Any]: ...
+
+    def call(self, actor: Any, key: str, handler: Any, /, *args: Any, **kwargs: Any) -> Step[Any]:
+        """Runs a command of an actor of this app exactly once, or a query. A run takes a signal,
+        "cancel", "resume", "status", or "start" with its input."""
         app = self._engine.workflow._app
         command = Command.of("call", app, actor, key, handler, *args, **kwargs)
         return self._engine.command(command)
 
+    @overload
     def send(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
-             /, *args: P.args, **kwargs: P.kwargs) -> None:
+             /, *args: P.args, **kwargs: P.kwargs) -> None: ...
+
+    @overload
+    def send(self, workflow: WorkflowType[..., Any], key: str, message: object, /,
+             *args: Any, **kwargs: Any) -> None: ...
+
+    def send(self, actor: Any, key: str, handler: Any, /, *args: Any, **kwargs: Any) -> None:
         """Like `call`, without a result."""
         app = self._engine.workflow._app
         self._engine.command(Command.of("send", app, actor, key, handler, *args, **kwargs))
+
+    def workflow(self, workflow: WorkflowType[..., R], key: str) -> RunRef[R]:
+        """Another run of this app, as in `await w.workflow(booking, "t1").result()`."""
+        app = self._engine.workflow._app
+        return RunRef(self, checked_workflow(app, workflow), checked_key(key))
 
     def sleep(self, until: timedelta | datetime) -> Step[None]:
         return self._engine.sleep("", until)
@@ -154,8 +212,7 @@ class Workflow(Steps):
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:
         """Starts a run of a workflow of this app, under a key that must be free."""
-        if workflow._app is not self._engine.workflow._app:
-            raise TypeError(f"{workflow.name} is a workflow of another app")
+        checked_workflow(self._engine.workflow._app, workflow)
         command = Command("child", workflow.name, workflow.name, checked_key(key),
                           workflow._start, args, kwargs, workflow._result)
         return self._engine.command(command)
@@ -188,3 +245,11 @@ class Workflow(Steps):
     def restart(self, *args: Any, **kwargs: Any) -> NoReturn:
         """Continues from the start of the function, with this input and an empty journal."""
         self._engine.restart(self._engine.workflow._input(args, kwargs))
+
+
+current: ContextVar[Workflow | None] = ContextVar("troupe.workflow", default=None)
+
+
+def current_workflow() -> Workflow | None:
+    """For a library: the `w` of the calling workflow. None elsewhere, also inside a step."""
+    return current.get()

@@ -9,13 +9,16 @@ from typing_extensions import NamedTuple, Self, TypeVarTuple, Unpack
 
 from .._definitions.actors import Catalog, Handler, target_of
 from .._definitions.context import Context, checked_key
-from .._values.codecs import Codec
+from .._definitions.workflows import WorkflowType
+from .._values.codecs import JSON, VOID, Codec
 from .effects import RetryOptions, StepOptions
 
 A = TypeVar("A")
 P = ParamSpec("P")
 T = TypeVar("T", covariant=True)
 Ts = TypeVarTuple("Ts")
+RUN_RESULT = "troupe_run_result"  # The name of a call that awaits another run.
+READING = "a query or the result of another run"
 
 
 class Command(NamedTuple):
@@ -25,18 +28,45 @@ class Command(NamedTuple):
     name: str
     type: str
     key: str
-    handler: Handler
+    handler: Handler | None  # None while it awaits another run.
     args: tuple[Any, ...]
     kwargs: dict[str, Any]
     result: Codec
 
     @staticmethod
-    def of(kind: str, app: Catalog, actor: Any, key: str, method: Callable[..., Any], /,
+    def of(kind: str, app: Catalog, actor: Any, key: str, method: Any, /,
            *args: Any, **kwargs: Any) -> "Command":
+        if isinstance(actor, WorkflowType):
+            return Command._of_run(kind, checked_workflow(app, actor), key, method, args, kwargs)
         target = target_of(app, actor)
-        handler = target.command(method)
+        handler = target.handler(method) if kind == "call" else target.command(method)
         return Command(kind, handler.name, target.name, checked_key(key), handler, args, kwargs,
                        handler.result)
+
+    @staticmethod
+    def _of_run(kind: str, workflow: WorkflowType[..., Any], key: str, message: object,
+                args: tuple[Any, ...], kwargs: dict[str, Any]) -> "Command":
+        names = ["start", "cancel", "resume"] + ["status"] * (kind == "call")
+        if isinstance(message, str) and message in names:
+            name = message
+        elif isinstance(message, str) or args or kwargs:
+            raise TypeError(f"w.{kind} takes a run's signal as an object, or one of {names}")
+        else:
+            name, encoded = workflow._signal(message)
+            kwargs = {field: getattr(message, field) for field in encoded}
+        result = JSON._replace(decode=workflow._decode_status) if name == "status" else VOID
+        return Command(kind, name, workflow.name, checked_key(key), workflow._runs.handlers[name],
+                       args, kwargs, result)
+
+    @property
+    def is_read(self) -> bool:
+        return self.handler is None or self.handler.kind == "query"
+
+
+def checked_workflow(app: Catalog, workflow: WorkflowType[P, A]) -> WorkflowType[P, A]:
+    if workflow._app is not app:
+        raise TypeError(f"{workflow.name} is a workflow of another app")
+    return workflow
 
 
 class UndoRequest(NamedTuple):

@@ -25,6 +25,7 @@ from ..._variables import await_through, copy_of_context
 from ..arguments import digest
 from ..attempts import Attempt, Link
 from ..attempts import current as current_attempt
+from ..context import current as current_workflow
 from ..effects import LATENESS_MAX, Effect
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .records import is_ordinary
@@ -54,6 +55,7 @@ def variables_for_attempts() -> contextvars.Context:
     """The workflow's context variables, without those that mark its own code."""
     variables = copy_of_context()
     variables.run(is_replaying.set, False)
+    variables.run(current_workflow.set, None)
     return variables
 
 

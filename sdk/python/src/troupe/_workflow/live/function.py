@@ -33,18 +33,19 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, RunCancelled, StepFailed, StepUncertain, bounded, describe,
-                        details, leaves, locate, log, warn_once)
+                        details, leaves, locate, log, needs_level_5, warn_once)
 from ..._lazy import lazy
 from ..._values.codecs import VOID, Codec, Mismatch
 from ..attempts import current as current_attempt
 from ..context import Workflow
+from ..context import current as current_workflow
 from ..effects import Effect
-from ..steps import Command, Step, UndoRequest
+from ..steps import READING, Command, Step, UndoRequest
 from . import records, repairs, undo, validation
 from .arrivals import Arrivals
 from .endings import Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
-from .journal import Entry, Journal, Record, is_deadline, label
+from .journal import Entry, Journal, Record, is_deadline, label, only_waits
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, callers, is_shielded
 from .records import check_of_arguments
 from .steps import CANCELLED, LiveStep, Watcher
@@ -89,6 +90,7 @@ class Function:
         self._is_repeating = not journal.is_new
         self._random: random.Random | None = None
         self._is_near_limit = False
+        self._progress: Record | None = None  # Until it is written.
         self._undos: list[undo.Undo] = []
         self._handled: tuple[BaseException, int] | None = None  # A bug, and the next step.
         self._unread: list[Task] = []
@@ -144,6 +146,7 @@ class Function:
 
     def deliver_next(self) -> bool:
         """Returns whether there was an arrival for the function."""
+        self._write_progress()
         if self.end or self._is_cleaning_up:
             self._stop_remaining_effects()
         if self.end:
@@ -296,8 +299,8 @@ class Function:
         try:
             params = self.workflow._start.params
             given: Any = self._journal.options.get("input", self._journal.start["input"])
-            value = await self.workflow._function(Workflow(self),
-                                                  **params.decode(params.with_defaults(given)))
+            current_workflow.set(w := Workflow(self))
+            value = await self.workflow._function(w, **params.decode(params.with_defaults(given)))
             end = self._completion(value)
         except BaseException as error:  # Even sys.exit().
             if not self._is_open():
@@ -497,7 +500,7 @@ class Function:
             if step is None or step._is_shielded or is_deadline(entry.record):
                 continue
             step._is_cancelled = True
-            if entry.record["do"] in ("sleep", "signal"):
+            if only_waits(entry.record):
                 self.abandon(step)
                 self._wake(step)
                 continue
@@ -612,7 +615,8 @@ class Function:
         for step in steps:
             step._races += is_race
             self._arrivals.watch(step, wake)
-        if not any(step._entry.record["do"] in ("call", "effect") or step._order for step in steps):
+        if all((only_waits(step._entry.record) or step._entry.record["do"] == "child")
+               and not step._order for step in steps):
             self._allow_interruption(future)
         try:
             winner: LiveStep[Any] = yield from future
@@ -772,6 +776,8 @@ class Function:
         return step
 
     def command(self, command: Command) -> LiveStep[Any]:
+        if command.is_read and not self._journal.has_level_5:
+            raise needs_level_5(READING)
         record = records.command(command)
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
@@ -782,6 +788,18 @@ class Function:
 
     def signal(self, name: str, codec: Codec) -> LiveStep[Any]:
         return self.start({"kind": "step", "do": "signal", "name": name}, codec)
+
+    def set_progress(self, encoded: Any) -> None:
+        if not self._journal.has_level_5:
+            raise needs_level_5("w.set_progress")
+        if self._is_running():
+            self._progress = records.checked({"kind": "progress", "value": encoded})
+
+    def _write_progress(self) -> None:
+        """Never during a replay, in which watchers would see the run go backwards."""
+        if self._progress and not self.has_diverged:
+            self._journal.write(self._progress)
+        self._progress = None
 
     # Only `w.run` uses these.
 
@@ -826,6 +844,9 @@ class Function:
             return execution.generator
         self._random = self._random or random.Random(self._seed)
         return self._random
+
+    def is_replaying(self) -> bool:
+        return not _current_execution() and (self._is_repeating or not self._loop.is_open)
 
     def is_near_limit(self) -> bool:
         return self._is_near_limit

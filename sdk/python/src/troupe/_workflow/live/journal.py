@@ -5,6 +5,8 @@ from typing import Any, NamedTuple
 
 from pydantic_core import from_json, to_json
 
+from ..steps import RUN_RESULT
+
 Record = dict[str, Any]
 # Below level 5 a `failure` has no `cause`, and the start of its error stands for it.
 TIMED_OUT = "the attempt timed out"
@@ -77,6 +79,11 @@ def label(step: Record) -> str:
     if step["do"] == "child":
         return f"child {target}"
     return f"{step['do']} {step['name']}{target and ' to '}{target}".strip()
+
+
+def only_waits(step: Record) -> bool:
+    """Such a step changes nothing, so a cancellation need not wait for its outcome."""
+    return step["do"] in ("sleep", "signal") or (step["do"], step["name"]) == ("call", RUN_RESULT)
 
 
 def is_deadline(step: Record) -> bool:

@@ -52,15 +52,16 @@ def effect(name: str, given: Effect) -> Record:
 
 
 def command(given: Command) -> Record:
-    handler = given.handler
+    record: Record = {"kind": "step", "do": given.kind, "name": given.name, "type": given.type,
+                      "key": given.key}
+    if (handler := given.handler) is None:
+        return record
     params = handler.message(given.args, given.kwargs)
     values = dict(zip(handler._order, given.args)) | given.kwargs
     defaults = handler.params.with_defaults({})
     changed = {name: each for name, each in params.items()
                if name not in defaults or each != defaults[name]}
-    return checked({"kind": "step", "do": given.kind, "name": given.name, "type": given.type,
-                    "key": given.key, "params": params,
-                    "check": digest(_canonical(values, changed))})
+    return checked(record | {"params": params, "check": digest(_canonical(values, changed))})
 
 
 def sleep(name: str, until: timedelta | datetime, now_ms: int) -> Record:

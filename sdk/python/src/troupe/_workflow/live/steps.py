@@ -12,7 +12,7 @@ from ..._errors import DETAILS, RunCancelled, StepFailed, StepTimeout, StepUncer
 from ..._values.codecs import Codec
 from .. import rejects, results
 from ..steps import FunctionStep, UndoRequest
-from .journal import Entry
+from .journal import Entry, only_waits
 from .records import is_ordinary
 
 T = TypeVar("T", covariant=True)
@@ -120,8 +120,7 @@ class LiveStep(FunctionStep[T]):
 
     def _ends_with_cancellation(self) -> bool:
         return self._is_cancelled and self._is_delivered and (
-            self._entry.record["do"] in ("sleep", "signal")
-            or self._state in ("uncertain", "abandoned"))
+            only_waits(self._entry.record) or self._state in ("uncertain", "abandoned"))
 
     def _needs_only_peek(self) -> bool:
         """A failure that a race has only returned is still unread, and `resume` may repeat it."""

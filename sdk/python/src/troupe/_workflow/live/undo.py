@@ -48,6 +48,8 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
         raise TypeError("only the steps of w.step, w.call and w.child can have an undo step")
     if isinstance(action, type) and hasattr(action, "__troupe_type__"):
         command = Command.of("call", function.workflow._app, action, *args, **kwargs)
+        if command.is_read:
+            raise TypeError(f"{command.name} is a query, which cannot undo a step")
         call = records.command(command)
         return Undo(step, lambda: function.start(call, command.result), kind == "cleanup")
     if is_ordinary:

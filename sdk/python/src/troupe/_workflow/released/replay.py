@@ -32,8 +32,9 @@ from ..._values.codecs import (LOST, VOID, Codec, Mismatch, encode_untyped, is_r
 from .. import arguments
 from .. import steps as _steps
 from ..context import Workflow
+from ..context import current as current_workflow
 from ..effects import Effect
-from ..steps import Command, UndoRequest
+from ..steps import READING, Command, UndoRequest
 from .journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
 
 S = TypeVar("S", bound="Step[Any]")
@@ -125,6 +126,7 @@ class Pass:
         self._wanted = wanted
         self._last_consumed = 0
         self._logged = 0
+        self._awaited = set(journal.get("waiting", ()))  # Where the last pass has ended.
         self._random: random.Random | None = None
         self._has_returned = False
 
@@ -132,10 +134,11 @@ class Pass:
         recorded = self.journal["steps"][:]
         self.journal["waiting"] = []
         token = is_replaying.set(True)
+        current_workflow.set(w := Workflow(self))
         try:
             params = self.workflow._start.params
             given = params.decode(params.with_defaults(self.journal["input"]))
-            self._drive(self.workflow._function(Workflow(self), **given))
+            self._drive(self.workflow._function(w, **given))
         except (StepFailed, Reject) as error:
             self._decide(Outcome.FAILED, str(error))
         except BaseException as error:  # Even sys.exit(): a failed handler would lose its item.
@@ -145,6 +148,7 @@ class Pass:
                 self._decide(Outcome.STUCK, advice + describe(error, self.workflow._function))
         finally:
             is_replaying.reset(token)
+            current_workflow.set(None)
         self.has_diverged = len(self.steps) < len(recorded) and not self._wanted
         if self.has_diverged and self.outcome is not Outcome.STUCK:
             self.outcome = None
@@ -240,6 +244,14 @@ class Pass:
         self._random = self._random or random.Random(self.journal["id"])
         return self._random
 
+    def is_replaying(self) -> bool:
+        if self.outcome is not None or self._wanted or len(self.steps) < len(self.journal["steps"]):
+            return True
+        return bool(self._awaited)
+
+    def set_progress(self, encoded: Any) -> NoReturn:
+        raise needs_live_runs("w.set_progress")
+
     def is_near_limit(self) -> NoReturn:
         raise needs_live_runs("w.should_restart")
 
@@ -262,10 +274,12 @@ class Pass:
                           effect)
 
     def command(self, command: Command) -> Step[Any]:
-        given = self.arguments(lambda: command.handler.message(command.args, command.kwargs))
+        if (handler := command.handler) is None or command.is_read:
+            raise needs_live_runs(READING)
+        given = self.arguments(lambda: handler.message(command.args, command.kwargs))
         return self.start({"kind": command.kind, "name": command.name,
                            "to": f"{command.type}/{command.key}", "args": given},
-                          command.result, command.handler.upgrade)
+                          command.result, handler.upgrade)
 
     def signal(self, name: str, codec: Codec) -> Step[Any]:
         return self.start({"kind": "signal", "name": name}, codec)
@@ -293,6 +307,8 @@ class Pass:
         return winner
 
     def _choose(self, steps: list[S]) -> S | None:
+        if self._awaited == {step._number for step in steps}:
+            self._awaited.clear()
         winner, first = None, math.inf
         for step in steps:
             if (place := self._place_of(step._entry)) and place[0] < first:

@@ -7,7 +7,7 @@ from typing import Any
 from pydantic_core import from_json, to_json
 
 from ..._definitions.context import Context, Response
-from ..._definitions.workflows import RunFields, WorkflowEvent, WorkflowSteps, WorkflowType
+from ..._definitions.workflows import RunFields, WorkflowSteps, WorkflowType
 from ..._errors import CodedReject, Reject, bounded, log
 from . import views
 from . import journal as _journal
@@ -169,7 +169,7 @@ class RunActor(RunFields):
 
     def _enter(self, c: Context, phase: str, error: str = "") -> None:
         self.phase, self.error = phase, error
-        c.publish(WorkflowEvent(phase, error))
+        c.publish(self._workflow._event(phase, error))
 
     def _begin(self, c: Context, given: dict[str, Any], journal: Journal) -> None:
         journal.update({"id": digest(c.idempotency_key), "input": given, "started": _now(c),

@@ -5,9 +5,9 @@ from collections.abc import AsyncGenerator, Coroutine
 from datetime import timedelta
 from typing import Any, ParamSpec, TypeVar, cast
 
-from ..._client.asynchronous import AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent, RunStatus
+from ..._client.asynchronous import AsyncClient, AsyncRef, AsyncRun, Observed, RunEvent
 from ..._client.blocking import Client
-from ..._definitions.workflows import WorkflowType
+from ..._definitions.workflows import RunStatus, WorkflowType
 from ..._errors import Error
 from ..._network.connection import Reply
 from ..._values.codecs import from_time_ms, seconds

@@ -15,10 +15,9 @@ from typing import Any, TypeVar
 from pydantic_core import from_json, to_json
 
 from ..._app import App
-from ..._client.asynchronous import RunStatus
 from ..._definitions.actors import Handler, type_of
 from ..._definitions.context import checked_key
-from ..._definitions.workflows import WorkflowType
+from ..._definitions.workflows import RunStatus, WorkflowType
 from ..._errors import DefinitionError, Error, bounded, describe, locate, log
 from ..._network.connection import _error_of
 from ..._values.codecs import milliseconds, text

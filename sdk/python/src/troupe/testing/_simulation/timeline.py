@@ -129,6 +129,8 @@ def handler_text(item: dict[str, Any], before: dict[str, Any], result: dict[str,
     parts = []
     if item["kind"] in ("call", "query"):
         parts.append(with_value("called", item["params"]))
+    elif item["kind"] == "check":
+        parts.append(with_value("validates", item["params"]))
     elif error := item.get("error"):
         parts.append(f"gets an error: {shortened(error['message'])}")
     if "state" in result:
@@ -154,7 +156,7 @@ def record_text(record: Record, now_ms: int) -> str:
             target = f"{record['type']}/{record['key']}"
             if record["do"] == "child":
                 return with_value(f"{verb} {target}", record["params"])
-            return f"{verb} {with_value(record['name'], record['params'])} to {target}"
+            return f"{verb} {with_value(record['name'], record.get('params'))} to {target}"
         case "step", "sleep":
             verb = "sets a deadline in" if is_deadline(record) else "sleeps for"
             return f"{verb} {_delay_text(record, now_ms)}"
@@ -168,6 +170,8 @@ def record_text(record: Record, now_ms: int) -> str:
             return f"fails: {shortened(error)}"
         case "end", _:
             return f"is stuck: {error}"
+        case "progress", _:
+            return f"sets its progress to {json_text(record['value'])}"
         case "restart", _:
             return with_value("restarts", record["input"])
     return ""

@@ -1,0 +1,141 @@
+"""How clients, actors and other runs interact with a run, in simulations."""
+
+import dataclasses
+import os
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+import pydantic
+import pytest
+
+import troupe
+from troupe.testing import Simulation
+
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+MINUTE = timedelta(minutes=1)
+app = troupe.App("a", cancellation="stop")
+
+
+class Pay(pydantic.BaseModel):
+    cents: pydantic.PositiveInt
+
+
+@dataclasses.dataclass
+class Paid:
+    cents: int
+
+
+@app.actor(retry_exceptions=True)
+class Till:
+    total: int = 0
+
+    @troupe.api
+    def add(self, c: troupe.Context, failures: int) -> Any:
+        self.total += 1
+        if c.attempt <= failures:
+            raise ConnectionResetError
+        return self.total if failures else object()
+
+    @troupe.query
+    def share(self, c: troupe.Context, parts: int) -> int:
+        return 12 // parts
+
+
+@app.workflow(signals=[Pay], progress=Paid)
+async def bill(w: troupe.Workflow, cents: pydantic.PositiveInt) -> Paid:
+    paid = Paid(0)
+    while (more := (await w.signal(Pay)).cents) < cents - paid.cents:
+        paid.cents += more
+        w.set_progress(paid)
+    return Paid(paid.cents + more)
+
+
+@app.workflow
+async def guest(w: troupe.Workflow) -> str:
+    other = w.workflow(bill, "b")
+    await w.call(bill, "b", "start", cents=5)
+    match w.key:
+        case "pays":
+            await other.signal(Pay(cents=7))
+        case "leaves":
+            await other.cancel()
+        case "asks":
+            return f"{(await other.status()).phase} {await w.call(Till, 'a', Till.share, 4)}"
+        case "waits":
+            return repr(await other.result())
+    return ""
+
+
+@pytest.fixture
+def sim(troupe_simulation: Callable[..., Simulation]) -> Simulation:
+    return troupe_simulation(app, nodes=1)
+
+
+def guest_that(sim: Simulation, acts: str) -> troupe.Run[[], str]:
+    run = sim.client.workflow(guest, acts)
+    run.start()
+    sim.advance(MINUTE)
+    return run
+
+
+@pytest.mark.parametrize("acts, phase", [("pays", "completed"), ("leaves", "failed")])
+def test_a_workflow_signals_or_cancels_another_run(sim: Simulation, acts: str, phase: str) -> None:
+    guest_that(sim, acts).result()
+    assert sim.client.workflow(bill, "b").status().phase == phase
+
+
+def test_a_workflow_queries_a_run_and_an_actor(sim: Simulation) -> None:
+    assert guest_that(sim, "asks").result() == "running 3"
+
+
+def test_a_workflow_awaits_another_run(sim: Simulation) -> None:
+    waiting = guest_that(sim, "waits")
+    guest_that(sim, "pays")
+    assert waiting.result() == "Paid(cents=7)"
+
+
+def test_a_cancellation_ends_the_wait_but_not_the_other_run(sim: Simulation) -> None:
+    waiting = guest_that(sim, "waits")
+    assert waiting.status().phase == "running"
+    waiting.cancel()
+    with pytest.raises(troupe.Error, match="cancelled"):
+        waiting.result()
+    assert sim.client.workflow(bill, "b").status().phase == "running"
+
+
+def test_progress_is_readable_without_a_worker(sim: Simulation) -> None:
+    run = sim.client.workflow(bill, "b")
+    run.start(5)
+    run.signal(Pay(cents=2))
+    sim.advance(MINUTE)
+    sim.kill_worker(replace=False)
+    assert run.status().progress == Paid(2)
+    assert next(each.value.progress for each in run.watch() if each.value.progress) == Paid(2)
+
+
+def test_one_request_starts_a_run_if_needed_and_signals_it(sim: Simulation) -> None:
+    run = sim.client.workflow(bill, "b")
+    for _ in range(2):
+        run.options(idempotency_key="first").start_and_signal(Pay(cents=2), cents=5)
+    run.start_and_signal(Pay(cents=4), cents=99)
+    assert run.result() == Paid(6)
+
+
+def test_a_worker_has_an_invalid_start_or_signal_rejected(sim: Simulation) -> None:
+    sim.advance(timedelta(0))
+    run = sim.client.ref("a/bill", "b")
+    for name in ("start", "pay"):
+        with pytest.raises(troupe.Error, match="invalid_argument.*greater than 0"):
+            run.call(name, cents=0)
+        run.call(name, cents=1)
+
+
+def test_an_actor_retries_only_the_exceptions_of_its_commands(sim: Simulation) -> None:
+    till = sim.client.ref(Till, "a")
+    assert till.call(Till.add, 3) == 1
+    assert [line.rpartition("retries in ")[2] for line in sim.timeline if "retries" in line] == [
+        "100 ms", "200 ms", "400 ms"]
+    for handler in (Till.add, Till.share):
+        with pytest.raises(troupe.Error, match="refused"):
+            till.call(handler, 0)
