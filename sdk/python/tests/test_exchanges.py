@@ -301,14 +301,14 @@ flows = troupe.App("a")
 attempts = []
 
 
-async def hang() -> None:
+async def hang(*_) -> None:
     attempts.append(troupe.attempt())
     await asyncio.Event().wait()
 
 
 @flows.workflow
 async def flow(w: troupe.Workflow, name: str) -> None:
-    await asyncio.gather(*(w.run(name * 20_000, hang) for _ in range(4 if name else 1)))
+    await asyncio.gather(*(w.step("hang", hang, name * 4000) for _ in range(4 if name else 1)))
 
 
 class RunDealer(Dealer):
@@ -354,7 +354,7 @@ def test_an_append_fits_the_limit_of_a_proxy_and_is_repeated_exactly():
     serve = dealer.respond
 
     async def proxy(request):
-        return web.Response(status=413) if request.content_length > 50_000 else await serve(request)
+        return web.Response(status=413) if request.content_length > 10_000 else await serve(request)
 
     dealer.respond = proxy
 

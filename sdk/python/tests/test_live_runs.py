@@ -1,13 +1,17 @@
 """What the new owner of a live run does with a given journal. No node is involved."""
 
 import asyncio
+import dataclasses
+import datetime
 import json
 import pathlib
 from unittest.mock import Mock
 
+import pydantic
 import pytest
 
 import troupe
+from troupe._workflow.arguments import digest
 from troupe._workflow.live import task_order
 from troupe._workflow.live.run import LiveRun, RunTurn
 
@@ -274,3 +278,22 @@ def test_a_replay_sends_only_its_last_progress_which_needs_level_5():
     assert [each["value"] for each in history if each["kind"] == "progress"] == [0, 1, 2]
     assert continued(flow, history, level=5, progress=int) == history[-2:]
     assert "needs feature level 5" in continued(flow, [], progress=int)[-1]["error"]
+
+
+def test_a_default_from_the_clock_is_hashed_but_an_earlier_journal_may_omit_it():
+    @dataclasses.dataclass
+    class Bill:
+        era: int = dataclasses.field(default_factory=lambda: datetime.date.today().year // 1000)
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.run("a", key, Bill(2))
+
+    assert continued(flow, [])[0]["check"] == digest([{"era": 2}])
+    assert continued(flow, [effect(1, "a", check=digest([{}]))])[-1]["phase"] == "completed"
+
+
+def test_an_invalid_input_also_fails_a_replay():
+    async def flow(w: troupe.Workflow, count: pydantic.PositiveInt = 0) -> None:
+        pass
+
+    assert continued(flow, continued(flow, [], cancellation="stop"))[-1]["phase"] == "failed"

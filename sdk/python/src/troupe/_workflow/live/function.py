@@ -120,10 +120,11 @@ class Function:
 
     def begin(self) -> None:
         journal = self._journal
-        if journal.is_new and self.workflow._cancellation == "stop":
-            journal.set_options(cancellation="stop")
-        self._stops = journal.options.get("cancellation") == "stop"
+        recorded = journal.options.get("cancellation")
+        self._stops = (self.workflow._cancellation if journal.is_new else recorded) == "stop"
         if self._read_input():
+            if journal.is_new and self._stops:  # Only now, or a replay would skip the validation.
+                journal.set_options(cancellation="stop")
             journal.record_resume(self._stops)
             self._spawn(self._main())
 
@@ -688,6 +689,7 @@ class Function:
                 record["shielded"] = True
             if self._loop.most_tasks > 1 or journal.pythons:
                 self._task_order.record_side(number)
+            record.pop("earlier_check", None)
             journal.write(record)
             kept = {name: record[name] for name in (*_IDENTITY, "check", "step", "limit")
                     if name in record}
@@ -718,9 +720,7 @@ class Function:
     def _compare(self, entry: Entry, record: Record) -> None:
         if any(entry.record.get(name, "") != record.get(name, "") for name in _IDENTITY):
             self._diverge_here(f"{entry} is now {label(record)}")
-        # Where `w.run` has become `w.step`, its captured variables have become arguments.
-        if (check_of_arguments(entry.record) != check_of_arguments(record)
-                and records.is_ordinary(entry.record) == records.is_ordinary(record)):
+        if not records.has_same_arguments(entry.record, record):
             self._diverge_here(f"{entry} now has other arguments")
         if self._task_order.may_differ:
             task = hash(asyncio.current_task())

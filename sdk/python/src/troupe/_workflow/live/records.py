@@ -10,6 +10,7 @@ from pydantic_core import to_json
 
 from ..._errors import bounded
 from ..._values.codecs import REQUIRED, encode_untyped, fields_of, is_struct, milliseconds, time_ms
+from ..._values.defaults import reads_changing_source
 from ..._values.sizes import check_size
 from ..arguments import digest, shown
 from ..effects import Effect
@@ -31,6 +32,21 @@ def check_of_arguments(step: Record) -> str:
     return check.partition(".")[0]
 
 
+def has_same_arguments(recorded: Record, step: Record) -> bool:
+    if is_ordinary(recorded) != is_ordinary(step):
+        return True  # `w.run` has become `w.step`, and its captured variables arguments.
+    check = check_of_arguments(recorded)
+    return check == check_of_arguments(step) or (
+        "earlier_check" in step and check == step["earlier_check"]())
+
+
+def _checks(value: Any, encoded: Any) -> Record:
+    """Earlier releases took a default such as the current year for constant. A replay also accepts
+    their hash, which is not recorded."""
+    return {"check": digest(_canonical(value, encoded, False)),
+            "earlier_check": lambda: digest(_canonical(value, encoded, True))}
+
+
 def recorded_name(name: str) -> str:
     if len(whole := name.encode()) <= _NAME_BYTES_MAX:
         return name
@@ -42,7 +58,7 @@ def effect(name: str, given: Effect) -> Record:
     if given.is_ordinary:
         record["check"] = _ORDINARY + given.hash_of_arguments()
     elif given.args:
-        record["check"] = digest(_canonical(given.args, encode_untyped(given.args)))
+        record |= _checks(given.args, encode_untyped(given.args))
     if given.args or given.kwargs:
         text = shown(given.args, given.kwargs)
         record |= {"truncated": True} if text is None else {"shown": text}
@@ -61,7 +77,7 @@ def command(given: Command) -> Record:
     defaults = handler.params.with_defaults({})
     changed = {name: each for name, each in params.items()
                if name not in defaults or each != defaults[name]}
-    return checked(record | {"params": params, "check": digest(_canonical(values, changed))})
+    return checked(record | {"params": params}) | _checks(values, changed)
 
 
 def sleep(name: str, until: timedelta | datetime, now_ms: int) -> Record:
@@ -82,7 +98,7 @@ def checked(record: Record) -> Record:
 
 
 @functools.lru_cache(maxsize=1024)
-def _constant_defaults(cls: type) -> dict[str, Any] | None:
+def _constant_defaults(cls: type, is_earlier: bool) -> dict[str, Any] | None:
     if not is_struct(cls):
         return None
     found = {}
@@ -90,28 +106,31 @@ def _constant_defaults(cls: type) -> dict[str, Any] | None:
         default = field.factory() if field.factory else field.default
         # Two readings of the clock may be equal.
         if (default is not REQUIRED if field.factory is None
-                else not isinstance(default, date) and default == field.factory()):
+                else not isinstance(default, date) and default == field.factory()
+                and (is_earlier or not reads_changing_source(field.factory))):
             found[field.name] = default
     return found
 
 
-def _canonical(value: Any, encoded: Any) -> Any:
+def _canonical(value: Any, encoded: Any, is_earlier: bool) -> Any:
     """`encoded` with sorted members, and without the fields of `value` that are at their defaults,
     so that a later version may add one."""
     if isinstance(encoded, float):
         return int(encoded) if encoded.is_integer() else encoded
     if isinstance(encoded, list):
         if isinstance(value, (set, frozenset)):
-            return sorted((_canonical(each, encode_untyped(each)) for each in value), key=repr)
+            return sorted((_canonical(each, encode_untyped(each), is_earlier) for each in value),
+                          key=repr)
         is_parallel = isinstance(value, (list, tuple)) and len(value) == len(encoded)
-        return [one if type(one) in _SIMPLE else _canonical(each, one)
+        return [one if type(one) in _SIMPLE else _canonical(each, one, is_earlier)
                 for each, one in zip(value if is_parallel else encoded, encoded)]
     if not isinstance(encoded, dict):
         return encoded
-    defaults = _constant_defaults(value.__class__)
+    defaults = _constant_defaults(value.__class__, is_earlier)
     if defaults is not None:
         members = {name: getattr(value, name, None) for name in encoded}
     else:
         members = {str(key): each for key, each in value.items()} if isinstance(value, dict) else {}
-    return {name: _canonical(members.get(name), encoded[name]) for name in sorted(encoded)
+    return {name: _canonical(members.get(name), encoded[name], is_earlier)
+            for name in sorted(encoded)
             if not (defaults and name in defaults and members[name] == defaults[name])}
