@@ -3,7 +3,7 @@
 
 SDK_BIN=$TROUPE_ROOT/build/sdk/venv/bin
 # The first of each is the oldest that the SDK's package accepts; the second means the newest.
-RUNTIMES="python=3.10 python nodejs=18.19 nodejs"
+RUNTIMES="python=3.10 python nodejs=18.19 nodejs bun deno"
 # The check CHECK of an SDK is the function LANGUAGE_CHECK. Not every SDK has every check.
 SDK_CHECKS="lint apps tests conformance packaging agent board bank operations upgrade"
 
@@ -71,9 +71,14 @@ typescript_tests() { run_npm sdk/typescript test; }
 typescript_board() { install_npm_packages examples/board && run_npm . test; }
 typescript_upgrade() { python3 tests/sdk/upgrade_test.py typescript; }
 
+typescript_runtime() {
+  cd sdk/typescript && node --import ./build/test/exit.js build/test/cluster/runtime.test.js
+}
+
 typescript_conformance() {
+  # shellcheck disable=SC2086
   run_unittest python3 tests/sdk/conformance.py -- \
-    node --enable-source-maps sdk/typescript/build/test/conformance/app.js
+    ${WORKER_RUNTIME:-node --enable-source-maps} sdk/typescript/build/test/conformance/app.js
 }
 
 # Programs named by TROUPED, TROUPECTL and SHOP are taken as they are.
@@ -166,9 +171,11 @@ test_uptime() {
   done | count_lines
 }
 
-# on_runtime PACKAGE: the tests of an SDK with that Python or Node.js from conda-forge.
+# on_runtime PACKAGE: the tests of an SDK with that runtime from conda-forge. Bun and Deno run only
+# the workers.
 on_runtime() {
   local prefix=$TROUPE_ROOT/build/runtimes/${1/=/-} name language check ONLY=""
+  local checks="apps tests conformance"
   rm -rf "$prefix"
   sdk_check "$1: install" micromamba create --yes --prefix "$prefix" --channel conda-forge "$1" ||
     return
@@ -178,12 +185,17 @@ on_runtime() {
     sdk_check "$name: install the SDK" \
       "$SDK_BIN/python" -m pip install hypothesis openai opentelemetry-sdk pytest ./sdk/python ||
       return
+  elif [[ $1 != nodejs* ]]; then
+    local -x WORKER_RUNTIME=$prefix/bin/bun DENO_NO_UPDATE_CHECK=1
+    [[ $1 == bun* ]] || WORKER_RUNTIME="$prefix/bin/deno run --allow-all"
+    language=typescript name=$1 checks="runtime conformance"
+    install_sdk typescript || return
   else
     local PATH=$prefix/bin:$PATH
     language=typescript name="Node.js $(node --version)"
     sdk_check "$name: install the SDK" typescript_install || return
   fi
-  for check in apps tests conformance; do
+  for check in $checks; do
     sdk_check "$name: $check" "${language}_$check" || note_rerun runtimes "$1"
   done
 }

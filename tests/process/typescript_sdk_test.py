@@ -23,11 +23,12 @@ from waiting import wait_until
 
 IMPORTS = """
 import assert from "node:assert/strict";
-import { actor, App, Client, Reject, workflow } from "troupe";
+import { actor, App, attempt, Client, Reject, workflow } from "troupe";
 import { explore, Simulation, TestCluster } from "troupe/testing";
 import * as z from "zod";
 declare const hotels: { reserve(key: string): Promise<string>; release(id: string): Promise<void> };
 declare const cards: { charge(key: string, cents: number): void; refund(key: string): void };
+declare class CardDeclined extends Error {}
 """
 PAGE = """<!doctype html>
 <meta charset="utf-8">

@@ -135,9 +135,9 @@ function tableType(actor: string, name: string, declaration: TableDeclaration): 
 
 /** An actor type. Create one with `actor`. */
 export class Actor<D extends ActorDeclaration = ActorDeclaration> {
-  /** @internal */ readonly state: Codec;
-  /** @internal */ readonly event: Codec;
-  /** @internal */ readonly tables: readonly TableType[];
+  /** @internal */ state: Codec;
+  /** @internal */ event: Codec;
+  /** @internal */ tables: readonly TableType[];
   /** @internal */ readonly messages = new Map<string, Message>();
   /** @internal */ readonly responses = new Map<string, Codec>();
 
@@ -168,6 +168,16 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
     const found = this.messages.get(name);
     if (found && kinds.includes(found.kind)) return found;
     throw new TypeError(`${this.name} has no "${name}" in ${kinds.join(" or ")}`);
+  }
+
+  /** @internal For an app that an earlier release has registered; see `isGenerated`. */
+  freezeDefaults(freezes: boolean): void {
+    const change = (codec: Codec): Codec => codec.freezing(freezes);
+    [this.state, this.event] = [change(this.state), change(this.event)];
+    this.tables = this.tables.map((table) => ({ ...table, value: change(table.value) }));
+    for (const [name, { kind, params, result }] of this.messages) {
+      this.messages.set(name, { kind, params: change(params), result: change(result) });
+    }
   }
 
   /** @internal Decodes an event for a watcher. */

@@ -23,8 +23,10 @@ export interface ConnectionOptions {
 type Account = NonNullable<ConnectionOptions["account"]>;
 
 export const CONNECTION_OPTIONS = ["endpoints", "token", "tokenFile", "account", "tlsAuthority"];
+/** Deno has that property too, but without a value. */
+export const isInBrowser = (): boolean => Reflect.get(globalThis, "location") !== undefined;
 /** A browser does not let a page know that its origin was rejected. */
-export const CHECK_NODES = "location" in globalThis
+export const CHECK_NODES = isInBrowser()
   ? "check that the nodes run, and that their --http-origins has this page's origin"
   : "check that the nodes run, and the option endpoints or TROUPE_ENDPOINTS";
 

@@ -16,19 +16,9 @@ export class TroupeError extends Error {
   }
 }
 
-/** For a StepFailed: learns of each class that `instanceof` has tested it for in vain. */
-export const mismatchListeners = /* @__PURE__ */ new WeakMap<object, (type: object) => void>();
-
-/** Rejects a message and discards the handler's changes. In `w.run`, fails the step at once. */
+/** Rejects a message and discards the handler's changes. In a step, fails the step at once. */
 export class Reject extends Error {
   override name = "Reject";
-
-  /** Gives the language's own result. */
-  static override [Symbol.hasInstance](value: unknown): boolean {
-    if (super[Symbol.hasInstance](value)) return true;
-    mismatchListeners.get(value as object)?.(this);
-    return false;
-  }
 }
 
 /** A rejection that callers get with another code than `refused`. */
@@ -82,7 +72,10 @@ export class RunCancelled extends Error {
   }
 }
 
-/** The retries of a step ended, so it may or may not have run. If uncaught, the run is stuck. */
+/**
+ * The retries of a step ended, so it may or may not have run. If nothing catches this, the run is
+ * stuck, or is undone and fails if that `w.step` has an undo or cleanup step.
+ */
 export class StepUncertain extends Error {
   override name = "StepUncertain";
 }

@@ -10,5 +10,7 @@ export type { ScanOptions } from "./worker/rows.js";
 export type { ReadonlyTable, Table } from "./worker/tables.js";
 export type { Worker, WorkerOptions } from "./worker/worker.js";
 export type {
-  Attempt, Cancellation, Limit, RetryOptions, RunOptions, Step, UndoAttempt, WorkflowContext,
+  Attempt, BaseStep, Cancellation, ErrorClass, FunctionStep, Limit, OtherRun, RetryOptions,
+  RunOptions, Step, StepOptions, StepStarter, UndoAttempt, WorkflowContext,
 } from "./workflow/context.js";
+export { attempt, currentWorkflow } from "./workflow/live/scope.js";

@@ -10,6 +10,8 @@ export interface WorkflowDeclaration {
   /** By default there is none. */
   readonly result?: z.ZodType;
   readonly signals?: Readonly<Record<string, z.ZodObject>>;
+  /** What `w.setProgress` takes. */
+  readonly progress?: z.ZodType;
   /** As for an actor type. A child whose key extends its parent's then runs in the same shard. */
   readonly shardSeparator?: string;
 }
@@ -76,9 +78,12 @@ export type InputIn<W> = Given<InputSchema<W>>;
 export type InputOut<W> = z.output<InputSchema<W>>;
 export type OutcomeIn<W> = Given<ResultSchema<W>>;
 export type OutcomeOut<W> = Value<ResultSchema<W>>;
-export type Status<W> = z.output<typeof status> & { result: OutcomeOut<W> | null };
+export type ProgressIn<W> = W extends { progress: infer S } ? Given<S> : never;
+type WithProgress<W> = W extends { progress: infer S } ? { progress: z.output<S> | null } : unknown;
+export type Status<W> =
+  z.output<typeof status> & { result: OutcomeOut<W> | null } & WithProgress<W>;
 
-/** A change of a run's phase, or a value that an attempt has published. */
+/** A change of a run's phase or progress, or a value that an attempt has published. */
 export interface RunEvent {
   phase: string;
   error: string;
@@ -91,7 +96,7 @@ export interface RunEvent {
 /** A workflow as an actor type. */
 export type RunDeclaration<W> = {
   state: typeof state;
-  event: z.ZodType<RunEvent, RunEvent>;
+  event: z.ZodType<RunEvent & WithProgress<W>, RunEvent>;
   indexes: readonly ["phase"];
   api: { start: { params: InputSchema<W> }; cancel: Empty; resume: Empty } & {
     [N in keyof Signals<W>]: { params: Extract<Signals<W>[N], z.ZodObject> };
@@ -103,7 +108,7 @@ export type RunDeclaration<W> = {
 export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
   extends Actor<RunDeclaration<W>> {
   constructor(name: string, readonly parts: W) {
-    checkOptions(parts, ["input", "result", "signals", "shardSeparator"], name);
+    checkOptions(parts, ["input", "result", "signals", "progress", "shardSeparator"], name);
     const api: Record<string, object> = { start: { params: parts.input }, cancel: {}, resume: {} };
     for (const [signal, params] of Object.entries(parts.signals ?? {})) {
       if (/^(start|cancel|resume|status|steps|troupe_.*)$/.test(signal)) {
@@ -113,10 +118,13 @@ export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
     }
     const declared = parts.result instanceof z.ZodVoid ? undefined : parts.result;
     const result = (declared ?? z.string()).nullable();
-    const queries = { status: { result: status.extend({ result }) }, steps };
+    const progress = parts.progress && { progress: parts.progress.nullable().default(null) };
+    const queries = { status: { result: status.extend({ result, ...progress }) }, steps };
     const responses = { troupe_response: z.unknown() };
     const options = { indexes: ["phase"], shardSeparator: parts.shardSeparator };
-    const declaration = { state, event, api, queries, internal, responses, ...options };
+    const declaration = {
+      state, event: event.extend({ ...progress }), api, queries, internal, responses, ...options,
+    };
     super(name, declaration as unknown as RunDeclaration<W>);
   }
 

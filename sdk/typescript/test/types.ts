@@ -24,6 +24,7 @@ const Trip = workflow("Trip", {
   input: z.object({ guest: z.string() }),
   result: z.string(),
   signals: { approve: z.object({ ok: z.boolean() }) },
+  progress: z.int(),
 });
 
 // @ts-expect-error The index is no field.
@@ -89,6 +90,22 @@ app.workflow(Trip, async (w, input) => {
   w.call(Stock, "a", "reserve", { count: 1 }).undo(Stock, "a", "reserve", { count: -1 });
   // @ts-expect-error The params of an undo call are required too.
   w.run("e", () => 1).undo(Stock, "a", "reserve");
+  const reserve = (guest: string, nights = 1) => Promise.resolve({ guest, nights });
+  typeOf((await w.step("f", reserve, "Ann", 2).undo(reserve, "Ann")).nights).is<number>();
+  typeOf(await w.options({ result: z.date() }).step("g", () => new Date())).is<Date>();
+  typeOf(await w.options({ rejects: [RangeError] }).step("h", () => {}).within(1))
+    .is<null | undefined>();
+  // @ts-expect-error Another argument type.
+  w.step("i", reserve, 2);
+  // @ts-expect-error An argument is missing.
+  w.step("j", reserve, "Ann").cleanup(reserve);
+  const first = await w.race({ answer: w.signal("approve"), room: w.step("k", reserve, "Ann") });
+  if (first.name === "answer") typeOf(first.value).is<{ ok: boolean }>();
+  typeOf(await w.call(Order, "a", "total")).is<bigint>();
+  typeOf(await w.workflow(Trip, "b").result()).is<string>();
+  await w.call(Trip, "b", "approve", { ok: true });
+  // @ts-expect-error Another progress type.
+  w.setProgress("half");
   // @ts-expect-error No such signal.
   w.signal("deny");
   return w.restart(input);
@@ -109,6 +126,7 @@ client.keys(Order, { where: { cents: 1n } });
 const trip = client.workflow(Trip, "a");
 typeOf(await trip.result()).is<string>();
 typeOf((await trip.status()).result).is<string | null>();
+typeOf((await trip.status()).progress).is<number | null>();
 typeOf((await trip.call("steps", { limit: 5 })).next).is<number | null>();
 // @ts-expect-error Another input type.
 await trip.start({ guest: 1 });

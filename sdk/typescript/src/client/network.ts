@@ -2,6 +2,7 @@
 
 import { type Fetch, type FetchOptions, fetchTrusting } from "../authority.js";
 import { type Clock, realClock } from "../clock.js";
+import { isInBrowser } from "../connection.js";
 import type { Status } from "../workflow.js";
 
 /** Something that may take days to happen. */
@@ -99,7 +100,7 @@ export function realNetwork(authority: string | undefined): Network {
   return {
     clock: realClock,
     fetch,
-    hasFewConnections: "location" in globalThis,
+    hasFewConnections: isInBrowser(),
     mayTrace: true,
     random: () => Math.random(),
     newKey,

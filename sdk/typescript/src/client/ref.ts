@@ -216,17 +216,24 @@ export class ActorRef<D extends ActorDeclaration> {
     name: string, params: unknown, options: CallOptions, headers: Record<string, string>,
     waitMs?: number,
   ): Promise<Reply> {
+    const { kind, params: codec } = this.type.message(name, "api", "queries");
+    const body = codec.encode(params ?? {});
+    return this.postText(name, body, kind === "api", options, headers, waitMs);
+  }
+
+  /** @internal */
+  protected postText(
+    name: string, body: string, isCommand: boolean, options: CallOptions,
+    headers: Record<string, string> = {}, waitMs?: number,
+  ): Promise<Reply> {
     checkOptions(options, CALL_OPTIONS, name);
     const { idempotencyKey, traceparent, timeoutMs, signal } = options;
-    const message = this.type.message(name, "api", "queries");
-    const isCommand = message.kind === "api";
     // JavaScript callers may pass null for no key.
     const key = idempotencyKey ?? undefined;
     if (isCommand && key !== undefined) {
       headers["Idempotency-Key"] = headerValue(key, "idempotencyKey");
     }
     if (traceparent !== undefined) headers.traceparent = headerValue(traceparent, "traceparent");
-    const body = message.params.encode(params ?? {});
     const span = this.network.mayTrace && startCall(this.type.name, name, this.key, headers);
     const reply = this.#transport.call({
       path: `${this.#path}/${name}`, callPath: `${this.#callPath}/${name}`, query: this.#query,
@@ -247,6 +254,23 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     name: N, value: Given<Signals<W>[N]>, options?: CallOptions,
   ): Promise<void> {
     await this.request(name, value, options);
+  }
+
+  /** Signals the run in one request, which first starts it if it does not exist. */
+  async startAndSignal<N extends keyof Signals<W> & string>(
+    input: InputIn<W>, name: N, value: Given<Signals<W>[N]>, options: CallOptions = {},
+  ): Promise<void> {
+    const encode = (handler: string, params: unknown): string =>
+      this.type.message(handler, "api").params.encode(params ?? {});
+    const body = `{"input":${encode("start", input)},"signal":${encode(name, value)}}`;
+    try {
+      await this.postText(`start.${name}`, body, true, options);
+    } catch (cause) {
+      // As a node of an earlier release responds.
+      const unknown = `'start.${name}' is unknown`;
+      if (!(cause instanceof TroupeError && cause.message.includes(unknown))) throw cause;
+      throw new TroupeError(cause.code, `${cause.message}; startAndSignal needs feature level 5`);
+    }
   }
 
   async cancel(options?: CallOptions): Promise<void> {

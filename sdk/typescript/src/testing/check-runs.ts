@@ -9,7 +9,6 @@ import type { RunRecord } from "../worker/protocol.js";
 import { origin } from "../worker/rejections.js";
 import type { Program } from "../worker/worker.js";
 import type { WorkflowCode } from "../workflow/code.js";
-import { loadInspector } from "../workflow/live/closures.js";
 import { driver } from "../workflow/live/driver.js";
 import { Execution } from "../workflow/live/execution.js";
 import { Journal } from "../workflow/live/journal.js";
@@ -111,7 +110,6 @@ function parseRun(line: string, place: string): ExportedRun {
 export async function checkRuns(app: App, path: string | URL): Promise<StuckRun[]> {
   const program = app.program();
   const stuck: StuckRun[] = [];
-  await loadInspector();
   const file = await open(path);
   const release = claimRejections();
   try {

@@ -7,7 +7,7 @@ export type Callable = (...args: unknown[]) => unknown;
 export type Undo = () => void;
 
 /** Does nothing if there is no such function. */
-export function wrap(owner: object, name: string, handler: ProxyHandler<Callable>): Undo {
+export function wrap(owner: object, name: PropertyKey, handler: ProxyHandler<Callable>): Undo {
   const original: unknown = Reflect.get(owner, name);
   if (typeof original !== "function") return () => undefined;
   const own = Object.getOwnPropertyDescriptor(owner, name);

@@ -2,6 +2,7 @@
 
 import * as z from "zod";
 import { InvalidValue, messageOf } from "../errors.js";
+import { copyLiteralDefaults } from "./defaults.js";
 import { FormatBuilder, type Purpose, type WireFields } from "./formats.js";
 import { inside, isPlainObject, parseJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
@@ -53,11 +54,12 @@ export class Codec {
   readonly #mayDrop: boolean;
   readonly #hasUntyped: boolean;
 
-  constructor(schema: z.ZodType, readonly path: string) {
+  /** With `freezes`, it takes a default that changes slowly for a constant. */
+  constructor(schema: z.ZodType, readonly path: string, readonly freezes = false) {
     if (!(schema instanceof z.core.$ZodType)) {
       throw new TypeError(`${path} must be a Zod 4 schema, such as z.object({ ... })`);
     }
-    const builder = new FormatBuilder();
+    const builder = new FormatBuilder("usual", freezes);
     try {
       this.#format = builder.build(schema, path);
       this.#hasCodecs = hasCodecs(schema, path);
@@ -82,6 +84,10 @@ export class Codec {
 
   get isStruct(): boolean {
     return typeof this.type === "object" && "struct" in this.type;
+  }
+
+  freezing(freezes: boolean): Codec {
+    return new Codec(this.#schema, this.path, freezes);
   }
 
   /** The JSON text of a value that was never set. */
@@ -126,7 +132,9 @@ export class Codec {
   decodeStrictly(text: string): unknown {
     if (this.type === "void") return null;
     const given = this.#readInput(parseJson(text), this.#formatFor("strict"));
-    return this.#hasUntyped ? this.#checkWhole(given) : this.#check(given, this.#parse);
+    const valid = this.#hasUntyped ? this.#checkWhole(given) : this.#check(given, this.#parse);
+    copyLiteralDefaults(given, valid);
+    return valid;
   }
 
   /** The text from `encode` in a form that stays the same when a version adds fields. */
@@ -179,7 +187,8 @@ export class Codec {
   }
 
   #formatFor(purpose: Purpose): Format {
-    return (this.#others[purpose] ??= new FormatBuilder(purpose).build(this.#schema, this.path));
+    return (this.#others[purpose] ??=
+      new FormatBuilder(purpose, this.freezes).build(this.#schema, this.path));
   }
 
   #readInput(json: unknown, format = this.#format): unknown {

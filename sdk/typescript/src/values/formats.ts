@@ -2,6 +2,7 @@
 
 import * as z from "zod";
 import { InvalidValue } from "../errors.js";
+import { isGenerated, literalDefaults } from "./defaults.js";
 import { deeper, inside, isPlainObject, parseJson, writeArray, writeMembers } from "./json.js";
 import { addRetired } from "./retired.js";
 import * as scalars from "./scalars.js";
@@ -126,6 +127,16 @@ interface Member {
   default?: string;
   /** Null and absent are different values of it. */
   isNullish?: boolean;
+  /** Makes the default of such a member, if that is not constant. */
+  generate?: () => unknown;
+}
+
+function hasDefault({ format, default: text }: Member, value: unknown): boolean {
+  try {
+    return text !== undefined && format.write(value, 0) === text;
+  } catch {
+    return false;  // The code has assigned a value of another type.
+  }
 }
 
 /** Takes undefined for a field that has no stored value. */
@@ -146,10 +157,12 @@ function structOf(
   name: string, members: readonly Member[], retired: ReadonlyMap<string, RetiredReader>,
   known?: object,
 ): Format {
+  const isDefault = (key: string, value: unknown): boolean =>
+    members.some((one) => one.name === key && hasDefault(one, value));
   return {
     type: { struct: name },
-    zero: () =>
-      `{${members.map((one) => `"${one.name}":${one.default ?? one.format.zero()}`).join()}}`,
+    zero: () => `{${members.filter((one) => !one.generate)
+      .map((one) => `"${one.name}":${one.default ?? one.format.zero()}`).join()}}`,
     read: (json) => {
       if (!isPlainObject(json)) return json;
       const lost = known && Object.keys(json)
@@ -157,8 +170,9 @@ function structOf(
       if (lost) throw new InvalidValue("was recorded, but is no longer declared", [lost]);
       const value: Record<string, unknown> = {};
       const unset: unknown[] = Array.isArray(json.$unset) ? json.$unset : [];
-      for (const { name, format, default: text, isNullish } of members) {
+      for (const { name, format, default: text, isNullish, generate } of members) {
         const isAbsent = json[name] === undefined || (json[name] === null && unset.includes(name));
+        if (generate && isAbsent) value[name] = generate();
         if (isNullish && isAbsent) continue;
         // Zod's own default would share its nested objects with every other value.
         const given = json[name] === undefined && text ? parseJson(text) : json[name];
@@ -166,6 +180,7 @@ function structOf(
         if (member !== undefined) value[name] = member;
       }
       for (const [name, read] of retired) addRetired(value, name, () => read(json[name]));
+      if (known) literalDefaults.set(value, isDefault);
       return value;
     },
     write: (value, depth) => {
@@ -218,7 +233,7 @@ export class FormatBuilder {
   /** The objects around the current schema, which it may refer to. */
   readonly #open = new Map<Schema, Format>();
 
-  constructor(readonly purpose: Purpose = "usual") {}
+  constructor(readonly purpose: Purpose = "usual", readonly freezes = false) {}
 
   /** `path` says where the schema is, such as "Seat.hold.guest". */
   build(schema: Schema, path: string): Format {
@@ -301,7 +316,7 @@ export class FormatBuilder {
       format = { ...scalars.JSON_VALUE, jsonSchema: isAnything ? undefined : jsonSchema };
     } catch {
       checkStorable(schema, path);
-      format = tagged(empty);
+      format = tagged(this.purpose === "compared" || this.purpose === "essence", empty);
     }
     const hasDefaults = schemasIn(schema, true).some((part) => part._zod.def.type === "default");
     if (!hasDefaults || io === "input" || this.purpose === "compared") return format;
@@ -335,7 +350,7 @@ export class FormatBuilder {
       else members.push(member);
       defaults.push(() => {
         const { format } = member;
-        settleDefault(member, former ?? declared, place, this.purpose);
+        settleDefault(member, former ?? declared, place, this);
         this.hasNullish ||= member.isNullish ?? false;
         this.generates ||= member.format !== format;
         const { default: text, format: { type, jsonSchema } } = member;
@@ -351,15 +366,10 @@ export class FormatBuilder {
   }
 }
 
-function isConstant(first: string, second: string): boolean {
-  // The clock usually gives the same value twice.
-  const time = /"\$date":("[^"]*")/.exec(first)?.[1] ?? first;
-  const isNow = Math.abs(+new Date(JSON.parse(time) as string) - Date.now()) < 1000;
-  return first === second && !isNow;
-}
-
 /** The cluster has null in place of a default that is not constant, and reading replaces it. */
-function settleDefault(member: Member, schema: Schema, path: string, purpose: Purpose): void {
+function settleDefault(
+  member: Member, schema: Schema, path: string, { purpose, freezes }: FormatBuilder,
+): void {
   const parsed = z.safeParse(schema, undefined);
   if (!parsed.success) return;
   const { format } = member;
@@ -372,10 +382,7 @@ function settleDefault(member: Member, schema: Schema, path: string, purpose: Pu
   member.isNullish = purpose !== "compared" && allowsNull && parsed.data === undefined &&
     schema._zod.optin === "optional";
   member.default = format.write(generate(), 0);
-  if (isConstant(member.default, format.write(generate(), 0))) return;
-  if (allowsNull) {
-    throw new TypeError(`${path}: a default that is not constant needs a type without null`);
-  }
+  if (!isGenerated(() => format.write(generate(), 0), freezes)) return;
   const read = (json: unknown): unknown => {
     if (purpose === "compared") return null;
     if (json !== null) return format.read(json);
@@ -383,6 +390,10 @@ function settleDefault(member: Member, schema: Schema, path: string, purpose: Pu
     throw new InvalidValue("was not recorded, and its default is not constant");
   };
   member.format = { ...optionalOf(format, null), read };
+  if (allowsNull && purpose !== "compared") {
+    // Null is one of its values, so only an absent field gets the default.
+    Object.assign(member, { format: { ...format }, isNullish: true, generate: () => read(null) });
+  }
   if (purpose === "essence") member.format = { ...member.format, write: () => "null" };
   member.default = "null";
 }

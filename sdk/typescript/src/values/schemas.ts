@@ -2,6 +2,7 @@
 
 import * as z from "zod";
 import { isPlainObject } from "./json.js";
+import { NodeBuffer } from "./tagged.js";
 
 export type Schema = z.core.$ZodType;
 
@@ -47,7 +48,7 @@ export function schemasIn(part: unknown, onlyStored: boolean, seen = new Set<unk
 export function checkStorable(schema: Schema, path: string): void {
   for (const part of schemasIn(schema, true)) {
     const { type } = definitionOf(part);
-    const isClass = type === "custom" && ![undefined, Uint8Array].includes(
+    const isClass = type === "custom" && ![undefined, Uint8Array, NodeBuffer].includes(
       part._zod.bag.Class as undefined);
     if (isClass || UNSTORABLE.has(type)) throw unstorable(part, path);
   }

@@ -3,41 +3,104 @@
 // Only what is inside {"$tagged":…} is read that way, because the schema may once have been plain.
 
 import { InvalidValue } from "../errors.js";
-import {
-  deeper, inside, isPlainObject, writeArray, writeJson, writeMembers, writeString,
-} from "./json.js";
+import { literalDefaults } from "./defaults.js";
+import { deeper, inside, isPlainObject, writeArray, writeJson, writeString } from "./json.js";
 import { BYTES, DOUBLE, type Format } from "./scalars.js";
 
-/** Like `writeMembers`, but in the object's own order. */
-const writeInOrder: typeof writeMembers = (value, depth, write) => {
+type Members = [key: string, value: unknown][];
+
+/** What a writer keeps of a value. */
+interface Style {
+  membersOf(value: Record<string, unknown>): Members;
+  /** Those of an array or other built-in object, apart from its elements. */
+  propertiesOf?(value: object): Members;
+  /** A Buffer and a Uint8Array get the same text. */
+  isCompared?: boolean;
+}
+
+/** Browsers have none. */
+export const NodeBuffer = (globalThis as { Buffer?: BufferConstructor }).Buffer;
+const BUILT_IN: unknown[] =
+  [Array, Date, Map, Set, Uint8Array, NodeBuffer].map((type): unknown => type?.prototype);
+
+const defined = (value: object): Members =>
+  Object.entries(value).filter(([, member]) => member !== undefined);
+const sorted = (members: Members): Members => members.sort(([a], [b]) => (a < b ? -1 : 1));
+
+/** Such as the `count` of a database driver's rows. */
+function arrayProperties(value: object): Members {
+  const names = Array.isArray(value) ? Object.getOwnPropertyNames(value) : [];
+  return names.slice(names.lastIndexOf("length") + 1).map((key) => [key, Reflect.get(value, key)]);
+}
+
+function isEmpty(value: unknown): boolean {
+  if (value instanceof Map || value instanceof Set) return value.size === 0;
+  if (Array.isArray(value)) return value.length === 0;
+  return isPlainObject(value) && Object.keys(value).length === 0;
+}
+
+const STORED: Style = { membersOf: (value) => sorted(defined(value)) };
+const LENIENT: Style = {
+  membersOf: defined,
+  propertiesOf: (value) => arrayProperties(value)
+    .filter(([, member]) => member !== undefined && !(member instanceof Object)),
+};
+const EXACT: Style = {
+  membersOf: Object.entries,
+  propertiesOf(value) {
+    const hasElements = Array.isArray(value) || value instanceof Uint8Array;
+    const isBuiltIn = BUILT_IN.includes(Object.getPrototypeOf(value));
+    if (isBuiltIn && (hasElements || defined(value).length === 0)) return arrayProperties(value);
+    throw new InvalidValue(`this ${value.constructor.name} would not come back equal; convert it`);
+  },
+};
+const ESSENCE: Style = {
+  membersOf: (value) => sorted(defined(value).filter(([key, member]) =>
+    !isEmpty(member) && !literalDefaults.get(value)?.(key, member))),
+  propertiesOf: arrayProperties,
+  isCompared: true,
+};
+
+function writeObject(
+  members: Members, depth: number, write: (value: unknown, depth: number) => string,
+): string {
   const below = deeper(depth);
   let text = "";
-  for (const [key, member] of Object.entries(value)) {
+  for (const [key, member] of members) {
     try {
-      if (member !== undefined) text += `${text && ","}${writeString(key)}:${write(member, below)}`;
+      text += `${text && ","}${writeString(key)}:${write(member, below)}`;
     } catch (error) {
       throw inside(key, error);
     }
   }
   return `{${text}}`;
-};
+}
 
-function writeTagged(value: unknown, depth: number, writeObject: typeof writeMembers): string {
-  const write = (one: unknown, below: number): string => writeTagged(one, below, writeObject);
+function writeTagged(value: unknown, depth: number, style: Style): string {
+  const write = (one: unknown, below: number): string => writeTagged(one, below, style);
   if (value === undefined) return '{"$undefined":null}';
   if (typeof value === "bigint") return `{"$bigint":"${value}"}`;
   if (typeof value === "number" && !Number.isFinite(value)) return `{"$number":"${value}"}`;
+  if (typeof value !== "object" || value === null) return writeJson(value, depth);
+  if (isPlainObject(value)) {
+    const members = style.membersOf(value).map(([key, one]) => [key.replace(/^\$/, "$$$$"), one]);
+    return writeObject(members as Members, depth, write);
+  }
+  const properties = style.propertiesOf?.(value) ?? [];
   if (value instanceof Date) {
     if (Number.isNaN(value.getTime())) throw new InvalidValue("is an invalid Date");
     return `{"$date":"${value.toISOString()}"}`;
   }
-  if (value instanceof Uint8Array) return `{"$bytes":${BYTES.write(value, depth)}}`;
+  if (value instanceof Uint8Array) {
+    // Base64 ignores the space that marks a Buffer, so earlier releases still read the bytes.
+    const mark = NodeBuffer?.isBuffer(value) && !style.isCompared ? " " : "";
+    return `{"$bytes":"${mark}${BYTES.write(value, depth).slice(1)}}`;
+  }
   if (value instanceof Set) return `{"$set":${writeArray([...value], deeper(depth), write)}}`;
   if (value instanceof Map) return `{"$map":${writeArray([...value], deeper(depth), write)}}`;
-  if (Array.isArray(value)) return writeArray(value, depth, write);
-  if (!isPlainObject(value)) return writeJson(value, depth);
-  const members = Object.entries(value).map(([key, one]) => [key.replace(/^\$/, "$$$$"), one]);
-  return writeObject(Object.fromEntries(members) as object, depth, write);
+  if (!Array.isArray(value)) return writeJson(value, depth);
+  if (properties.length === 0) return writeArray(value, depth, write);
+  return `{"$array":${write([Array.from(value), Object.fromEntries(properties)], deeper(depth))}}`;
 }
 
 const READERS: Record<string, (json: never) => unknown> = {
@@ -45,7 +108,10 @@ const READERS: Record<string, (json: never) => unknown> = {
   $bigint: (digits: string) => BigInt(digits),
   $number: DOUBLE.read,
   $date: (text: string) => new Date(text),
-  $bytes: BYTES.read,
+  $bytes: (text: string) =>
+    (NodeBuffer && text.startsWith(" ") ? NodeBuffer.from(text, "base64") : BYTES.read(text)),
+  $array: ([elements, properties]: unknown[]) =>
+    Object.assign(read(elements) as object, read(properties)),
   $set: (values: unknown[]) => new Set(values.map(read)),
   $map: (pairs: unknown[]) => new Map(pairs.map(read) as [unknown, unknown][]),
 };
@@ -65,8 +131,8 @@ function read(json: unknown): unknown {
   }
 }
 
-function wrap(value: unknown, depth: number, writeObject = writeMembers): string {
-  const text = writeTagged(value, deeper(depth), writeObject);
+function wrap(value: unknown, depth: number, style: Style): string {
+  const text = writeTagged(value, deeper(depth), style);
   return text.includes('"$') ? `{"$tagged":${text}}` : text;
 }
 
@@ -74,33 +140,41 @@ function isWrapped(json: unknown): json is { $tagged: unknown } {
   return isPlainObject(json) && Object.hasOwn(json, "$tagged");
 }
 
-/** For a value without a schema: plain JSON, as earlier releases wrote it, if that holds it. */
+/** Plain JSON, as earlier releases wrote it, if that holds the value. */
+function writeWith(style: Style, value: unknown): string {
+  const write = (one: unknown, depth: number): string => {
+    if (isPlainObject(one)) return writeObject(style.membersOf(one), depth, write);
+    const needsTag = Array.isArray(one) ? style.propertiesOf?.(one).length
+      : one === undefined && style !== STORED;
+    if (needsTag) throw new InvalidValue("needs a tag");
+    return Array.isArray(one) ? writeArray(one, depth, write) : writeJson(one, depth);
+  };
+  try {
+    if (!isWrapped(value)) return write(value, 0);
+  } catch (error) {
+    if (!(error instanceof InvalidValue)) throw error;
+  }
+  return wrap(value, 0, style);
+}
+
+/** For a value without a schema. Equal values have equal text. */
 export function writeUntyped(value: unknown): string {
-  try {
-    if (!isWrapped(value)) return writeJson(value);
-  } catch (error) {
-    if (!(error instanceof InvalidValue)) throw error;
-  }
-  return wrap(value, 0);
+  return writeWith(STORED, value);
 }
 
-function writePlain(value: unknown, depth: number): string {
-  if (value === undefined) throw new InvalidValue("needs a tag");
-  if (Array.isArray(value)) return writeArray(value, depth, writePlain);
-  return isPlainObject(value) ? writeInOrder(value, depth, writePlain) : writeJson(value, depth);
-}
-
-/**
- * Like `writeUntyped`, but keeps the order of keys, and `undefined` in arrays. By itself that
- * becomes null, because `within` gives `undefined` for a timeout.
- */
+/** Also keeps the order of keys, and `undefined` in arrays. By itself that becomes null. */
 export function writeResult(value: unknown): string {
-  try {
-    if (!isWrapped(value)) return writePlain(value ?? null, 0);
-  } catch (error) {
-    if (!(error instanceof InvalidValue)) throw error;
-  }
-  return wrap(value, 0, writeInOrder);
+  return writeWith(LENIENT, value ?? null);
+}
+
+/** Throws unless `readUntyped` gives an equal value. */
+export function writeExactly(value: unknown): string {
+  return writeWith(EXACT, value);
+}
+
+/** Only for comparing. A new field changes nothing while it is empty or has its literal default. */
+export function writeEssence(value: unknown): string {
+  return writeTagged(value, 0, ESSENCE);
 }
 
 export function readUntyped(json: unknown): unknown {
@@ -108,11 +182,12 @@ export function readUntyped(json: unknown): unknown {
 }
 
 /** `empty` makes the value of a field that was never set. */
-export function tagged(empty: () => unknown = () => null): Format {
+export function tagged(isCompared: boolean, empty: () => unknown = () => null): Format {
+  const style = { ...STORED, isCompared };
   return {
     type: "json",
-    zero: () => wrap(empty(), 0),
+    zero: () => wrap(empty(), 0, style),
     read: (json) => (json === null ? empty() : readUntyped(json)),
-    write: (value, depth) => wrap(value, depth),
+    write: (value, depth) => wrap(value, depth, style),
   };
 }

@@ -10,6 +10,7 @@ import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../work
 import { implementWorkflow } from "../workflow/code.js";
 import type { Cancellation, WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import type { Context, QueryContext, Response } from "./context.js";
+import { FatalError } from "./link.js";
 import { locationIn } from "./location.js";
 import { registrationOf } from "./registration.js";
 import { watchRejections } from "./rejections.js";
@@ -25,19 +26,26 @@ export interface AppOptions {
   idempotencyKeyTtlMs?: number;
   /** How long a finished run is kept. Default: 7 days. */
   workflowRetentionMs?: number;
+  /** For the workflows that do not choose their own. Default: "interrupt". */
+  cancellation?: Cancellation;
 }
 
 export interface ActorOptions<D> {
   /** The handler timeout. Default: 30,000. */
   timeoutMs?: number;
+  /**
+   * A command or timer that throws anything but a Reject runs again, after a pause that doubles
+   * from 100 ms to a minute. The actor's later messages wait. By default, an exception is final.
+   */
+  retryExceptions?: boolean;
   /** Runs before the next handler of an actor that the version `from` stored. */
   migrate?: (c: Context<D>, from: number) => void | Promise<void>;
 }
 
 export interface WorkflowOptions {
-  /** What `cancel` does. A run keeps the rule with which it started. Default: "interrupt". */
+  /** What `cancel` does. A run keeps the rule with which it started. Default: the app's. */
   cancellation?: Cancellation;
-  /** Limits one attempt of a `w.run` that has no `timeoutMs`. Default: 60,000. */
+  /** Limits one attempt of a step that has no `timeoutMs`. Default: 60,000. */
   stepTimeoutMs?: number;
 }
 
@@ -61,7 +69,8 @@ export class App {
   readonly #starts: object[] = [];
 
   constructor(readonly name: string, options: AppOptions = {}) {
-    const known = ["version", "shards", "idempotencyKeyTtlMs", "workflowRetentionMs"];
+    const known =
+      ["version", "shards", "idempotencyKeyTtlMs", "workflowRetentionMs", "cancellation"];
     checkOptions(options, known, name);
     this.#options = options;
   }
@@ -73,7 +82,7 @@ export class App {
     const given = handlers as Record<string, Handler | undefined>;
     const names = [...type.messages.keys(), ...type.responses.keys()];
     checkOptions(given, names, `the handlers of ${type.name}`);
-    checkOptions(options, ["timeoutMs", "migrate"], type.name);
+    checkOptions(options, ["timeoutMs", "retryExceptions", "migrate"], type.name);
     const bound = new Map(names.map((name) => {
       const handler = given[name];
       if (typeof handler !== "function") throw new TypeError(`${type.name}.${name} has no handler`);
@@ -84,21 +93,21 @@ export class App {
     } catch (error) {
       throw new TypeError(`a new actor's state is invalid; add a default to ${messageOf(error)}`);
     }
-    const { timeoutMs, migrate } = options as { timeoutMs?: number; migrate?: Handler };
+    const { timeoutMs, retryExceptions, migrate } = options as Partial<Implementation>;
     const location = locationIn(new Error().stack);
-    this.#add({ type, handlers: bound, timeoutMs, migrate, location });
+    this.#add({ type, handlers: bound, timeoutMs, retryExceptions, migrate, location });
     return this;
   }
 
-  /** Adds a workflow type. `run` may be replayed, so it must do all I/O in `w.run`. */
+  /** Adds a workflow type. `run` may be replayed, so it must do all I/O in `w.step`. */
   workflow<W extends WorkflowDeclaration>(
     type: Workflow<W>,
     run: NoInfer<(w: WorkflowContext<W>, input: InputOut<W>) => Promise<OutcomeIn<W>>>,
     options: WorkflowOptions = {},
   ): this {
     checkOptions(options, ["cancellation", "stepTimeoutMs"], type.name);
-    const { cancellation = "interrupt" } = options;
-    if (cancellation !== "stop" && cancellation !== "interrupt") {
+    const { cancellation = this.#options.cancellation } = options;
+    if (![undefined, "stop", "interrupt"].includes(cancellation)) {
       throw new TypeError(`${type.name}: cancellation must be "stop" or "interrupt"`);
     }
     const implementations = implementWorkflow({
@@ -126,7 +135,8 @@ export class App {
 
   /** Registers the app and serves it in the background. Waits for as long as no node responds. */
   async start(options: WorkerOptions = {}): Promise<Worker> {
-    const worker = await Worker.start(this.program(), options);
+    const worker = await Worker.start(this.program(), options)
+      .catch((error: unknown) => this.#startFrozen(options, error));
     const log = options.logger ?? console;
     void worker.stopped
       .catch((error: unknown) => log.error(`troupe: ${this.name} stopped: ${messageOf(error)}`))
@@ -156,7 +166,7 @@ export class App {
   /** @internal */
   program(): Program {
     const { version = 1, shards, idempotencyKeyTtlMs, workflowRetentionMs } = this.#options;
-    const registration = registrationOf(this.#types.values(), {
+    const registration = registrationOf([...this.#types.values()], {
       version,
       shards,
       starts: this.#starts,
@@ -164,6 +174,22 @@ export class App {
       workflow_retention_ms: workflowRetentionMs,
     });
     return { name: this.name, version, shards, ...registration, types: new Map(this.#types) };
+  }
+
+  /** The cluster may have a generated default as the constant that an earlier SDK took it for. */
+  async #startFrozen(options: WorkerOptions, rejection: unknown): Promise<Worker> {
+    if (!(rejection instanceof FatalError)) throw rejection;
+    const { schema } = this.program();
+    for (const { type } of this.#types.values()) type.freezeDefaults(true);
+    const frozen = this.program();
+    const worker = frozen.schema !== schema && await Worker.start(frozen, options).catch(() => {});
+    if (!worker) {
+      for (const { type } of this.#types.values()) type.freezeDefaults(false);
+      throw rejection;
+    }
+    (options.logger ?? console).warn("troupe: a generated default stays frozen, as an earlier " +
+      `SDK registered it; write that value as a literal. ${rejection.message}`);
+    return worker;
   }
 
   #add(implementation: Implementation): void {

@@ -16,7 +16,7 @@ function checkUse(): void {
   const { label, log, code } = driver.current.run;
   if (warned.has(code)) return;
   const text = `${label} repeats a client's request in every replay; use w.call or w.send, or ` +
-    `use the client inside w.run (${locationIn(new Error().stack) ?? code.location})`;
+    `use the client inside w.step (${locationIn(new Error().stack) ?? code.location})`;
   if (code.probe) return code.probe.fail(text);
   warned.add(code);
   log.warn(`troupe: ${text}`);

@@ -61,7 +61,9 @@ export class Link {
     this.#nodes = endpointsOf(options).map((url) => platform.connect(url, authorityOf(options)));
     this.#credentials = new Credentials(options);
     this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
-    this.#turnsPath = `${this.#path}/turns${maxBytes ? `?bytes_max=${maxBytes}` : ""}`;
+    const hints = [maxBytes && `bytes_max=${maxBytes}`, app.checked && `check=${app.checked}`]
+      .filter(Boolean).join("&");
+    this.#turnsPath = `${this.#path}/turns${hints && `?${hints}`}`;
     this.#app = app;
     this.#keepsRuns = options.keepRuns ?? false;
     this.#warn = warn;

@@ -1,7 +1,7 @@
 // What a worker receives, as docs/specification/workers.md and runs.md define it.
 
 export interface Item {
-  kind: "call" | "query" | "message" | "request" | "response" | "timer";
+  kind: "call" | "query" | "message" | "request" | "response" | "timer" | "check";
   name: string;
   params?: unknown;
   caller?: string;

@@ -5,6 +5,7 @@ import type { Codec } from "../values/codec.js";
 import type { WireFields } from "../values/formats.js";
 import { parseJson, writeJson } from "../values/json.js";
 import { Workflow } from "../workflow.js";
+import { checkedWorkflows } from "./checks.js";
 import type { Implementation } from "./turn.js";
 
 function fieldsOf(fields: WireFields, mayRequire: boolean): object {
@@ -86,12 +87,14 @@ export interface Registration {
   /** A field keeps null and absent apart. */
   hasNullish?: boolean;
   hasWorkflows?: boolean;
+  /** The workflows whose starts and signals this worker validates. */
+  checked?: string;
 }
 
 /** `members` are the registration's members other than `actors` and `structs`. */
-export function registrationOf(types: Iterable<Implementation>, members: object): Registration {
+export function registrationOf(types: Implementation[], members: object): Registration {
   const structs = new Structs();
-  const actors = Object.fromEntries([...types].map(({ type, timeoutMs }) => [type.name, {
+  const actors = Object.fromEntries(types.map(({ type, timeoutMs }) => [type.name, {
     fields: structs.fields(type.state, type.name, false),
     handlers: handlersOf(type, structs),
     tables: tablesOf(type, structs),
@@ -105,6 +108,7 @@ export function registrationOf(types: Iterable<Implementation>, members: object)
   const { all, jsonSchemas, hasNullish } = structs;
   return {
     hasNullish,
+    checked: checkedWorkflows(types),
     hasWorkflows: Object.values(actors).some((type) => type.is_workflow),
     schema: writeJson({ ...members, actors, structs: Object.fromEntries(all) }),
     jsonSchemas: jsonSchemas.size > 0 ? JSON.stringify(Object.fromEntries(jsonSchemas)) : undefined,

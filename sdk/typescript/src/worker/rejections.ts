@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Awaited } from "../client/guard.js";
 import { Reject, StepUncertain } from "../errors.js";
+import type { UndoAttempt } from "../workflow/context.js";
 import type { ItemContext } from "./context.js";
 import { describe } from "./location.js";
 
@@ -20,12 +21,13 @@ export interface Origin {
 /** The function of a live run, or one of its attempts. */
 export interface RunScope {
   readonly rejected: (reason: unknown, promise: Promise<unknown>) => void;
-  /** That promise has got a handler after all. */
-  readonly handled?: (promise: Promise<unknown>) => void;
   /** The code is starting a timer or I/O. */
   readonly noteResource?: () => void;
   readonly isShielded?: boolean;
+  /** The function's `w`. */
+  readonly workflow?: object;
   readonly attempt?: {
+    readonly given: UndoAttempt<unknown>;
     readonly nowMs: number;
     random(): number;
     /** The action has done something that no retry can repair. */
@@ -34,7 +36,6 @@ export interface RunScope {
 }
 
 export const origin = new AsyncLocalStorage<Origin | RunScope>();
-const scopes = new WeakMap<Promise<unknown>, RunScope>();
 let workers = 0;
 
 /** Whether Node.js would end the process for a rejection, if it had no listener. */
@@ -44,16 +45,12 @@ function isFatal(): boolean {
     !/--unhandled-rejections[= ](none|warn)/.test(flags);
 }
 
-function retract(promise: Promise<unknown>): void {
-  scopes.get(promise)?.handled?.(promise);
-}
+/** Without a listener, Node.js warns of a branch that a workflow awaits late. */
+function ignore(): void {}
 
 export function report(reason: unknown, promise: Promise<unknown>): void {
   const from = origin.getStore();
-  if (from && "rejected" in from) {
-    scopes.set(promise, from);
-    return from.rejected(reason, promise);
-  }
+  if (from && "rejected" in from) return from.rejected(reason, promise);
   const isFailedStep = reason instanceof Reject || reason instanceof StepUncertain;
   if (from && !(from.isReplay && isFailedStep)) {
     const { c, type, step = `${type}.${c.item.name} of ${JSON.stringify(c.key)}` } = from;
@@ -63,14 +60,16 @@ export function report(reason: unknown, promise: Promise<unknown>): void {
         `was rejected: ${describe(reason)}`));
     }
   } else if (!from && isFatal()) {
-    throw reason;
+    // Bun forgets where some promises were made, so this may be a branch that is awaited later.
+    if (!process.versions.bun) throw reason;
+    console.error(`troupe: nothing has awaited a promise that was rejected: ${inspect(reason)}`);
   }
 }
 
 /** Returns the function to call when the worker has stopped. */
 export function watchRejections(): () => void {
-  if (workers++ === 0) process.on("unhandledRejection", report).on("rejectionHandled", retract);
+  if (workers++ === 0) process.on("unhandledRejection", report).on("rejectionHandled", ignore);
   return () => {
-    if (--workers === 0) process.off("unhandledRejection", report).off("rejectionHandled", retract);
+    if (--workers === 0) process.off("unhandledRejection", report).off("rejectionHandled", ignore);
   };
 }

@@ -23,6 +23,7 @@ export interface Implementation {
   readonly handlers: ReadonlyMap<string, Handler>;
   readonly migrate?: Handler;
   readonly timeoutMs?: number;
+  readonly retryExceptions?: boolean;
   /** Its handlers replay a workflow's function. */
   readonly isReplay?: boolean;
   /** Only for the type of a workflow's runs. */
@@ -51,6 +52,9 @@ const TURN_CHARACTERS_MAX = 256 * 1024;
 /** With the above, these keep any one turn within the limits of an exchange. */
 const RESULT_BYTES_MAX = 12 * 1024 * 1024;
 const RESULT_VALUES_MAX = 900_000;
+/** The pauses of `retryExceptions`. */
+const RETRY_MS_MIN = 100;
+const RETRY_MS_MAX = 60_000;
 
 const warnedOfDestroy = new WeakSet<Implementation>();
 
@@ -72,6 +76,8 @@ export class TurnRun implements TurnScope {
   #next = 0;
   #results = "";
   #isOver = false;
+  /** The current handler has returned, so an error concerns its result, which no retry repairs. */
+  #hasReturned = false;
   #began = 0;
   #span: Span | undefined;
 
@@ -134,6 +140,7 @@ export class TurnRun implements TurnScope {
       if (!item || this.#isOver) break;
       if (this.#next++ > 0 && this.#host.clock.now() - this.#began > TURN_MS_MAX) break;
       const c = new ItemContext(this, item, undefined);
+      this.#hasReturned = false;
       try {
         if (this.#host.mayTrace) this.#span = startWork(this.type.name, this.turn.key, item);
         if (this.#span?.traceparent) item.traceparent = this.#span.traceparent;
@@ -163,9 +170,12 @@ export class TurnRun implements TurnScope {
 
   #begin(c: ItemContext): unknown {
     const codec = this.type.state;
+    // The node would give a new actor null for a generated default that may also be null.
+    const isNew = codec.generates && codec.hasNullish && this.turn.state_version === 0;
+    const text = this.#saved ?? (isNew ? codec.zero() : undefined);
     // Each item gets its own objects, so that it sees exactly what was stored, however the items
     // are batched, and a failed one leaves nothing behind.
-    c.state = codec.read(this.#saved === undefined ? this.turn.state : parseJson(this.#saved));
+    c.state = codec.read(text === undefined ? this.turn.state : parseJson(text));
     this.#saved ??= codec.write(c.state);
     return this.#mustMigrate && this.#code.migrate ? this.#migrate(c) : this.#invoke(c);
   }
@@ -217,6 +227,7 @@ export class TurnRun implements TurnScope {
   }
 
   #succeed(c: ItemContext, returned: unknown): void {
+    this.#hasReturned = true;
     if (this.rows?.isStale) throw new Error("the handler has caught the failure of a read");
     const unfinished = c.usedTables?.unfinishedRead(true);
     if (unfinished) throw unfinished;
@@ -254,10 +265,7 @@ export class TurnRun implements TurnScope {
 
   #fail(c: ItemContext, thrown: unknown): void {
     this.#span?.end(errorTypeOf(thrown));
-    if (this.rows?.isStale) {
-      this.#isOver = true;
-      return this.#add(c, '{"retry_ms":0}');
-    }
+    if (this.rows?.isStale) return this.#retry(c, 0);
     // It may be why the handler has failed.
     const error = c.usedTables?.unfinishedRead(false) ?? thrown;
     if (error instanceof Reject) {
@@ -266,15 +274,20 @@ export class TurnRun implements TurnScope {
     }
     // An abort is no fault of the message, so it must not become a final error.
     if (this.#controller?.signal.aborted) return;
-    if (error instanceof Retry && c.item.kind !== "query") {
-      this.#isOver = true;
-      return this.#add(c, `{"retry_ms":${Math.ceil(error.afterMs)}}`);
-    }
+    if (error instanceof Retry && c.item.kind !== "query") return this.#retry(c, error.afterMs);
     c.usedTables?.explain(error);
     const text = describe(error, this.#code.location);
     const isPlain = error instanceof InvalidValue || !(error instanceof Error);
     this.log.error(`troupe: ${this.label} failed: ${text}${isPlain ? "" : `\n${inspect(error)}`}`);
-    this.#add(c, JSON.stringify({ error: shorten(text) }));
+    if (!this.#code.retryExceptions || this.#hasReturned || c.item.kind === "query") {
+      return this.#add(c, JSON.stringify({ error: shorten(text) }));
+    }
+    this.#retry(c, Math.min(RETRY_MS_MIN * 2 ** (c.item.attempt - 1), RETRY_MS_MAX));
+  }
+
+  #retry(c: ItemContext, pauseMs: number): void {
+    this.#isOver = true;
+    this.#add(c, `{"retry_ms":${Math.ceil(pauseMs)}}`);
   }
 
   #add(c: ItemContext, result: string): void {

@@ -9,8 +9,8 @@ import {
 } from "../connection.js";
 import { messageOf } from "../errors.js";
 import { needsLiveRuns } from "../workflow/code.js";
-import { loadInspector } from "../workflow/live/closures.js";
 import { LiveRuns } from "../workflow/live/runs.js";
+import { check } from "./checks.js";
 import { guardClients } from "./client-use.js";
 import type { Logger } from "./context.js";
 import type { Connection } from "./http.js";
@@ -173,7 +173,6 @@ export class Worker {
     const worker = new Worker(program, options, platform);
     let isRegistered = false;
     try {
-      if (program.hasWorkflows) await loadInspector();
       isRegistered = await worker.#register() && worker.#checkEngine();
     } finally {
       if (isRegistered) worker.#stopped = worker.#serve();
@@ -228,10 +227,20 @@ export class Worker {
     return true;
   }
 
+  #logDefaultCancellation(): void {
+    const names = [...this.#program.types]
+      .flatMap(([name, { workflow }]) => (workflow && !workflow.cancellation ? name : []))
+      .join(", ");
+    if (!names) return;
+    this.#log.info(`troupe: cancel only interrupts one wait of ${names}; to stop and undo runs, ` +
+      'give the app or workflow the option cancellation: "stop", or else "interrupt"');
+  }
+
   async #serve(): Promise<void> {
     let stopServing: (() => Promise<unknown>) | undefined;
     try {
       this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
+      if (this.#host.hasLiveRuns) this.#logDefaultCancellation();
       stopServing = this.#platform.serve(this.#leases, this.#log);
       this.#awaitRenewal();
       this.#leases.replace(this.#link.destination, []);
@@ -390,7 +399,9 @@ export class Worker {
     const unused = this.#concurrency - this.#turns.size - runs.attempts;
     const free = Math.min(CAPACITY_MAX, unused) - runs.driven.size;
     const capacity = takesWork ? Math.max(0, free) : 0;
-    const isPoll = capacity > 0 || runs.isBusy;
+    // A full worker still validates starts, or each would wait for it in vain.
+    const checks = takesWork && this.#link.hasLiveRuns && Boolean(this.#program.checked);
+    const isPoll = capacity > 0 || runs.isBusy || checks;
     if (this.#outbox.waiting.length > 0 || (isPoll && this.#polls(Math.min(capacity, 1)) === 0)) {
       void this.#exchange(capacity, isPoll ? WAIT_MS : 0);
     } else if (aloneId !== undefined && this.#turns.size === this.#alone.length && isQuiet) {
@@ -543,6 +554,10 @@ export class Worker {
       if (!code) throw new FatalError("internal", `got a turn of the unknown type ${turn.type}`);
       if ("run" in turn) {
         if (code.workflow) this.#runs.accept(turn, code.workflow, !this.#isStopping);
+        continue;
+      }
+      if (turn.items[0]?.kind === "check") {
+        this.#outbox.add(turn.id, check(code, turn.items[0]), Infinity);
         continue;
       }
       const run = new TurnRun(turn, code, this.#host);

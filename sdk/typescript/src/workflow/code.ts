@@ -8,32 +8,33 @@ import { shorten } from "../values/json.js";
 import { describe } from "../worker/location.js";
 import type { Handler, Implementation } from "../worker/turn.js";
 import type { Workflow } from "../workflow.js";
-import type { Attempt, Cancellation, WorkflowFunction } from "./context.js";
-import type { Frame } from "./live/awaiters.js";
+import type { Cancellation, UndoAttempt, WorkflowFunction } from "./context.js";
 import type { Execution } from "./live/execution.js";
-import type { Action, LiveStep } from "./live/step.js";
+import type { Effect, EffectStep, LiveStep } from "./live/step.js";
+import type { Wait } from "./live/waits.js";
 
-/** Lets a simulation see and change what live runs do. */
+/** Lets a simulation see and change what live runs do. All guessing at mistakes is behind it. */
 export interface Probe {
-  /** In place of the action. */
-  attempt(step: LiveStep, attempt: Attempt, action: Action): unknown;
+  /** In place of the effect's action. */
+  attempt(step: EffectStep, attempt: UndoAttempt<unknown>, effect: Effect): unknown;
   /** The function must wait, or has ended. Returns true if this has begun a slice. */
   review(execution: Execution): boolean;
   /** Fails the test, for a mistake that a real worker only logs. */
   fail(text: string): void;
-  /** The `this` of an arrow function. */
-  receiverOf(target: object): unknown;
-  readonly branches: {
-    /** Called while the code that starts the step is on the stack. */
-    noteStart(step: LiveStep): void;
-    isForgotten(step: LiveStep, awaiters: Frame[], isNew: boolean): boolean;
-  };
+  /** These two are called while the code that passes the action or starts the step is running. */
+  noteAction(effect: Effect): void;
+  noteStart(step: LiveStep): void;
+  /** Before a wait throws it. */
+  noteFailure(step: LiveStep, error: Error): void;
+  /** The function has returned, although some of its branches still wait. */
+  noteLeftovers(execution: Execution, waits: Wait[], stepsBeforeSlice: number): void;
 }
 
 export interface WorkflowCode {
   readonly type: Workflow;
   readonly run: WorkflowFunction;
-  readonly cancellation: Cancellation;
+  /** Undefined if neither the app nor the workflow has chosen. */
+  readonly cancellation: Cancellation | undefined;
   readonly retentionMs: number;
   readonly stepTimeoutMs: number;
   readonly location: string | undefined;
@@ -51,9 +52,11 @@ export interface StepEnd {
 export const HOUR_MS = 3_600_000;
 /** No attempt starts this long after the retry period, when receivers may have dropped the key. */
 export const LATE_MS = 11 * HOUR_MS;
-export const RESULT_BYTES_MAX = 1000 * 1024;
+const RESULT_BYTES_MAX = 1024 * 1024;
 /** The name of the sleep that `within` starts. */
 export const DEADLINE = "deadline";
+/** The name of the call that waits for another run. */
+export const RUN_RESULT = "troupe_run_result";
 /** The end of the year 9999, as for any timer. */
 export const DUE_MS_MAX = 253_402_300_799_999;
 export const DELAY_OPTIONS = ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const;
@@ -94,7 +97,7 @@ export function outcomeWith(value: unknown, encode: (value: unknown) => string):
   try {
     const text = encode(value);
     if (Buffer.byteLength(text) <= RESULT_BYTES_MAX) return { state: "completed", text };
-    return { state: "uncertain", text: "its result exceeds the size of a run's values, 1,000 KiB" };
+    return { state: "uncertain", text: "its result exceeds the size of a run's values, 1 MiB" };
   } catch (error) {
     return { state: "uncertain", text: shorten(`its result cannot be stored: ${describe(error)}`) };
   }

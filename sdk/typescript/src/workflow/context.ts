@@ -2,7 +2,9 @@
 
 import type * as z from "zod";
 import type { Actor, ActorDeclaration, Args, Given, Names, ResultOut } from "../actor.js";
-import type { InputIn, OutcomeOut, Signals, Workflow, WorkflowDeclaration } from "../workflow.js";
+import type {
+  InputIn, OutcomeOut, ProgressIn, Signals, Status, Workflow, WorkflowDeclaration,
+} from "../workflow.js";
 
 /**
  * What `cancel` does. "stop" makes every further step throw RunCancelled, unless it is shielded.
@@ -16,13 +18,44 @@ type Commands<D> = Names<D, "api" | "internal">;
  * Work that has started. Awaiting it waits for its result, and throws StepFailed, StepUncertain,
  * RunCancelled or Cancelled. Steps that start before the first `await` run in parallel.
  */
-export interface Step<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {
-  /** Waits for at most this long, and gives `undefined` after that. The step goes on. */
-  within(ms: number): Promise<T | undefined>;
+export interface BaseStep<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {
+  /** Like `undo`, but it also runs after success and before `restart`. */
+  cleanup<A extends unknown[]>(fn: (...args: A) => unknown, ...args: A): this;
+  cleanup<D extends ActorDeclaration, N extends Commands<D>>(
+    type: Actor<D>, key: string, name: N, ...args: Args<D, N>
+  ): this;
+  /** Sets the options of the functions that a later `cleanup`, or `undo` of a `w.step`, gets. */
+  undoOptions(options: StepOptions): this;
+}
+
+/** A step of `w.step`. */
+export interface FunctionStep<T> extends BaseStep<T> {
   /**
-   * Registers an action that undoes this step if the run fails or is cancelled. It also runs if
+   * Waits for at most this long, and gives `undefined` after that. The step goes on. A result of
+   * `undefined` becomes null here.
+   */
+  within(ms: number): Promise<(T extends void ? null : T) | undefined>;
+  /**
+   * Registers a function that undoes this step if the run fails or is cancelled. It also runs if
    * this step's outcome is unknown, but not if this step has failed or never began.
    */
+  undo<A extends unknown[]>(fn: (...args: A) => unknown, ...args: A): this;
+  /** The same with a call, which takes the arguments of `w.call`. */
+  undo<D extends ActorDeclaration, N extends Commands<D>>(
+    type: Actor<D>, key: string, name: N, ...args: Args<D, N>
+  ): this;
+  /**
+   * Ends the retries, and aborts the attempt's `signal`. Awaiting the step still gives its real
+   * outcome. If nothing reads its result, it is undone even if the run completes.
+   */
+  cancel(): void;
+}
+
+/** Any other step. */
+export interface Step<T> extends BaseStep<T> {
+  /** Waits for at most this long, and gives `undefined` after that. The step goes on. */
+  within(ms: number): Promise<T | undefined>;
+  /** Registers an action, as `w.run` takes it, that undoes this step if the run fails. */
   undo(action: (attempt: UndoAttempt<T>) => unknown, options?: RunOptions): Step<T>;
   /** The same with a call, which takes the arguments of `w.call`. */
   undo<D extends ActorDeclaration, N extends Commands<D>>(
@@ -30,19 +63,19 @@ export interface Step<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> 
   ): Step<T>;
 }
 
-/** One attempt of a `w.run`. */
+/** One attempt of a step's function, which gets it from `attempt()`. */
 export interface Attempt {
   /** The same for all attempts of this step, also after `resume`. Pass it to external systems. */
   readonly key: string;
   /** From 1. */
   readonly number: number;
-  /** Aborted at the step's timeout, when the run is terminated, and by a "stop" cancellation. */
+  /** Aborted at the step's timeout, by `step.cancel`, and when the run is stopped or terminated. */
   readonly signal: AbortSignal;
   /** Sends an event to the run's watchers, such as progress. It is not part of the journal. */
   readonly publish: (value: unknown) => void;
 }
 
-/** One attempt of an undo action. */
+/** One attempt of an undo or cleanup step. */
 export interface UndoAttempt<T> extends Attempt {
   /** The `key` that the undone action got, or "" for a call or child. */
   readonly undoneKey: string;
@@ -51,7 +84,7 @@ export interface UndoAttempt<T> extends Attempt {
 }
 
 export interface RetryOptions {
-  /** Further attempts after exceptions. Default: no limit. */
+  /** Further attempts, however they end. `w.run` counts only exceptions. Default: no limit. */
   retries?: number;
   /** The first pause, which doubles each time. Default: 1 s. */
   retryDelayMinMs?: number;
@@ -80,7 +113,40 @@ export interface RunOptions extends RetryOptions {
   limit?: Limit;
 }
 
-export interface WorkflowContext<W> {
+export type ErrorClass = abstract new (...args: never[]) => Error;
+
+export interface StepOptions extends RunOptions {
+  /**
+   * These errors end the retries like a Reject, and the wait throws them again, with their message
+   * and fields. The journal has the position in this list, so add new classes at its end.
+   */
+  rejects?: readonly ErrorClass[];
+}
+
+export interface StepStarter {
+  /**
+   * Runs an ordinary function that does I/O, at least once, and records its result. It starts
+   * later, may repeat, and is skipped in a replay. So pass data that changes as arguments, and
+   * return what the workflow needs. An exception is retried, and a Reject fails the step.
+   *
+   * @example
+   * const room = await w.step("reserve", reserve, guest, 2).undo(release, guest);
+   */
+  step<A extends unknown[], T>(
+    name: string, fn: (...args: A) => T, ...args: A
+  ): FunctionStep<Awaited<T>>;
+}
+
+/** Another run of this app. A step fails if that run does not exist. */
+export interface OtherRun<W> {
+  signal<N extends keyof Signals<W> & string>(name: N, value: Given<Signals<W>[N]>): Step<null>;
+  cancel(): Step<null>;
+  status(): Step<Status<W>>;
+  /** Waits until it has ended, and fails with its error. */
+  result(): Step<OutcomeOut<W>>;
+}
+
+export interface WorkflowContext<W> extends StepStarter {
   /** The run's key. */
   readonly key: string;
   /** The app's version when the run started, or was last resumed or restarted. */
@@ -89,15 +155,28 @@ export interface WorkflowContext<W> {
   readonly now: Date;
   /** The journal is nearly full, so a long loop should call `restart`. */
   readonly shouldRestart: boolean;
+  /** This code has run before. Use it for logs and metrics, and never to choose a step. */
+  readonly isReplaying: boolean;
   /** From 0 to below 1, and the same in every replay. Not for secrets. */
   random(): number;
   /** Logs, except during a replay. */
   log(text: string): void;
+  /** Stores a value of up to 16 KiB, which `status` returns and watchers get. It is no step. */
+  setProgress(value: ProgressIn<W>): void;
 
   /**
-   * Runs a function that does I/O, at least once, and records its result. An exception is retried,
-   * and a Reject fails the step. An instance of your own class needs a codec as `result`.
+   * Starts steps with these options. An instance of your own class needs a codec as `result`.
+   *
+   * @example
+   * await w.options({ retries: 3, rejects: [CardDeclined] }).step("charge", charge, card, 500);
    */
+  options<S extends z.ZodType>(options: StepOptions & { result: S }): {
+    step<A extends unknown[]>(
+      name: string, fn: (...args: A) => Given<S> | PromiseLike<Given<S>>, ...args: A
+    ): FunctionStep<z.output<S>>;
+  };
+  options(options: StepOptions): StepStarter;
+  /** The earlier form of `step`. Each attempt sees the variables as they were at this call. */
   run<S extends z.ZodType>(
     name: string,
     action: (attempt: Attempt) => Given<S> | Promise<Given<S>>,
@@ -106,8 +185,8 @@ export interface WorkflowContext<W> {
   run<T>(
     name: string, action: (attempt: Attempt) => T | Promise<T>, options?: RunOptions,
   ): Step<T extends void ? null : T>;
-  /** Calls an actor of this app, exactly once. */
-  call<D extends ActorDeclaration, N extends Commands<D>>(
+  /** Calls or queries an actor of this app, exactly once. */
+  call<D extends ActorDeclaration, N extends Commands<D> | Names<D, "queries">>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>
   ): Step<ResultOut<D, N>>;
   send<D extends ActorDeclaration, N extends Commands<D>>(
@@ -120,8 +199,19 @@ export interface WorkflowContext<W> {
   child<C extends WorkflowDeclaration>(
     type: Workflow<C>, key: string, input: InputIn<C>,
   ): Step<OutcomeOut<C>>;
+  workflow<C extends WorkflowDeclaration>(type: Workflow<C>, key: string): OtherRun<C>;
   /** Gives the index of the step that ended first, without throwing its error. */
-  race(steps: readonly Step<unknown>[]): Promise<number>;
+  race(steps: readonly BaseStep<unknown>[]): Promise<number>;
+  /**
+   * Gives the name and result of the step that ended first, or throws its error. The others go on,
+   * and a signal that loses stays queued.
+   *
+   * @example
+   * const { name, value } = await w.race({ paid: w.signal("paid"), late: w.sleep(60_000) });
+   */
+  race<S extends Record<string, BaseStep<unknown>>>(
+    steps: S,
+  ): Promise<{ [N in keyof S]: { name: N; value: Awaited<S[N]> } }[keyof S & string]>;
   /** Runs a function whose steps a cancellation does not affect. */
   shielded<T>(scope: () => T | PromiseLike<T>): Promise<T>;
   /** Continues with another input and an empty journal. Write `return w.restart(input)`. */

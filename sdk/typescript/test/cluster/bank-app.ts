@@ -30,5 +30,5 @@ app.workflow(Transfer, async (w, { from, to, cents }) => {
   await w.call(Account, from, "deposit", { cents: -cents });
   const { by } = await w.signal("approve");
   await w.call(Account, to, "deposit", { cents });
-  return w.run("receipt", () => `approved by ${by}`);
+  return w.step("receipt", () => `approved by ${by}`);
 });

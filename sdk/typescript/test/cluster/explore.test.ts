@@ -74,7 +74,7 @@ test("a plain assertion fails a trial, which may set up state and wait afterward
 test("a run that does not fit the next version is stuck once its worker is gone", async () => {
   const Flow = workflow("Flow", {});
   const appOf = (version: number) => new App("a", { version }).workflow(Flow, async (w) => {
-    await w.run(`step ${version}`, () => 1);
+    await w.step(`step ${version}`, () => 1);
     await w.sleep(60_000);
   });
   const trial = async (t: Trial) => {

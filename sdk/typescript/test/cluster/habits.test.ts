@@ -183,7 +183,7 @@ test("a branch's declared error may be caught later, but must be caught", async 
   await assert.rejects(resultOf(t, body(false)), /is stuck: Error: declined/);
 });
 
-test("an action's change through this, a helper or a wrapper fails the simulation", async (t) => {
+test("a change through this or a wrapper fails the simulation once it matters", async (t) => {
   const step = (w: Context, action: () => unknown) => w.run("a", () => action());
   class Order {
     id = 0;
@@ -196,22 +196,34 @@ test("an action's change through this, a helper or a wrapper fails the simulatio
       if (way === 0) await w.run("a", () => ++this.id);
       if (way === 1) await w.run("a", () => this.next());
       if (way === 2) await step(w, () => ++this.id);
-      if (way === 3) await Promise.all([1, 2].map((n) => w.run("a", () => (this.id += n))));
+      if (way === 3) await Promise.all([1, 2].map((n) => w.step("a", () => (this.id += n))));
       if (way === 4) await w.run("a", () => this.#ids.push(1));
+      await step(w, () => this.id + this.#ids.length);
     }
   }
   const ways = [0, 1, 2, 3, 4];
   for (const way of ways) {
     await assert.rejects(resultOf(t, (w) => new Order().go(w, way)), /this\.#?id/, `${way}`);
   }
-  await assert.rejects(resultOf(t, (w) => {
+  await assert.rejects(resultOf(t, async (w) => {
     let id = 0;
-    return step(w, () => ++id);
-  }), /has changed id/);
+    await step(w, () => ++id);
+    return id;
+  }), /completed with 1, but completed with 0/);
   const shared = new Order();
   await resultOf(t, async (w) => {
     for (const way of ways) await shared.go(w, way);
   });
+});
+
+test("a simulation warns of a w.run that changes a copy of its variables", async (t) => {
+  const shared: number[] = [];
+  const { run, logged } = await simulate(t, (w) => {
+    const sent: number[] = [];
+    return Promise.all([1, 2].map((n) => w.run("a", () => shared.push(n) + sent.push(n))));
+  });
+  await run.result();
+  assert.match(logged(), /changes only a copy of sent/);
 });
 
 test("an action's helper may fill a cache", async (t) => {
@@ -261,7 +273,7 @@ test("a step's error keeps its fields, and matches no class by its name", async 
 test("relying on what a step's error has lost fails only the simulation", async (t) => {
   let seen: unknown;
   await assert.rejects(
-    resultOf(t, async (w) => (seen = await refusal(w) instanceof Refused)), /one of its fields/);
+    resultOf(t, async (w) => (seen = await refusal(w) instanceof Refused)), /option rejects/);
   assert.equal(seen, false);
   await assert.rejects(resultOf(t, async (w) => (seen = (await refusal(w)).url)), /reads url/);
   assert.equal(seen, undefined);

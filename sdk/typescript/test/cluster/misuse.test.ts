@@ -57,8 +57,8 @@ test("a workflow uses a client only in a step, and a timeout names the cause", a
   const sim: Simulation = await simulate(t, [], new App("a").workflow(Flow, async (w) => {
     if (w.key === "unawaited") void add();
     await w.sleep(10);
-    await w.run("add", add);
-    await w.run("parse", () => BigInt("many"));
+    await w.step("add", add);
+    await w.step("parse", () => BigInt("many"));
   }));
   const result = async (key: string) => {
     await sim.client.workflow(Flow, key).start({});

@@ -116,6 +116,23 @@ test("values on a node", async (t) => {
     assert.ok(equal > 3 * checks.length, `only ${equal} values were accepted`);
   });
 
+  await t.test("a default from the clock is generated, unless it is registered", async () => {
+    let ticks = 1;
+    const clock = () => Math.min(Date.now(), ticks);
+    const expect = async (name: string, at: z.ZodType, expected: number) => {
+      const Note = actor("Note", { state: z.object({ at }), queries: { get: { result: at } } });
+      await serve(new App(name).actor(Note, { get: (c) => c.state.at }), async (client) => {
+        ticks = 2;
+        assert.equal(await client.ref(Note, "n").call("get"), expected);
+        ticks = 1;
+      });
+    };
+    await expect("plain", z.int().default(clock), 2);
+    await expect("nullable", z.int().nullable().default(clock), 2);
+    await expect("earlier", z.int().default(1), 1);
+    await expect("earlier", z.int().default(clock), 1);
+  });
+
   await t.test("a partial update keeps absent and null apart, also over HTTP", async () => {
     const app = new App("patches");
     const Patch = z.object({ title: z.string(), due: z.date().nullable() }).partial();

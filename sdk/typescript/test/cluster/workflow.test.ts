@@ -198,10 +198,10 @@ test("live runs", async (t) => {
       [(w) => w.run("a", async () => (await sleep(1), w.sleep(1)), noRetry), /cannot start/],
     ];
     await Promise.all(cases.map(async ([body, cause]) => {
-      const { phase, error } = await (await start(body)).settled();
+      const { phase, error } = await (await start(body, Stoppable)).settled();
       assert.equal(phase, "stuck");
       assert.match(error, cause);
-      assert.match(error, /\(workflow\.test\.ts:\d+\)$/);
+      assert.match(error, /\(workflow\.test\.ts:\d+\)$/m);
     }));
 
     const run = await start(async (w) => {
@@ -211,8 +211,14 @@ test("live runs", async (t) => {
       return early?.catch(() => "caught");
     });
     assert.equal(await run.outcome(), "caught");
-    assert.match(run.logged(), /1 of its branches will never continue after step 3 \(signal go\)/);
     assert.equal(run.logged().match(/without awaiting a branch that failed: no/g)?.length, 1);
+
+    // Without the rule "stop", as on the earlier engine.
+    assert.equal(await resultOf(async (w) => {
+      const early = w.run("a", () => 1).then(boom);
+      await w.run("b", () => 1).then(() => w.sleep(1));
+      return early.catch(() => "caught");
+    }), "caught");
   });
 
   await t.test("a result that the code cannot read is kept until it can", async () => {
@@ -232,14 +238,17 @@ test("live runs", async (t) => {
 
   await t.test("a client's values are checked, and their defaults are made once", async () => {
     const invalid = prepare(boom);
+    await worker.stop();  // It would have the node reject them.
     await invalid.post("start", { n: -1 });
+    worker = await serve();
     await assert.rejects(invalid.outcome(), /the input is invalid: Flow.start.n/);
     const run = prepare(async (w, { id }) =>
       [await w.run("a", () => id) === id, await w.signal("go")]);
     await run.post("start", {});
     await run.reached(2);
-    await replaceWorker();
+    await worker.stop();
     for (const text of ["far too long", "short"]) await run.post("go", { text });
+    worker = await serve();
     assert.deepEqual(await run.outcome(), [true, { text: "short" }]);
     assert.match(run.logged(), /dropped an invalid signal/);
   });

@@ -5,8 +5,8 @@ import { readFileSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  actor, App, Cancelled, double, Reject, Retry, StepUncertain, workflow,
-  type Attempt, type RunOptions, type Step, type WorkflowContext,
+  actor, App, attempt, Cancelled, double, Reject, Retry, StepUncertain, workflow,
+  type FunctionStep, type Step, type StepOptions, type WorkflowContext,
 } from "troupe";
 import * as z from "zod";
 
@@ -134,12 +134,12 @@ app.actor(Store, {
 
 app.workflow(Sum, async (w, { count }) => {
   let sum = 0;
-  for (let i = 1; i <= count; i++) sum += await w.run("double", () => 2 * i);
+  for (let i = 1; i <= count; i++) sum += await w.step("double", (n) => 2 * n, i);
   return sum;
 });
 
 app.workflow(Fan, async (w, { count, ms }) => {
-  const steps = Array.from({ length: count }, () => w.run("wait", () => sleep(ms, 1)));
+  const steps = Array.from({ length: count }, () => w.step("wait", () => sleep(ms, 1)));
   return (await Promise.all(steps)).reduce((sum, one) => sum + one, 0);
 });
 
@@ -149,20 +149,22 @@ app.workflow(Approval, async (w, { timeout_ms }) => {
     if (!answer) return "timed out";
     return answer.ok ? "approved" : "denied";
   } catch (error) {
-    if (error instanceof Cancelled) await w.run("undo", () => undefined);
+    if (error instanceof Cancelled) await w.step("undo", () => undefined);
     throw error;
   }
 });
 
-function read<W>(w: WorkflowContext<W>, path: string): Step<string> {
-  return w.run("read", async ({ key }) => {
+const RETRIED = { retryDelayMinMs: 20, retryDelayMaxMs: 20 };
+
+function read<W>(w: WorkflowContext<W>, path: string): FunctionStep<string> {
+  return w.options({ ...RETRIED, retries: 2 }).step("read", async () => {
     const text = await readFile(path, "utf8");
-    await appendFile(`${path}.log`, `${process.pid} ${key}\n`);
+    await appendFile(`${path}.log`, `${process.pid} ${attempt().key}\n`);
     if (text === "throw") throw new Error("boom");
     if (text === "reject") throw new Reject("declined");
     if (text === "hang") await sleep(60_000);
     return text;
-  }, { retries: 2, retryDelayMinMs: 20, retryDelayMaxMs: 20 });
+  });
 }
 
 function guard<W>(w: WorkflowContext<W>): Step<string> {
@@ -219,25 +221,22 @@ app.workflow(Loop, async (w, { left }) => {
   return w.restart({ left: left - 1 });
 });
 
-const RETRIED = { retryDelayMinMs: 20, retryDelayMaxMs: 20 };
-
-function working(path: string, name: string): (attempt: Attempt) => Promise<string> {
-  return async ({ key, signal, publish }) => {
-    const note = (text: string) => appendFile(`${path}.log`, `${process.pid} ${key} ${text}\n`);
-    await note(name);
-    let text: string;
-    while ((text = await readFile(`${path}.${name}`, "utf8").catch(() => "")) === "hold") {
-      await sleep(10);
-    }
-    if (text === "watch") {
-      if (!signal.aborted) await once(signal, "abort");
-      await note("aborted");
-    }
-    if (text === "throw" || text === "watch") throw new Error("boom");
-    if (text === "reject") throw new Reject("declined");
-    if (text === "publish") [1, 2].forEach(publish);
-    return name;
-  };
+async function working(path: string, name: string): Promise<string> {
+  const { key, signal, publish } = attempt();
+  const note = (text: string) => appendFile(`${path}.log`, `${process.pid} ${key} ${text}\n`);
+  await note(name);
+  let text: string;
+  while ((text = await readFile(`${path}.${name}`, "utf8").catch(() => "")) === "hold") {
+    await sleep(10);
+  }
+  if (text === "watch") {
+    if (!signal.aborted) await once(signal, "abort");
+    await note("aborted");
+  }
+  if (text === "throw" || text === "watch") throw new Error("boom");
+  if (text === "reject") throw new Reject("declined");
+  if (text === "publish") [1, 2].forEach(publish);
+  return name;
 }
 
 const stoppable = { ...reading, signals };
@@ -245,17 +244,18 @@ type Scenario = (
   w: WorkflowContext<typeof stoppable>,
   steps: {
     path: string;
-    work: (name: string, options?: RunOptions) => Step<string>;
-    undoable: (name: string) => Step<string>;
+    work: (name: string, options?: StepOptions) => FunctionStep<string>;
+    undoable: (name: string) => FunctionStep<string>;
   },
 ) => Promise<string>;
 
 function scenario(name: string, run: Scenario) {
   const type = workflow(name, stoppable);
   app.workflow(type, (w, { path }) => {
-    const work = (name: string, options?: RunOptions) =>
-      w.run(name, working(path, name), { ...RETRIED, ...options });
-    const undoable = (name: string) => work(name).undo(working(path, `undo_${name}`), RETRIED);
+    const work = (name: string, options?: StepOptions) =>
+      w.options({ ...RETRIED, ...options }).step(name, working, path, name);
+    const undoable = (name: string) =>
+      work(name).undoOptions(RETRIED).undo(working, path, `undo_${name}`);
     return run(w, { path, work, undoable });
   }, { cancellation: "stop" });
   return type;
@@ -314,7 +314,7 @@ scenario("Buggy", async (w, { undoable }) => {
 scenario("Agent", async (w) => {
   const history: string[] = [];
   const tool = (earlier: string[]) => earlier[0] ?? "x".repeat(50_000);
-  while (history.length < 40) history.push(await w.run("tool", () => tool(history)));
+  while (history.length < 40) history.push(await w.step("tool", () => tool(history)));
   return String(history.length);
 });
 

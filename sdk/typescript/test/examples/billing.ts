@@ -1,6 +1,6 @@
 // A subscription charges once a month, until it is stopped or a charge is declined.
 
-import { App, StepFailed, workflow } from "troupe";
+import { App, attempt, StepFailed, workflow } from "troupe";
 import type { Trial } from "troupe/testing";
 import * as z from "zod";
 
@@ -14,6 +14,7 @@ export const Subscription = workflow("Subscription", {
 
 /** The customers of the bank's charges, by their idempotency keys. */
 export const charges = new Map<string, string>();
+const charge = (customer: string) => void charges.set(attempt().key, customer);
 
 export const app = new App("billing", { workflowRetentionMs: 24 * MONTH_MS });
 
@@ -21,7 +22,7 @@ app.workflow(Subscription, async (w, { months }) => {
   let paid = 0;
   while (paid < months) {
     try {
-      await w.run("charge", ({ key }) => void charges.set(key, w.key));
+      await w.step("charge", charge, w.key);
     } catch (error) {
       if (!(error instanceof StepFailed)) throw error;
       break;

@@ -18,12 +18,12 @@ export const BUGS = {
     ["shop", /!== "new"\)\s+c\.state\.phase/, '=== "placed") c.state.phase'],
   "a timer is not cancelled": ["theatre", 'c.cancelTimer("expiry")', ""],
   "a late release frees another guest's seat": ["theatre", "c.state.guest === guest", "true"],
-  "each attempt makes a new key": ["trips", "key, `${w.key} charge`",
-    "String(agency.seen.size), `${w.key} charge`"],
+  "each attempt makes a new key": ["trips", "hold, `${w.key} charge`",
+    "(what) => agency.hold(String(agency.seen.size), what), `${w.key} charge`"],
   "undo steps are registered after the wait": ["trips",
     "await Promise.all([flight.undo(release), hotel.undo(release)])",
     "await Promise.all([flight, hotel]); flight.undo(release); hotel.undo(release)"],
-  "a charge has no undo step": ["trips", "charge`)).undo(release)", "charge`))"],
+  "a charge has no undo step": ["trips", "charge`).undo(release)", "charge`)"],
   "a declined charge counts as paid": ["billing", /throw error;\s+break;/, "throw error;"],
 } satisfies Record<string, [string, string | RegExp, string]>;
 

@@ -1,6 +1,6 @@
 // A trip reserves a flight and a hotel, waits for an approval, and charges a card.
 
-import { App, Reject, workflow } from "troupe";
+import { App, attempt, Reject, workflow } from "troupe";
 import type { Trial } from "troupe/testing";
 import * as z from "zod";
 
@@ -24,18 +24,19 @@ export const agency = {
   },
 };
 
-const release = ({ undoneKey }: { undoneKey: string }) => agency.release(undoneKey);
+const hold = (what: string) => agency.hold(attempt().key, what);
+const release = () => agency.release(attempt().undoneKey);
 
 export const app = new App("trips");
 
 app.workflow(Trip, async (w) => {
-  const flight = w.run("flight", ({ key }) => agency.hold(key, `${w.key} flight`));
-  const hotel = w.run("hotel", ({ key }) => agency.hold(key, `${w.key} hotel`));
+  const flight = w.step("flight", hold, `${w.key} flight`);
+  const hotel = w.step("hotel", hold, `${w.key} hotel`);
   await Promise.all([flight.undo(release), hotel.undo(release)]);
   const answer = await w.signal("approve").within(48 * 3_600_000);
   if (!answer?.ok) throw new Reject("not approved");
-  await w.run("charge", ({ key }) => agency.hold(key, `${w.key} charge`)).undo(release);
-  await w.run("mail", () => undefined);
+  await w.step("charge", hold, `${w.key} charge`).undo(release);
+  await w.step("mail", () => undefined);
   return "booked";
 }, { cancellation: "stop" });
 

@@ -4,11 +4,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setImmediate as immediate } from "node:timers/promises";
-import { App, Reject, workflow, type WorkflowContext } from "troupe";
+import { App, attempt, Reject, workflow, type WorkflowContext } from "troupe";
 import * as z from "zod";
 import { realClock } from "#lib/clock.js";
 import type { RunTurn } from "#lib/worker/protocol.js";
-import { loadInspector } from "#lib/workflow/live/closures.js";
 import { driver } from "#lib/workflow/live/driver.js";
 import { LiveRuns } from "#lib/workflow/live/runs.js";
 import { recorder } from "./turns.js";
@@ -24,20 +23,20 @@ interface Append {
 }
 
 const START = { kind: "start", input: {} };
+const STOP = { kind: "options", text: '{"cancellation":"stop"}' };
 const effect = (step: number, name: string) => ({ kind: "step", step, do: "effect", name });
 const done = (step: number) => [
   { kind: "result", step, state: "completed", text: "1" }, { kind: "deliver", step },
 ];
 const kinds = (append?: Append) => append?.records?.map(({ kind }) => kind);
 
-await loadInspector();
-
 class Owner {
   capacity = 100;
   hasLease = true;
   nowMs = 1;
+  clockMs = 0;
   readonly runs: LiveRuns = new LiveRuns({
-    clock: realClock,
+    clock: { ...realClock, now: () => this.clockMs },
     log: recorder([]),
     schedule() {},
     blame() {},
@@ -102,42 +101,7 @@ test("an attempt that is confirmed together with a cancellation does not run", a
 
 const endOf = async (body: Body) => (await new Owner(body).toEnd()).at(-1)!;
 
-test("an undo action that uses a variable which is set later makes the run stuck", async () => {
-  const make = () => ({ id: "r7" });
-  const cases: [string, Body][] = [
-    ["id", async (w) => {
-      let id: string | undefined = undefined;
-      id = await w.run("a", () => "r7").undo(() => id?.length);
-    }],
-    ["made.id", async (w) => {
-      const made: { id: string } = await w.run("a", make).undo(() => made.id);
-    }],
-    ["id", async (w) => {
-      let id = "none";
-      const release = () => id;
-      for (let i = 0; i < 2; i++) ({ id } = await w.run("a", make).undo(() => release()));
-    }],
-    ["order.id", async (w) => {
-      const order: { id?: string } = {};
-      const made = w.run("a", make).undo(() => order.id);
-      order.id = `#${(await Promise.all([made, w.run("b", make)]))[0].id}`;
-    }],
-    ["ids", async (w) => {
-      const ids: string[] = [];
-      ids.push((await w.run("a", make).undo(() => ids.at(-1))).id);
-    }],
-    ["isPaid", async (w) => {
-      let isPaid = false;
-      await w.run("a", make).undo(() => isPaid);
-      isPaid = true;
-      throw new Reject("no");
-    }],
-  ];
-  for (const [path, body] of cases) {
-    const { phase, error } = await endOf(body);
-    assert.equal(phase, "stuck", path);
-    assert.match(String(error), RegExp(`uses ${path.split(".")[0]}.*result.*test\\.ts:\\d+\\)$`));
-  }
+test("an undo action that uses a constant which is set later makes the run stuck", async () => {
   const { error } = await endOf(async (w) => {
     const id: number = await w.run("a", () => assert.fail(), { retries: 0 }).undo(() => id)
       .catch(() => Promise.reject(new Reject("no")));
@@ -160,28 +124,6 @@ test("an undo action may share names and objects with later results", async () =
   assert.deepEqual([error, held.size], ["no", 0]);
 });
 
-test("an action that changes a variable of its run makes the run stuck", async () => {
-  const cases: [string, Body][] = [
-    ["total", async (w) => {
-      let total = 0;
-      await w.run("a", () => (total += 5));
-    }],
-    ["sent", async (w) => {
-      const sent: number[] = [];
-      await Promise.all([1, 2].map((n) => w.run("a", () => sent.push(n))));
-    }],
-    ["order.error", async (w) => {
-      const order = { error: "" };
-      await w.run("a", () => Promise.reject(new Reject(order.error = "no"))).catch(() => 0);
-    }],
-  ];
-  for (const [path, body] of cases) {
-    const records = await new Owner(body).toEnd();
-    assert.match(String(records.at(-1)?.error), RegExp(`has changed ${path}, which a replay`));
-    assert.ok(records.some(({ kind }) => kind === "result"));
-  }
-});
-
 test("an action may change what all runs share, and make a client", async () => {
   let calls = 0;
   const { value } = await endOf(async (w) => {
@@ -192,14 +134,32 @@ test("an action may change what all runs share, and make a client", async () => 
   assert.deepEqual([value, calls], ["done", 2]);
 });
 
-test("a step that is kept before it is awaited sees the variables as they were", async () => {
+test("a step that is kept before it is awaited always sees the earlier variables", async () => {
   const { value } = await endOf(async (w) => {
-    let batch = ["a"];
-    const saved = w.run("save", () => batch.join());
-    batch = [];
-    return saved.catch(() => "failed");
+    for (let uses = 0; ; uses++) {
+      let batch = ["a"];
+      const saved = w.run("save", () => batch.join()).catch(() => "failed");
+      if (uses > 100) return (batch = []), saved;
+      await saved;
+    }
   });
   assert.equal(value, "a");
+});
+
+test("an awaited w.run misses what its caller or another branch assigns next", async () => {
+  const { value } = await endOf(async (w) => {
+    const seen = [];
+    for (let n = 0; n < 3; n++) {
+      let to = "ann";
+      void Promise.resolve().then(() => (to = "bob"));
+      seen.push(await w.run("a", () => to));
+      const branch = (async () => await w.run("b", () => to))();
+      to = "cy";
+      seen.push(await branch);
+    }
+    return seen.join("");
+  });
+  assert.equal(value, "annbob".repeat(3));
 });
 
 test("a step inside an action makes the run stuck at once, even if it is caught", async () => {
@@ -341,7 +301,7 @@ test("the retry period excludes waits for a permit", async () => {
 });
 
 test("a handler's bug fails the run once resume cannot repeat the call", async () => {
-  const history = [effect(1, "take"), effect(2, "book"), ...done(2)];
+  const history = [STOP, effect(1, "take"), effect(2, "book"), ...done(2)];
   const threw = about(1, "result", { state: "failed", error: "a bug", threw: true });
   for (const alerts of [false, true]) {
     const records = await new Owner(async (w) => {
@@ -432,7 +392,7 @@ test("a run that was cancelled while stuck only undoes", async () => {
       if (rest === "step") void w.run("b", () => 1);
     };
     const history: Fields[] = [
-      { kind: "options", text: '{"cancellation":"stop"}' }, effect(1, "a"), ...done(1),
+      STOP, effect(1, "a"), ...done(1),
       { kind: "cancel" }, { kind: "resume", undoes: true },
     ];
     for (let replays = 0; replays < 2; replays++) {
@@ -453,4 +413,62 @@ test("the owner of a terminated run keeps a permit until its action returns", as
   assert.deepEqual(await owner.turn(2, [{ kind: "terminate" }]), { position: "p", records: [] });
   finish();
   assert.equal((await owner.turn(3))?.release, true);
+});
+
+const keyOf = (...names: string[]): string => `${attempt().key}${names.length}`;
+
+test("a key follows a step's name and arguments, and not its position", async () => {
+  const keysOf = async (...names: string[]) => (await endOf((w) =>
+    Promise.all(names.map((name) => w.step("pay", keyOf, name))))).value as string[];
+  const [ann, bob, again] = await keysOf("ann", "bob", "ann");
+  assert.equal(new Set([ann, bob, again]).size, 3);
+  assert.deepEqual(await keysOf("bob", "ann", "ann"), [bob, ann, again]);
+});
+
+test("a pending step keeps its key with the other method, but needs its arguments", async () => {
+  const run: Body = async (w) => w.run("pay", () => keyOf("ann"));
+  const step = (name: string): Body => async (w) => w.step("pay", keyOf, name);
+  const change = async (before: Body, after: Body) =>
+    (await new Owner(after).toEnd((await new Owner(before).turn(0, [START]))?.records)).at(-1);
+  assert.deepEqual(await change(run, step("ann")), await endOf(run));
+  assert.deepEqual(await change(step("ann"), run), await endOf(step("ann")));
+  assert.match(String((await change(step("ann"), step("bob")))?.error), /other arguments/);
+});
+
+test("a lost attempt counts for the retries of w.step", async () => {
+  for (const retries of [0, 1]) {
+    const body: Body = async (w) => w.options({ retries }).step("a", () => 1);
+    const records = await new Owner(body).toEnd([effect(1, "a"), about(1, "attempt")]);
+    assert.equal(records.at(-1)?.phase, retries ? "completed" : "stuck");
+  }
+});
+
+test("a cancelled step that completes unread and has no undo step is one dead letter", async () => {
+  const body: Body = async (w) => {
+    const step = w.step("a", () => 1);
+    await w.step("b", () => 1);
+    step.cancel();
+  };
+  const records = await new Owner(body).toEnd([], 5);
+  assert.match(String(records.at(-2)?.error), /step 1 .* was cancelled but has completed/);
+  assert.deepEqual(kinds({ records: await new Owner(body).toEnd(records, 5) }), ["end"]);
+});
+
+test("a slow replay asks for new turns, and does not begin again", async () => {
+  const owner: Owner = new Owner(async (w) => {
+    for (let i = 0; i < 3; i++) owner.clockMs += 20_000 * await w.step("a", () => 1);
+    return owner.clockMs;
+  });
+  const history = [1, 2, 3].flatMap((step) => [effect(step, "a"), ...done(step)]);
+  const appends =
+    [await owner.turn(0, [START, ...history]), await owner.turn(1), await owner.turn(2)];
+  assert.deepEqual(appends, Array(3).fill({ position: "p", records: [], more: true }));
+  assert.equal((await owner.turn(3))?.records?.[0]?.value, 60_000);
+});
+
+test("below level 5, awaiting or querying another run names the level", async () => {
+  for (const name of ["result", "status"] as const) {
+    const { error } = await endOf(async (w) => w.workflow(Flow, "other")[name]());
+    assert.match(String(error), /needs feature level 5/);
+  }
 });

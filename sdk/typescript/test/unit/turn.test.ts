@@ -162,3 +162,18 @@ for (const hasCodec of [false, true]) {
     assert.match((await run({}))[0]?.error ?? "", /uses the retired field town/);
   });
 }
+
+test("retryExceptions repeats only an unexpected exception, with a growing pause", async () => {
+  const Job = actor("Job",
+    { api: { fail: {}, reject: {}, wrong: { result: z.int() } }, queries: { show: {} } });
+  const fail = () => Promise.reject(new Error("reset"));
+  const reject = () => Promise.reject(new Reject("no"));
+  const turns = new Turns(new App("a")
+    .actor(Job, { fail, reject, wrong: () => 0.5, show: fail }, { retryExceptions: true }));
+  const items = [item("call", "reject"), item("call", "wrong"), item("query", "show")];
+  for (const [attempt, pauseMs] of [[1, 100], [3, 400], [5000, 60_000]] as const) {
+    const timer = { ...item("timer", "fail"), attempt };
+    const results = await turns.run("Job", "j", [...items, timer, ...items]);
+    assert.deepEqual(results.map((one) => one.retry_ms ?? 0), [0, 0, 0, pauseMs]);
+  }
+});

@@ -4,6 +4,7 @@ import { actor, App, double, retired } from "troupe";
 import * as z from "zod";
 import { Codec } from "#lib/values/codec.js";
 import { parseJson, shorten } from "#lib/values/json.js";
+import { readUntyped, writeEssence, writeResult } from "#lib/values/tagged.js";
 
 const codec = (schema: z.ZodType): Codec => new Codec(schema, "v");
 
@@ -213,7 +214,6 @@ test("a message is cut at a whole character", () => {
 
 test("a declaration that cannot be stored fails at once", () => {
   const fields: [z.ZodType, RegExp][] = [
-    [z.date().nullable().default(() => new Date()), /not constant needs a type without null/],
     [z.string().pipe(z.string().transform(Number)), /use z\.codec/],
     [z.array(z.array(z.array(z.object({ s: z.map(z.int(), z.symbol()) })))), /A\.f\.s: /],
     [z.string().transform(Number), /in the handler/],
@@ -277,4 +277,30 @@ test("the registration describes fields, defaults and recursive structs", () => 
       },
     },
   });
+});
+
+test("a default that reads the clock is made for each value, also if it may be null", () => {
+  const stamped = codec(z.object({
+    year: z.int().default(() => new Date().getFullYear()),
+    at: z.int().nullable().default(() => Math.floor(Date.now() / 1000)),
+  }));
+  assert.equal(stamped.zero(), '{"year":null}');
+  assert.match(stamped.write(stamped.read({ year: null })), /^\{"year":\d{4},"at":\d{10}\}$/);
+  assert.deepEqual(stamped.read({ year: 1, at: null }), { year: 1, at: null });
+});
+
+test("a Buffer and an array's properties come back", () => {
+  const value = [Buffer.from("a"), Uint8Array.of(1), Object.assign([], { count: 0 })];
+  assert.deepEqual(readUntyped(parseJson(writeResult(value))), value);
+  const bytes = codec(z.instanceof(Buffer));
+  assert.deepEqual(bytes.decodeText(bytes.encode(value[0])), value[0]);
+  assert.equal(bytes.essence(bytes.encode(value[0])), '{"$tagged":{"$bytes":"YQ=="}}');
+});
+
+test("a step's arguments are compared without literal defaults and empty collections", () => {
+  const essence = (shape: z.ZodRawShape, text: string): string =>
+    writeEssence(codec(z.array(z.object({ a: z.int(), ...shape }))).decodeStrictly(`[${text}]`));
+  const added = { count: z.int().default(1), tags: z.array(z.int()) };
+  assert.equal(essence(added, '{"a":0,"tags":[]}'), essence({}, '{"a":0}'));
+  assert.equal(essence(added, '{"a":0,"count":0,"tags":[]}'), '[{"a":0,"count":0}]');
 });

@@ -217,3 +217,25 @@ test("a version without live runs is logged, and rejects the options that need t
   await assert.rejects(serve("stop"), /cancellation of Flow needs live runs/);
   await assert.rejects(serve("interrupt", true), /keepRuns needs live runs/);
 });
+
+test("a full worker checks starts that have rules, and names a missing cancellation", async (t) => {
+  const one = await node(t);
+  const { intercept } = one;
+  one.intercept = (request) => (request.url.pathname.endsWith("/turns") ? intercept(request)
+    : (request.respond({ registration: "r", live_runs: true }), true));
+  const log: string[] = [];
+  const flow = (name: string, to: z.ZodType) => workflow(name, { input: z.object({ to }) });
+  const worker = await new App("a").workflow(flow("Mail", z.email()), async () => {})
+    .workflow(flow("Note", z.string()), async () => {}, { cancellation: "interrupt" })
+    .actor(actor("Job", { api: { slow: {} } }), { slow: () => new Promise(() => {}) })
+    .start({ endpoints: one.endpoint, logger: recorder(log), graceMs: 0, concurrency: 1 });
+  (await one.next()).respond({ turns: [turn("a", "slow")] });
+  const poll = await one.next();
+  poll.respond({ turns: ["ann", "ann@example.com"]
+    .map((to) => ({ id: to, type: "Mail", items: [item("check", "start", { to })] })) });
+  const { finished = [] } = parse(await one.next());
+  await worker.stop();
+  assert.equal(poll.url.search, "?check=Mail");
+  assert.match(JSON.stringify(finished), /Mail.start.to.*invalid_argument.*"results":\[\{\}\]/);
+  assert.equal(log.filter((line) => line.includes("one wait of Mail;")).length, 1);
+});

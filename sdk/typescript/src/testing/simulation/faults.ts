@@ -6,6 +6,8 @@ import type { UndoAttempt } from "../../workflow/context.js";
 export interface StubAttempt extends UndoAttempt<unknown> {
   /** The key of the workflow's run. */
   readonly run: string;
+  /** Those that the workflow has passed for the step's function. */
+  readonly args: unknown[];
 }
 
 /** Takes the place of a step's action. */

@@ -8,18 +8,25 @@ import type { ItemContext } from "../../worker/context.js";
 import type { Handler, Implementation } from "../../worker/turn.js";
 import type { Program } from "../../worker/worker.js";
 import { never, type Probe } from "../../workflow/code.js";
-import type { Attempt } from "../../workflow/context.js";
-import type { Execution, RunView } from "../../workflow/live/execution.js";
-import { copyAction } from "../../workflow/live/lost-changes.js";
-import type { Action, LiveStep } from "../../workflow/live/step.js";
+import type { UndoAttempt } from "../../workflow/context.js";
+import { driver } from "../../workflow/live/driver.js";
+import { callAction } from "../../workflow/live/effects.js";
+import { Execution, type RunView } from "../../workflow/live/execution.js";
+import { argumentsOf } from "../../workflow/live/plans.js";
+import { isAtMostOnce } from "../../workflow/live/repairs.js";
+import type { Effect, EffectStep, LiveStep } from "../../workflow/live/step.js";
+import type { Wait } from "../../workflow/live/waits.js";
 import { currentActivity, observing, type Activities } from "./activities.js";
-import type { Fault, Faults, StubAttempt } from "./faults.js";
+import { noteReceivers, watchCopy } from "./captures.js";
+import type { Fault, Faults } from "./faults.js";
 import { ForgottenBranches } from "./forgotten-branches.js";
+import { reportLeftovers } from "./leftovers.js";
+import { thrownBy, watchFailure } from "./lost-errors.js";
 import { Reader, type Read } from "./reads.js";
-import { receiverOf } from "./receivers.js";
-import { ReplayCheck } from "./replay-check.js";
+import { Budget, ReplayCheck } from "./replay-check.js";
 import type { Process } from "./world.js";
 
+type Attempt = UndoAttempt<unknown>;
 export type Outcome = { value: unknown } | { error: unknown };
 
 export interface Observer {
@@ -36,7 +43,7 @@ export class Nondeterminism extends Error {
   override name = "Nondeterminism";
 }
 
-/** A workflow loses a signal, a step or a change. */
+/** A workflow loses a signal, a step or part of an error. */
 export class WorkflowMistake extends Error {
   override name = "WorkflowMistake";
 }
@@ -44,6 +51,9 @@ export class WorkflowMistake extends Error {
 /** A library's clock shows another day, hour and second in a replay. */
 const REPLAY_SHIFT_MS = 400 * 86_400_000 + 13 * 3_600_000 + 61_001;
 const INJECTED = "a fault of the simulation";
+
+/** An exploration must not print the same warning for each trial. */
+const printed = new Set<string>();
 
 /** As node:assert, Chai, Vitest and Jest throw them. */
 export function isAssertion(error: unknown): error is Error {
@@ -60,15 +70,40 @@ export function sleepIn(process: Process, ms: number): Promise<void> {
   }));
 }
 
+/** Replays up to an action, and calls `found` there with a new copy of it, or without one. */
+function copyAction(run: RunView, index: number, found: (copy?: Effect) => void): void {
+  let isFound = false;
+  const execution = new Execution(run, (copy) => {
+    if (copy.index !== index) return;
+    isFound = true;
+    found(copy);
+  });
+  const next = (): boolean => {
+    if (!isFound && execution.next()) return true;
+    execution.drop();
+    if (!isFound) found();
+    return false;
+  };
+  driver.add({ turnId: "", isSimulated: true, next }, () => undefined);
+}
+
+function warn({ label, log, code }: RunView, what: string): void {
+  const text = `troupe: ${label} ${what} (${code.location})`;
+  const kind = `${code.location} ${what.split(",", 1)[0]}`;
+  log.warn(text);
+  if (!printed.has(kind)) process.emitWarning(text);
+  printed.add(kind);
+}
+
 export class WorkerProbe extends Reader implements Probe {
-  readonly branches = new ForgottenBranches();
-  readonly receiverOf = receiverOf;
+  readonly noteFailure = watchFailure;
+  readonly #branches = new ForgottenBranches();
   readonly #process: Process;
   readonly #activities: Activities;
   readonly #faults: Faults;
   readonly #observer: Observer | undefined;
   readonly #checks = new WeakMap<Execution, ReplayCheck>();
-  readonly #comparisons = new Map<string, number>();
+  readonly #budget = new Budget();
   readonly #libraryReads = new WeakMap<RunView, Read>();
 
   constructor(process: Process, activities: Activities, faults: Faults, observer?: Observer) {
@@ -88,11 +123,23 @@ export class WorkerProbe extends Reader implements Probe {
     const { world } = this.#process;
     if (read?.isMistake) {
       world.fail(new Nondeterminism(`${run.label} calls ${read.what} outside a step, so a replay ` +
-        `would differ; use w.now or w.random(), or move it into w.run (${read.location})`));
+        `would differ; use w.now or w.random(), or move it into w.step (${read.location})`));
     } else if (read) {
       this.#libraryReads.set(run, read);
     }
     return world.timeMs + (read && isReplica ? REPLAY_SHIFT_MS : 0);
+  }
+
+  noteAction({ action }: Effect): void {
+    if (this.#budget.take("this", action)) noteReceivers(action);
+  }
+
+  noteStart(step: LiveStep): void {
+    this.#branches.noteStart(step);
+  }
+
+  noteLeftovers(execution: Execution, waits: Wait[], stepsBeforeSlice: number): void {
+    void reportLeftovers(execution, waits, stepsBeforeSlice, this.#branches);
   }
 
   fail(text: string): void {
@@ -103,32 +150,34 @@ export class WorkerProbe extends Reader implements Probe {
     const { run } = execution;
     this.#process.world.activeMs = this.#process.world.nowMs;
     this.#observer?.run(execution);
-    const check = this.#checks.get(execution) ?? new ReplayCheck(execution, this.#comparisons);
+    const check = this.#checks.get(execution) ??
+      new ReplayCheck(execution, this.#budget, (what) => warn(run, what));
     this.#checks.set(execution, check);
     if (check.next()) return true;
     if (!check.difference) return false;
     const read = this.#libraryReads.get(run);
     const cause = read ? `It reaches ${read.what} outside a step (${read.location}).`
-      : "Look for an action that changes the function's variables, and for a clock, random " +
+      : "Look for a step that changes the function's variables, and for a clock, random " +
         `number or shared variable outside a step (${run.code.location}).`;
     this.#process.world.fail(
       new Nondeterminism(`${run.label} differs from its replay: ${check.difference}. ${cause}`));
     return false;
   }
 
-  attempt(step: LiveStep, attempt: Attempt, action: Action): unknown {
-    const { name } = step.plan.request;
+  attempt(step: EffectStep, attempt: Attempt, given: Effect): unknown {
+    const effect = { ...given };  // A late repeat needs the arguments after the step has ended.
+    const { name } = effect;
     const label = `the step ${name} of ${step.execution.run.label}`;
     return this.#asActivity(label, () => {
       const failure = this.#faults.takeFailure(name);
       if (failure) throw failure;
       const fault = this.#faults.takeForStep(name, attempt.key);
-      if (fault) return this.#attemptWith(fault, step, attempt, action, label);
-      if (!this.#faults.repeated.has(name)) return this.#call(step, attempt, action, "");
+      if (fault) return this.#attemptWith(fault, step, attempt, effect, label);
+      if (!this.#faults.repeated.has(name)) return this.#call(step, attempt, effect, "");
       return (async () => {
-        await this.#call(step, attempt, action, "");
-        if (step.plan.effect?.options.atMostOnce) throw new Error(INJECTED);
-        return this.#callCopy(step, attempt, "");
+        await this.#call(step, attempt, effect, "");
+        if (isAtMostOnce(step)) throw new Error(INJECTED);
+        return this.#callAgain(step, attempt, effect, "");
       })();
     });
   }
@@ -176,21 +225,31 @@ export class WorkerProbe extends Reader implements Probe {
     });
   }
 
-  #call(step: LiveStep, attempt: Attempt, action: Action, remark: string): unknown {
-    const stub = this.#faults.stubs.get(step.plan.request.name);
+  #call(step: EffectStep, attempt: Attempt, effect: Effect, remark: string): unknown {
+    const stub = this.#faults.stubs.get(effect.name);
     const { key: run } = step.execution.run;
-    const call = (): unknown => (stub ? stub({ ...attempt, run } as StubAttempt) : action(attempt));
+    const call = (): unknown =>
+      (stub ? stub({ ...attempt, run, args: argumentsOf(effect) }) : callAction(effect, attempt));
+    const { action } = step.plan.effect;
+    const findChange = effect.action !== action && this.#budget.take("copy", action) &&
+      watchCopy(action, effect.action);
     return observing(call, (outcome) => {
+      const path = findChange && findChange();
+      if (path) {
+        warn(step.execution.run, `has a step ${effect.name} that changes only a copy of ${path}; ` +
+          "return what the workflow needs");
+      }
+      if ("error" in outcome) thrownBy.set(step.entry, outcome.error);
       this.#observer?.attempt(step, outcome, remark);
       this.#check(outcome);
     });
   }
 
-  /** For a later call, when the function may have changed the action's variables. */
-  #callCopy(step: LiveStep, attempt: Attempt, remark: string): Promise<unknown> {
+  /** For a later call. That of a `w.run` must still see the variables as they were. */
+  #callAgain(step: EffectStep, attempt: Attempt, effect: Effect, remark: string): Promise<unknown> {
     const context = new AsyncResource("troupe");
     return new Promise((resolve, reject) => {
-      const call = (copy?: Action): void => {
+      const call = (copy?: Effect): void => {
         try {
           if (!copy) throw new Error("the code no longer starts this step");
           resolve(this.#call(step, attempt, copy, remark));
@@ -198,13 +257,14 @@ export class WorkerProbe extends Reader implements Probe {
           reject(error as Error);
         }
       };
-      copyAction(step.execution.run, step.plan.effect?.index ?? 0,
+      if (effect.isOrdinary) return call(effect);
+      copyAction(step.execution.run, effect.index,
         (copy) => context.runInAsyncScope(call, undefined, copy));
     });
   }
 
   async #attemptWith(
-    { kind, amount }: Fault, step: LiveStep, attempt: Attempt, action: Action, label: string,
+    { kind, amount }: Fault, step: EffectStep, attempt: Attempt, effect: Effect, label: string,
   ): Promise<unknown> {
     const { world } = this.#process;
     if (kind === "error" || kind === "reject") {
@@ -214,22 +274,22 @@ export class WorkerProbe extends Reader implements Probe {
     }
     if (kind === "late") {
       await this.#delay(amount);
-      return this.#callCopy(step, attempt, `${amount} ms late`);
+      return this.#callAgain(step, attempt, effect, `${amount} ms late`);
     }
     if (kind === "slow") {
       try {
-        return await this.#call(step, attempt, action, `but the response takes ${amount} ms`);
+        return await this.#call(step, attempt, effect, `but the response takes ${amount} ms`);
       } finally {
         await this.#delay(amount);
       }
     }
     if (kind === "lost") {
-      await this.#call(step, attempt, action, "but the response is lost");
+      await this.#call(step, attempt, effect, "but the response is lost");
       throw new Error(INJECTED);
     }
-    if (!step.plan.effect?.options.atMostOnce) {
+    if (!isAtMostOnce(step)) {
       const repeat = (): unknown => this.#activities.run(label, world.test,
-        () => this.#callCopy(step, attempt, "as a late repeat").catch(() => undefined));
+        () => this.#callAgain(step, attempt, effect, "as a late repeat").catch(() => undefined));
       const context = new AsyncResource("troupe");
       world.chores++;
       world.test.after(amount, () => {
@@ -237,7 +297,7 @@ export class WorkerProbe extends Reader implements Probe {
         context.runInAsyncScope(repeat);
       });
     }
-    return this.#call(step, attempt, action, "");
+    return this.#call(step, attempt, effect, "");
   }
 
   /** The trial does not end before it, even if the attempt times out. */

@@ -1,94 +1,62 @@
 // Replays a run after each arrival, and compares that with its live execution: the steps, the
-// variables of new actions, and the ending. A long run's replay is mostly continued instead of
-// begun again, so that the cost grows linearly.
+// variables of new actions, and the ending. When the function has ended, it compares the variables
+// of undo actions again. A long run's replay is mostly continued instead of begun again, so that
+// the cost grows linearly.
 
-import { inspect, types } from "node:util";
-import { isPlainObject } from "../../values/json.js";
 import { resultCodec } from "../../workflow/code.js";
-import { outerVariables, sourceOf } from "../../workflow/live/closures.js";
+import { sourceOf } from "../../workflow/frozen/closures.js";
+import { changes, look, type View } from "../../workflow/frozen/variables.js";
 import { Execution, type Ending } from "../../workflow/live/execution.js";
-import type { Action } from "../../workflow/live/step.js";
-import { isData } from "../../workflow/live/uses.js";
+import type { Effect } from "../../workflow/live/step.js";
+import { differenceOf, noteReceivers } from "./captures.js";
 
 /** Up to here, every replay begins again. Later, one does whenever the run has grown by 25%. */
 const DELIVERIES_REPLAYED = 8;
 const GROWTH = 1.25;
-/** Reading variables is slow, so a worker compares this many actions with one source text. */
-const COMPARISONS_MAX = 100;
-/** For one action. */
-const VALUES_MAX = 2000;
+const LOOKS_MAX = 100;
 
-function shown(value: unknown): string {
-  return inspect(value, { depth: 1, breakLength: Infinity, maxStringLength: 60 }).slice(0, 200);
+/** An action of the replay, and its variables when the function passed it. */
+interface Copy {
+  effect: Effect;
+  isUndo: boolean;
+  view: View;
 }
 
-/** Undefined for a client, a promise or a step, which two executions need not have alike. */
-function membersOf(value: object): Map<unknown, unknown> | unknown[] | undefined {
-  if (types.isProxy(value) || value instanceof Promise) return undefined;
-  if (typeof value === "function") return outerVariables(value).set("", sourceOf(value));
-  if (value instanceof Date) return [+value];
-  if (Array.isArray(value) || value instanceof Uint8Array) return value as unknown[];
-  if (value instanceof Map || value instanceof Set) return [...value as Iterable<unknown>];
-  const fields = new Map(Object.keys(value)
-    .map((key): [string, unknown] => [key, Object.getOwnPropertyDescriptor(value, key)?.value]));
-  const isPlain = (one: unknown): boolean =>
-    !(one instanceof Object) || isData(one) || one instanceof Date;
-  return isPlainObject(value) || [...fields.values()].every(isPlain) ? fields : undefined;
-}
+/** Reading variables is slow, so a worker does that only so often for one source text. */
+export class Budget {
+  readonly #counts = new Map<string, number>();
 
-/** The first variable that two copies of an action do not have alike. */
-function differenceOf(action: Action, copy: Action): string | undefined {
-  const seen = new Set<object>();
-  let budget = VALUES_MAX;
-  const compare = (one: unknown, other: unknown, path: string): string | undefined => {
-    if (budget-- <= 0 || Object.is(one, other) || typeof one === "symbol") return undefined;
-    const differs = (): string => `${path} is ${shown(one)}, but ${shown(other)} in the replay`;
-    if (!(one instanceof Object && other instanceof Object)) {
-      // An action may make a client on demand.
-      const isClient = one instanceof Object && !isData(one) && !(one instanceof Date);
-      return isClient ? undefined : differs();
-    }
-    if (seen.has(one)) return undefined;
-    seen.add(one);
-    const [own, others] = [membersOf(one), membersOf(other)];
-    if (!own || !others) return undefined;
-    let found: string | undefined;
-    if (own instanceof Map && others instanceof Map) {
-      const prefix = typeof one === "function" ? "" : `${path}.`;
-      for (const key of new Set([...own.keys(), ...others.keys()])) {
-        found ??= compare(own.get(key), others.get(key), `${prefix}${String(key)}` || path);
-      }
-      return found;
-    }
-    if (own instanceof Map || others instanceof Map || own.length !== others.length) {
-      return differs();
-    }
-    // The newest members are the last.
-    for (let at = own.length - 1; at >= 0 && budget > 0 && !found; at--) {
-      found = compare(own[at], others[at], `${path}[${at}]`);
-    }
-    return found && (Array.isArray(one) ? found : differs());
-  };
-  return compare(action, copy, "the action");
+  take(purpose: string, action: object): boolean {
+    const key = `${purpose} ${sourceOf(action)}`;
+    const count = this.#counts.get(key) ?? 0;
+    this.#counts.set(key, count + 1);
+    return count < LOOKS_MAX;
+  }
 }
 
 export class ReplayCheck {
   /** Set if the replay differs. */
   difference: string | undefined;
   readonly #live: Execution;
-  readonly #comparisons: Map<string, number>;
-  /** The replay's actions that were not compared yet, by their index. */
-  readonly #actions = new Map<number, { name: string; action: Action }>();
+  readonly #budget: Budget;
+  readonly #warn: (what: string) => void;
+  /** Those that were not compared yet. */
+  #copies: Copy[] = [];
+  #hasComparedEnd = false;
   #replay: Execution | undefined;
   #isReplaying = false;
   #comparedActions = 0;
   #comparedDeliveries = -1;
   #beginsAgainAt = 0;
 
-  /** `comparisons` counts those of actions, by their source text. */
-  constructor(live: Execution, comparisons: Map<string, number>) {
+  constructor(live: Execution, budget: Budget, warn: (what: string) => void) {
     this.#live = live;
-    this.#comparisons = comparisons;
+    this.#budget = budget;
+    this.#warn = warn;
+  }
+
+  get #isAtEnd(): boolean {
+    return this.#live.isOver && !this.#hasComparedEnd && this.#live.openEffects.size > 0;
   }
 
   /** Begins a slice of the replay, or returns false if the run has been compared. */
@@ -96,19 +64,39 @@ export class ReplayCheck {
     const live = this.#live;
     const { length } = live.run.journal.deliveries;
     if (live.ending?.kind === "stuck" || length === this.#comparedDeliveries) return false;
-    const beginsAgain = length <= DELIVERIES_REPLAYED || length >= this.#beginsAgainAt;
+    const beginsAgain =
+      length <= DELIVERIES_REPLAYED || length >= this.#beginsAgainAt || this.#isAtEnd;
     if (!this.#replay || (beginsAgain && !this.#isReplaying)) {
       this.#replay?.drop();
       this.#beginsAgainAt = length * GROWTH;
-      this.#replay = new Execution(live.run, (index, name, action) => {
-        if (index > this.#comparedActions) this.#actions.set(index, { name, action });
-      });
+      this.#replay = new Execution(live.run, (effect, isUndo) => this.#note(effect, isUndo));
     }
     if ((this.#isReplaying = this.#replay.next())) return true;
     this.difference = this.#compare(this.#replay);
     [this.#comparedDeliveries, this.#comparedActions] = [length, live.actions];
-    this.#actions.clear();
+    this.#hasComparedEnd = live.isOver;
+    this.#copies = [];
     return false;
+  }
+
+  #note(effect: Effect, isUndo: boolean): void {
+    const { index, action } = effect;
+    const isLast = isUndo && this.#isAtEnd;
+    if (!(isLast || index > this.#comparedActions) || !this.#live.openEffects.has(index)) return;
+    if (!this.#budget.take(isLast ? "end" : "start", action)) return;
+    noteReceivers(action);
+    this.#copies.push({ effect, isUndo, view: look(action) });
+  }
+
+  /** A replay runs no action, so only the function can have assigned the variable. */
+  #warnOfAssignment({ effect: { name, action, isOrdinary }, isUndo, view }: Copy): void {
+    const [path] = isOrdinary === isUndo ? [] : changes(view, look(action), false);
+    if (!path) return;
+    this.#warn(isUndo
+      ? `assigns ${path} after undo(), but the step ${name} sees the earlier value; if it needs ` +
+        "the later one, use w.step"
+      : `assigns ${path} before the step ${name} begins, which sees the later value; if it needs ` +
+        "the earlier one, pass that as an argument");
   }
 
   #compare({ ending, steps }: Execution): string | undefined {
@@ -121,12 +109,11 @@ export class ReplayCheck {
         (one ? `${one.kind} with ${one.text.slice(0, 200)}` : "still running");
       return `it is ${describe(live.ending)}, but ${describe(ending)} in the replay`;
     }
-    for (const [index, { name, action }] of this.#actions) {
-      const own = live.openEffects.get(index)?.action;
-      const count = this.#comparisons.get(sourceOf(action)) ?? 0;
-      if (!own || count === COMPARISONS_MAX) continue;
-      this.#comparisons.set(sourceOf(action), count + 1);
-      const difference = differenceOf(own, action);
+    for (const copy of this.#copies) {
+      const { index, name, action } = copy.effect;
+      this.#warnOfAssignment(copy);
+      const difference = differenceOf(live.openEffects.get(index)?.action ?? action, action,
+        (doubt) => this.#warn(`may differ from its replay: for the step ${name}, ${doubt}`));
       if (difference) return `for the step ${name}, ${difference}`;
     }
     return undefined;

@@ -9,11 +9,11 @@ import type { App } from "../../worker/app.js";
 import { milliseconds, type Logger } from "../../worker/context.js";
 import type { WorkerOptions } from "../../worker/worker.js";
 import type { Status } from "../../workflow.js";
-import { loadInspector } from "../../workflow/live/closures.js";
 import { watchLateChanges } from "../late-changes.js";
 import { claimRejections, type Undo } from "../patches.js";
 import { Activities, watchActivities } from "./activities.js";
 import { Faults, type Stub } from "./faults.js";
+import { watchInstanceOf } from "./lost-errors.js";
 import { endpointOf, networkOf } from "./network.js";
 import { sleepIn, WorkerProbe, type Observer } from "./probe.js";
 import { watchReads } from "./reads.js";
@@ -77,7 +77,7 @@ export class Simulation {
   readonly #launches = new Map<SimulatedWorker, [App, SimulatedWorkerOptions]>();
   readonly #downNodes = new Set<number>();
   readonly #undos: Undo[] =
-    [claimRejections(), watchReads(), watchActivities(), watchLateChanges()];
+    [claimRejections(), watchReads(), watchInstanceOf(), watchActivities(), watchLateChanges()];
   #app: App;
   #lastProblem = "";
 
@@ -128,7 +128,7 @@ export class Simulation {
     let made: Simulation | undefined;
     try {
       const command = { do: "start", protocol: 1, seed, nodes, time_ms: now?.getTime() };
-      const [start] = await Promise.all([simulator.ask<Progress>(command), loadInspector()]);
+      const start = await simulator.ask<Progress>(command);
       made = new Simulation(app, simulator, start, options, within);
       await made.#register(app, { keepRuns: within !== undefined });
       return made;

@@ -1,12 +1,18 @@
 // The `w` of a live run: the untyped implementation of WorkflowContext.
 
 import type { Actor } from "../../actor.js";
-import { checkKey } from "../../worker/context.js";
+import { isPlainObject } from "../../values/json.js";
 import type { Workflow } from "../../workflow.js";
-import { never } from "../code.js";
-import { currentAttempt, type Execution } from "./execution.js";
-import { planChild, planMessage, planSignal, planSleep, type EffectOptions } from "./plans.js";
-import { LiveStep, type Action } from "./step.js";
+import { never, resultCodec } from "../code.js";
+import { startRun } from "../frozen/run.js";
+import type { Execution } from "./execution.js";
+import {
+  planChild, planMessage, planResult, planSignal, planSleep, planStep, type EffectOptions,
+} from "./plans.js";
+import { currentScope } from "./scope.js";
+import { LiveStep } from "./step.js";
+
+const PROGRESS_BYTES_MAX = 16 * 1024;
 
 /** Its functions need no `this`, so that they can be destructured. */
 export class LiveContext {
@@ -21,26 +27,47 @@ export class LiveContext {
   }
 
   get now(): Date {
-    return new Date(currentAttempt()?.nowMs ?? this.#execution.readTime());
+    return new Date(currentScope()?.attempt?.nowMs ?? this.#execution.readTime());
   }
 
   get shouldRestart(): boolean {
     return this.#execution.shouldRestart;
   }
 
-  readonly random = (): number => (currentAttempt() ?? this.#execution).random();
+  get isReplaying(): boolean {
+    return this.#execution.isReplaying;
+  }
+
+  readonly random = (): number => (currentScope()?.attempt ?? this.#execution).random();
 
   readonly log = (text: string): void => this.#execution.log(text);
 
-  readonly run = (name: string, action: Action, options: EffectOptions = {}): LiveStep => {
-    checkKey(name, "a step's name");
-    const step = this.#execution.start(this.#execution.planEffect(name, action, options));
-    if (this.#execution.mayAttempt(step)) step.noteStart(this.run);
-    return step;
+  readonly setProgress = (value: unknown): void => {
+    const { name, parts: { progress } } = this.#execution.run.code.type;
+    if (!progress) throw new TypeError(`${name} declares no progress`);
+    this.#needLevel5("w.setProgress");
+    const text = resultCodec(progress).encode(value);
+    if (Buffer.byteLength(text) > PROGRESS_BYTES_MAX) {
+      throw new RangeError("a run's progress has at most 16 KiB");
+    }
+    this.#execution.setProgress(text);
   };
 
-  readonly call = (to: Actor, key: string, name: string, params: unknown): LiveStep =>
-    this.#execution.start(planMessage(this.#execution.run.code, "call", to, key, name, params));
+  readonly options = (options: EffectOptions) => ({
+    step: (name: string, action: unknown, ...args: unknown[]): LiveStep =>
+      this.#execution.start(planStep(name, action, args, options, this.#execution.nextPlace)),
+  });
+
+  readonly step = this.options({}).step;
+
+  readonly run = (name: string, action: unknown, options: EffectOptions = {}): LiveStep =>
+    startRun(this.#execution, this.run, name, action, options);
+
+  readonly call = (to: Actor, key: string, name: string, params?: unknown): LiveStep => {
+    const plan = planMessage(this.#execution.run.code, "call", to, key, name, params);
+    if (to.messages.get(name)?.kind === "queries") this.#needLevel5("a query in a workflow");
+    return this.#execution.start(plan);
+  };
 
   readonly send = (to: Actor, key: string, name: string, params: unknown): void => {
     const plan = planMessage(this.#execution.run.code, "send", to, key, name, params);
@@ -55,11 +82,24 @@ export class LiveContext {
   readonly child = (child: Workflow, key: string, input: unknown): LiveStep =>
     this.#execution.start(planChild(this.#execution.run.code, child, key, input));
 
-  readonly race = (steps: readonly unknown[]): Promise<number> => {
-    if (steps.length > 0 && steps.every((step) => step instanceof LiveStep)) {
-      return this.#execution.race(steps);
+  readonly workflow = (type: Workflow & Actor, key: string) => ({
+    signal: (name: string, value: unknown): LiveStep => this.call(type, key, name, value),
+    cancel: (): LiveStep => this.call(type, key, "cancel"),
+    status: (): LiveStep => this.call(type, key, "status"),
+    result: (): LiveStep => {
+      this.#needLevel5("awaiting another run");
+      return this.#execution.start(planResult(this.#execution.run.code, type, key));
+    },
+  });
+
+  readonly race = (given: object): Promise<unknown> => {
+    const [names, steps] = [Object.keys(given), Object.values(given) as unknown[]];
+    if (steps.length === 0 || !steps.every((step) => step instanceof LiveStep)) {
+      throw new TypeError("w.race needs at least one step, and takes no promises");
     }
-    throw new TypeError("w.race needs at least one step, and takes no promises");
+    const winner = this.#execution.race(steps);
+    if (!isPlainObject(given)) return winner;
+    return winner.then(async (index) => ({ name: names[index], value: await steps[index] }));
   };
 
   readonly shielded = async (scope: () => unknown): Promise<unknown> =>
@@ -70,4 +110,10 @@ export class LiveContext {
     this.#execution.restart(params.encode(input ?? {}));
     return never();
   };
+
+  #needLevel5(feature: string): void {
+    if (this.#execution.run.journal.hasLevel5) return;
+    throw new TypeError(`${feature} needs feature level 5; upgrade every node, then run ` +
+      "troupectl finish-upgrade");
+  }
 }

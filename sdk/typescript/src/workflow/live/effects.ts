@@ -2,13 +2,6 @@
 //
 // An effect is *startable* while it may have an attempt, *granted* from the append of that attempt
 // until its confirmation, and then *confirmed* until its action is called.
-//
-// An action must see the variables as they were when the function passed it. If the function has
-// moved on since, a second execution replays up to that point, and calls its own copy of the
-// action. That execution is kept, so it follows the first at the cost of one replay in all. Only
-// an action that it has already passed needs a new one: a retry, an undo step, or one that has
-// waited for a permit. Once that is frequent, a replay also compares the variables of the other
-// actions with those of the first execution. While they stay equal, those actions need no replay.
 
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
@@ -17,23 +10,16 @@ import { Reject, Retry } from "../../errors.js";
 import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
-import { describe } from "../../worker/location.js";
+import { describe, detailsOf } from "../../worker/location.js";
 import type { FailureCause } from "../../worker/protocol.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
-import {
-  hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, RESULT_BYTES_MAX, type StepEnd,
-} from "../code.js";
+import { hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, type StepEnd } from "../code.js";
 import type { UndoAttempt } from "../context.js";
-import { watchIfEqual } from "./closures.js";
-import { Execution, type RunView } from "./execution.js";
-import type { Entry } from "./journal.js";
-import { lostChange, watchChanges } from "./lost-changes.js";
-import { rejectionOf } from "./rejection.js";
+import type { RunView } from "./execution.js";
+import { argumentsOf } from "./plans.js";
+import { findListed, rejectionOf } from "./rejection.js";
 import { repairOf } from "./repairs.js";
-import type { Action, Effect, LiveStep } from "./step.js";
-
-/** A step that has an effect and a record. */
-type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
+import type { Effect, EffectStep, LiveStep } from "./step.js";
 
 interface Running {
   controller?: AbortController;
@@ -46,15 +32,22 @@ interface Running {
 const TIMEOUTS_MAX = 5;
 /** An aborted action with a permit has this long to return. One that hangs must not keep it. */
 const GRACE_MS = 600_000;
-/** Comparing an action's variables costs about as much as this many replays of its step. */
-const REPLAYS_BEFORE_COMPARING = 20;
-/** Per slice, because comparing holds the event loop. */
-const COMPARING_MS_MAX = 200;
 const RETRY_PERIOD_MS = 12 * HOUR_MS;
+const EVENT_KIB_MAX = { step: 64, run: 1000 };
 const UNSENT_CHARACTERS_MAX = 16 * 1024 * 1024;
 
 function abort(running: Running, reason: string): void {
   (running.controller ??= new AbortController()).abort(new Error(reason));
+}
+
+/** `w.run` applies `retries` only to an attempt that has thrown. */
+function hasNoAttemptLeft({ entry, plan: { effect } }: EffectStep): boolean {
+  return effect.isOrdinary && entry.attempts > (effect.options.retries ?? Infinity);
+}
+
+export function callAction(effect: Effect, attempt: UndoAttempt<unknown>): unknown {
+  const { action, isOrdinary } = effect;
+  return isOrdinary ? action(...argumentsOf(effect)) : action(attempt);
 }
 
 export class Effects {
@@ -69,13 +62,8 @@ export class Effects {
   #granted: EffectStep[] = [];
   /** The last is called first. */
   #confirmed: EffectStep[] = [];
-  /** Those that wait for the second execution, by the index of their action. */
-  readonly #sought = new Map<number, EffectStep>();
   /** From the grant to the end of the attempt. */
   readonly #attempts = new Map<EffectStep, Running>();
-  #follower: Execution | undefined;
-  #replays = 0;
-  #comparingEndMs = 0;
   #isCancelNoted = false;
 
   constructor(run: RunView, clock: Clock, count: (change: number) => void) {
@@ -117,7 +105,9 @@ export class Effects {
         this.#pending.delete(step);
         if (running) this.#close(step, running, "the step has ended");
       } else if (running) {
-        if (this.#isCancelled(step)) abort(running, "the run was cancelled");
+        if (this.#isCancelled(step)) {
+          abort(running, `the ${step.isWithdrawn ? "step" : "run"} was cancelled`);
+        }
       } else {
         const end = this.#endWithoutAttempt(step);
         if (end) this.#end(step, end);
@@ -145,35 +135,32 @@ export class Effects {
 
   /** The last append has committed. */
   confirm(): void {
-    if (this.#granted.length === 0) return;
-    this.#confirmed = this.#granted.reverse().concat(this.#confirmed);
-    this.#granted = [];
+    const granted = this.#granted.splice(0);
+    if (granted.length === 0) return;
+    const isOrdinary = ({ plan }: EffectStep): boolean => plan.effect.isOrdinary;
+    this.#confirmed = granted.filter(isOrdinary).reverse().concat(this.#confirmed);
+    granted[0]?.execution.snapshots?.request(granted.filter((step) => !isOrdinary(step))
+      .map((step) => ({
+        step,
+        found: (copy) => this.#attempt(step, copy),
+        missing: (reason) => {
+          this.#close(step, this.#attempts.get(step));
+          this.#end(step, { state: "uncertain", text: shorten(reason) });
+        },
+      })));
   }
 
-  /** Begins a slice that leads to a confirmed attempt, or returns false if there is none. */
+  /** Begins a slice with a confirmed attempt, or returns false if there is none. */
   next(): boolean {
-    for (let step; (step = this.#confirmed.at(-1));) {
-      // Of parallel steps, only the last needs no replay. It should not overtake the others.
-      if (this.#confirmed.length === 1 && this.#sought.size > 0 && this.#isUnchanged(step)) break;
-      this.#confirmed.pop();
-      const { action, index } = step.plan.effect;
-      if (this.#isUnchanged(step)) {
-        this.#attempt(step, action);
-        return true;
-      }
-      this.#sought.set(index, step);
-      if (this.#follower && this.#follower.actions >= index) this.#dropFollower();
-    }
-    const [first] = this.#sought.values();
-    return first !== undefined && (this.#seek(first.execution) || this.next());
+    const step = this.#confirmed.pop();
+    if (step) this.#attempt(step, step.plan.effect);
+    return step !== undefined;
   }
 
   /** Aborts the attempts, and ignores their ends. */
   drop(reason: string): void {
     for (const [step, running] of this.#attempts) this.#close(step, running, reason);
-    this.#sought.clear();
     this.#confirmed = [];
-    this.#dropFollower();
   }
 
   /** The engine waits for the attempts that have permits. */
@@ -182,7 +169,6 @@ export class Effects {
     for (const [step, running] of this.#attempts) {
       this.#abandon(step, running, text, () => this.#end(step, { state: "uncertain", text }));
     }
-    this.#sought.clear();
     this.#granted = [];
     this.#confirmed = [];
   }
@@ -206,61 +192,25 @@ export class Effects {
     abort(running, reason);
   }
 
-  #isUnchanged({ isAwaitedAtOnce, plan, execution }: EffectStep): boolean {
-    const { moves, isUnchanged } = plan.effect;
-    return (isAwaitedAtOnce && moves === execution.moves) || isUnchanged?.() === true;
-  }
-
-  #dropFollower(): void {
-    this.#follower?.drop();
-    this.#follower = undefined;
-  }
-
-  #follow(leader: Execution): Execution {
-    this.#replays++;
-    return new Execution(this.#run, (index, name, action) => {
-      const effect = leader.openEffects.get(index);
-      const step = this.#sought.get(index);
-      const isLater = !step || step.entry.attempts > 0;
-      if (effect && !effect.isUnchanged && isLater && this.#mayCompare()) {
-        effect.isUnchanged = watchIfEqual(effect.action, action) ?? (() => false);
-      }
-      if (step?.plan.request.name !== name) return;
-      this.#sought.delete(index);
-      this.#attempt(step, action);
-    });
-  }
-
-  #mayCompare(): boolean {
-    if (this.#replays <= REPLAYS_BEFORE_COMPARING) return false;
-    const nowMs = this.#clock.now();
-    return nowMs < (this.#comparingEndMs ||= nowMs + COMPARING_MS_MAX);
-  }
-
-  #seek(leader: Execution): boolean {
-    this.#comparingEndMs = 0;
-    this.#follower ??= this.#follow(leader);
-    if (this.#follower.next()) return true;
-    const { ending } = this.#follower;
-    const reason = ending?.kind === "stuck" ? ending.text : "the code no longer starts this step";
-    for (const step of this.#sought.values()) {
-      this.#close(step, this.#attempts.get(step));
-      this.#end(step, { state: "uncertain", text: shorten(reason) });
-    }
-    this.#sought.clear();
-    this.#dropFollower();
-    return false;
-  }
-
   #timeoutOf({ plan }: EffectStep): number {
     return Math.ceil(plan.effect.options.timeoutMs ?? this.#run.code.stepTimeoutMs);
   }
 
-  #keyOf({ entry, plan }: LiveStep): string {
-    return hash(`${this.#run.seed}:${entry?.number}:${entry?.keyChanges}:${plan.request.name}`);
+  /**
+   * The record decides, so a change of the code changes no key. That of a `w.step` ignores its
+   * number, because branches may start their steps in another order after a restore.
+   */
+  #keyOf({ entry, undoes }: EffectStep): string {
+    const { number, ordinal, keyChanges, request: { name, check } } = entry;
+    if (!entry.isOrdinary) return hash(`${this.#run.seed}:${number}:${keyChanges}:${name}`);
+    return hash(undoes?.step.kind === "effect"
+      ? `${this.#keyOf(undoes.step as EffectStep)}:undo:${undoes.index}:${keyChanges}`
+      : `${this.#run.seed}:${check}:${ordinal}:${keyChanges}:${name}`);
   }
 
-  #isCancelled({ isShielded }: EffectStep): boolean {
+  #isCancelled({ isShielded, isWithdrawn, execution }: EffectStep): boolean {
+    // A bug may have led to that `cancel`, and the repaired code needs the step.
+    if (isWithdrawn && execution.ending?.kind !== "stuck") return true;
     const { cancellation, isCancelRequested } = this.#run.journal;
     return isCancelRequested && cancellation === "stop" && !isShielded;
   }
@@ -268,7 +218,7 @@ export class Effects {
   #endWithoutAttempt(step: EffectStep): StepEnd | undefined {
     const { attempts, hasLostAttempt, lastError, startedMs } = step.entry;
     const { atMostOnce, retryPeriodMs = RETRY_PERIOD_MS } = step.plan.effect.options;
-    const isOver = step.isGivenUp || this.#isCancelled(step);
+    const isOver = step.isGivenUp || this.#isCancelled(step) || hasNoAttemptLeft(step);
     if (hasLostAttempt && (atMostOnce || isOver)) {
       return { state: "uncertain", text: `attempt ${attempts} was lost with its worker` };
     }
@@ -301,8 +251,8 @@ export class Effects {
     return true;
   }
 
-  #attempt(step: EffectStep, action: Action): void {
-    const { entry, plan: { effect } } = step;
+  #attempt(step: EffectStep, effect: Effect): void {
+    const { entry } = step;
     this.#run.checkLease();
     const running = this.#attempts.get(step);
     if (!running) return;
@@ -315,6 +265,7 @@ export class Effects {
     let randoms = 0;
     const scope: RunScope = {
       attempt: {
+        given: attempt,
         nowMs: effect.nowMs,
         random: () => randomOf(attempt.key, randoms++),
         misuse: (error) => {
@@ -324,18 +275,11 @@ export class Effects {
       rejected: (reason) => this.#run.log.error(`troupe: ${this.#labelOf(step)} did not await a ` +
         `promise that was rejected: ${inspect(reason)}`),
     };
-    const findChange = watchChanges(this.#run, effect, action, () => step.label);
     const conclude = (record: () => void): void => {
       if (running.overdue) return running.overdue();
-      const close = (lost?: string): void => {
-        if (!this.#close(step, running)) return;
-        record();
-        const { location = "unknown" } = this.#run.code;
-        if (lost) step.execution.stick(`${step.label} ${lostChange(lost)} (${location})`);
-        this.#run.wake();
-      };
-      if (findChange && this.#attempts.get(step) === running) findChange(close);
-      else close();
+      if (!this.#close(step, running)) return;
+      record();
+      this.#run.wake();
     };
     const succeed = (value: unknown): void => {
       const end = outcomeWith(value, effect.encode);
@@ -346,12 +290,13 @@ export class Effects {
       running.span?.end(errorTypeOf(error));
       conclude(() => this.#afterException(step, error));
     };
-    // No attempt sees what another has put into an AsyncLocalStorage with `enterWith`.
-    new AsyncResource("troupe").runInAsyncScope(() => origin.run(scope, () => {
+    // A copy, so that no attempt sees what another has put into it with `enterWith`.
+    const context = effect.context.runInAsyncScope(() => new AsyncResource("troupe"));
+    context.runInAsyncScope(() => origin.run(scope, () => {
       try {
         const { probe } = this.#run.code;
-        const returned = (probe ? probe.attempt(step, attempt, action)
-          : within(this.#startSpan(step, running), () => action(attempt))) as
+        const returned = (probe ? probe.attempt(step, attempt, effect)
+          : within(this.#startSpan(step, running), () => callAction(effect, attempt))) as
           Partial<PromiseLike<unknown>> | undefined;
         if (typeof returned?.then !== "function") return succeed(returned);
         Promise.resolve(returned).then(succeed, fail);
@@ -371,7 +316,7 @@ export class Effects {
   }
 
   #attemptOf(step: EffectStep, running: Running, number: number): UndoAttempt<unknown> {
-    const { undone } = step;
+    const undone = step.undoes?.step;
     const hasResult = undone?.entry?.outcome?.state === "completed";
     return {
       key: this.#keyOf(step),
@@ -383,16 +328,17 @@ export class Effects {
         const isRunning = this.#attempts.get(step) === running && !running.overdue;
         if (isRunning) this.#publish(step, number, value);
       },
-      undoneKey: undone?.kind === "effect" ? this.#keyOf(undone) : "",
+      undoneKey: undone?.kind === "effect" ? this.#keyOf(undone as EffectStep) : "",
       result: hasResult ? step.execution.decode(undone) : undefined,
     };
   }
 
-  #publish({ entry }: EffectStep, attempt: number, value: unknown): void {
+  #publish({ entry, plan }: EffectStep, attempt: number, value: unknown): void {
     const { journal } = this.#run;
     const text = writeUntyped(value);
-    if (Buffer.byteLength(text) > RESULT_BYTES_MAX) {
-      throw new RangeError("an event has at most 1,000 KiB");
+    const kibMax = EVENT_KIB_MAX[plan.effect.isOrdinary ? "step" : "run"];
+    if (Buffer.byteLength(text) > 1024 * kibMax) {
+      throw new RangeError(`an event has at most ${kibMax} KiB`);
     }
     if (journal.unsentCharacters > UNSENT_CHARACTERS_MAX) {
       throw new RangeError("16 MiB of this run's events wait to be sent; publish less");
@@ -405,15 +351,27 @@ export class Effects {
     return `step ${plan.request.name} of ${this.#run.label}`;
   }
 
-  #afterException(step: EffectStep, error: unknown): void {
-    if (error instanceof Reject) {
-      const { number, outcome, rejection: earlier } = step.entry;
-      const rejection = rejectionOf(error);
-      step.entry.thrownClass = error.constructor;
-      if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
-      return this.#end(step, { state: "failed", text: shorten(error.message) });
+  #reject(step: EffectStep, error: Error, listed: number | undefined): void {
+    const { number, outcome, rejection: earlier } = step.entry;
+    const keepsFields = listed !== undefined || !step.plan.effect.isOrdinary;
+    const rejection = keepsFields ? rejectionOf(error, listed) : undefined;
+    if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
+    // Callers get the message, so the causes cannot be part of it.
+    if (error.cause !== undefined) {
+      this.#run.log.warn(
+        `troupe: ${this.#labelOf(step)} has failed: ${describe(error)}${detailsOf(error)}`);
     }
-    if (step.undone && error instanceof ReferenceError && /before init/.test(error.message)) {
+    this.#end(step, { state: "failed", text: shorten(String(error.message ?? "")) });
+  }
+
+  #afterException(step: EffectStep, error: unknown): void {
+    const { isOrdinary, options: { rejects } } = step.plan.effect;
+    const listed = error instanceof Retry ? undefined : findListed(error, rejects);
+    if (error instanceof Reject || listed !== undefined) {
+      return this.#reject(step, error as Error, listed);
+    }
+    const isSnapshot = step.undoes && !isOrdinary;
+    if (isSnapshot && error instanceof ReferenceError && /before init/.test(error.message)) {
       return this.#stick(step, `${describe(error)}; an undo action sees the variables as they ` +
         "were at undo(), so take the step's result from its argument: undo(({ result }) => …)");
     }
@@ -421,14 +379,14 @@ export class Effects {
     const { atMostOnce, retries = atMostOnce ? 0 : Infinity, ...delays } = step.plan.effect.options;
     const { retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = delays;
     const { retryPeriodMs = RETRY_PERIOD_MS } = delays;
-    const text = shorten(`attempt ${attempts} failed: ${describe(error)}`);
+    const text = shorten(`attempt ${attempts} failed: ${describe(error)}${detailsOf(error)}`);
     const ageMs = this.#run.clockMs() - startedMs - queuedForMs;
     const isFinal = attempts > retries || ageMs >= retryPeriodMs;
     const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
     const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
-    if (this.#retry(step, "error", text, isFinal, pauseMs) && !(error instanceof Retry)) {
-      this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
-    }
+    const isExpected = error instanceof Retry || this.#isCancelled(step);
+    if (!isExpected) this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
+    this.#retry(step, "error", text, isFinal, pauseMs);
   }
 
   /** For a mistake in an action. The step is uncertain, so that `resume` repeats it. */
@@ -444,22 +402,21 @@ export class Effects {
     running.span?.end("timeout");
     if (this.#attempts.get(step) !== running) return;
     const { atMostOnce, retries } = step.plan.effect.options;
-    const advice = retries === 0 && atMostOnce === undefined
+    const advice = retries === 0 && atMostOnce === undefined && !step.plan.effect.isOrdinary
       ? "; retries counts only exceptions, so set atMostOnce if it must not be repeated" : "";
     this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}${advice}`);
     const isFinal = atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
     this.#abandon(step, running, text, () => this.#retry(step, "timeout", text, isFinal, 0));
   }
 
-  /** Returns false if it has ended the step instead. */
+  /** Ends the step instead if it may have no further attempt. */
   #retry(
     step: EffectStep, cause: FailureCause, text: string, isFinal: boolean, pauseMs: number,
-  ): boolean {
-    const ends = isFinal || step.isGivenUp || this.#isCancelled(step);
+  ): void {
+    const ends = isFinal || hasNoAttemptLeft(step) || step.isGivenUp || this.#isCancelled(step);
     const retryMs = Math.ceil(Math.min(pauseMs, 24 * HOUR_MS));
     if (ends) this.#end(step, { state: "uncertain", text });
     else this.#run.journal.fail(step.entry, cause, text, this.#run.clockMs(), retryMs);
     this.#run.wake();
-    return !ends;
   }
 }

@@ -1,11 +1,25 @@
-// One execution of a workflow's function. It first makes the deliveries that the journal has, and
-// then chooses and records new ones. After each delivery, the function runs for one slice.
+// The workflow engine. Start reading here.
 //
-// Everything else that wakes the function, or starts a step, follows from those deliveries alone,
-// and so repeats in a replay. A wait without a result never settles, so dropping an execution runs
-// no `catch` or `finally`.
+// A workflow is an async function that must survive its process. JavaScript cannot store a running
+// function, so the cluster stores a *journal* (journal.ts): the steps that the function has
+// started, their results, and the order in which it saw them. To continue a run, a worker calls the
+// function from its start and gives it the same results in the same order. That is a *replay*.
 //
-// An execution with a `finder` only replays, to call actions where the function passes them.
+// An Execution is one such call. Take `await w.step("charge", charge, 500)`:
+//
+// 1. `start` adds the step to the journal. In a replay, it compares the step with the one there.
+// 2. The `await` registers a wait (waits.ts), and the function stops.
+// 3. The worker sends the new records (run.ts). Once they have committed, it calls `charge` and
+//    records the result (effects.ts). A replay skips this, because it has the result.
+// 4. `next` records a *delivery* of the earliest result that something waits for, and resolves that
+//    wait. A replay makes the recorded deliveries instead.
+// 5. The function runs until all its branches wait again. That is one *slice* (driver.ts).
+//
+// Everything else that wakes the function, or starts a step, follows from the deliveries alone, and
+// so repeats in a replay. A wait without a result never settles, so dropping an execution runs no
+// `catch` or `finally`. When the function has ended, undoing.ts takes its undo and cleanup steps.
+//
+// An execution with a `finder` is a *replica*, which only replays. Simulations and `w.run` use it.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Actor } from "../../actor.js";
@@ -15,23 +29,24 @@ import {
 import type { Codec } from "../../values/codec.js";
 import { parseJson, shorten } from "../../values/json.js";
 import type { Logger } from "../../worker/context.js";
-import { describe, locationIn } from "../../worker/location.js";
+import { describe, detailsOf, locationIn, splitDetails } from "../../worker/location.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
 import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode } from "../code.js";
+import { planRun } from "../frozen/run.js";
+import type { Snapshots } from "../frozen/snapshots.js";
 import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
 import {
   describeRequest, type Delivery, type Journal, type Notice, type Place,
 } from "./journal.js";
-import { LateVariables } from "./late-variables.js";
-import { reportLeftovers, suspect } from "./leftovers.js";
-import { planEffect, planMessage, planSleep, type EffectOptions } from "./plans.js";
+import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
-import { restoreRejection } from "./rejection.js";
+import { errorOf } from "./rejection.js";
 import { Failures, hasReached, type Repair } from "./repairs.js";
+import { currentScope } from "./scope.js";
 import { SignalTakers } from "./signal-takers.js";
-import { LiveStep, type Action, type Effect, type Plan } from "./step.js";
+import { LiveStep, type Effect, type Plan } from "./step.js";
 import { Undoing } from "./undoing.js";
 import { Waits, type Candidate } from "./waits.js";
 
@@ -63,23 +78,14 @@ export interface RunView {
   wake(): void;
 }
 
-export type Finder = (index: number, name: string, action: Action) => void;
+/** Gets each action where the function passes it. */
+export type Finder = (effect: Effect, isUndo: boolean) => void;
 
 /** A function that ignores this many RunCancelled is not woken again. */
 const CANCELLATIONS_MAX = 100;
 
-/** The failures of calls whose handler had a bug. */
-const bugs = new WeakMap<object, LiveStep>();
-
-function currentScope(): RunScope | undefined {
-  const scope = origin.getStore();
-  return scope && "rejected" in scope ? scope : undefined;
-}
-
-/** Only inside an action. */
-export function currentAttempt(): RunScope["attempt"] {
-  return currentScope()?.attempt;
-}
+/** The errors that waits have thrown, with their steps. */
+const sources = new WeakMap<object, LiveStep>();
 
 /** The error that decides a run's phase. `Promise.any` wraps those of its steps. */
 function causeOf(error: unknown): unknown {
@@ -89,10 +95,13 @@ function causeOf(error: unknown): unknown {
 }
 
 function failsRun(error: unknown): error is Error {
-  if (!(error instanceof Reject || error instanceof RunCancelled)) return false;
+  const step = sources.get(error as object);
+  if (!step) return error instanceof Reject || error instanceof RunCancelled;
+  if (error instanceof StepUncertain) return !!step.plan.effect?.isOrdinary && step.undoSteps > 0;
+  const { run, steps } = step.execution;
   // `resume` repeats a call whose handler threw, but only until the next step starts.
-  const call = bugs.get(error);
-  return !call || call.execution.steps.length > call.stepsAtDelivery;
+  const isRepairable = run.journal.cancellation === "stop" && steps.length === step.stepsAtDelivery;
+  return !(step.entry?.outcome?.threw && isRepairable);
 }
 
 function cancelledEnding(): Ending {
@@ -100,7 +109,7 @@ function cancelledEnding(): Ending {
 }
 
 function isFromStep(error: unknown): error is Error {
-  return error instanceof Reject || error instanceof RunCancelled || error instanceof StepUncertain;
+  return sources.has(error as object) || error instanceof StepUncertain || failsRun(error);
 }
 
 /** Of a class that the app or a library has declared, and so probably meant to be caught. */
@@ -114,8 +123,10 @@ export class Execution {
   /** Of the run, after any undo steps. */
   ending: Ending | undefined;
   shouldRestart = false;
-  /** Changes whenever the function is known to have run further. */
-  moves = 0;
+  /** The last one that the function has set, as JSON. */
+  progress: string | undefined;
+  /** Only once the function has used `w.run`. */
+  snapshots: Snapshots | undefined;
   /** How many actions the function has passed. */
   actions = 0;
   /** The actions that may still need an attempt, by their index. */
@@ -123,14 +134,11 @@ export class Execution {
   readonly races = new Races(() => this.steps.length);
   readonly #finder: Finder | undefined;
   readonly #waits = new Waits();
-  readonly #suspect = (what: string, isLikely?: boolean): void => {
-    if (this.#isLogging) suspect(this.run, what, isLikely);
-  };
-  readonly #takers = new SignalTakers(this.races, this.#waits, this.#suspect);
+  readonly #takers = new SignalTakers(this.races, this.#waits, (what, isLikely) => {
+    if (this.#isLogging) this.suspect(what, isLikely);
+  });
   readonly #undoing = new Undoing(this);
   readonly #failures = new Failures(this.steps);
-  /** Only without a `finder`. */
-  readonly #lateVariables: LateVariables | undefined;
   readonly #scope: RunScope;
   readonly #recordedSteps: number;
   /** Failures of steps in branches that nothing has awaited yet. */
@@ -148,7 +156,6 @@ export class Execution {
   /** A `resume` has brought a cancellation. */
   #mustUndo = false;
   #hasBegun = false;
-  #isInSlice = false;
   /** None of the function's branches runs any more. */
   #isOver = false;
   #hasReturned = false;
@@ -165,12 +172,11 @@ export class Execution {
 
   constructor(readonly run: RunView, finder?: Finder) {
     this.#finder = finder;
-    if (!finder) this.#lateVariables = new LateVariables(this);
     this.#timeMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
     this.#scope = {
+      workflow: new LiveContext(this),
       rejected: (reason, promise) => this.#noteRejection(reason, promise),
-      handled: (promise) => void this.#unread.delete(promise),
       noteResource: () => void (this.#resource = new Error()),
     };
   }
@@ -196,6 +202,19 @@ export class Execution {
     return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
   }
 
+  /** Of the next action that the function passes. */
+  get nextPlace(): Pick<Effect, "index" | "nowMs"> {
+    return { index: this.actions + 1, nowMs: this.nowMs };
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  get isReplaying(): boolean {
+    return !this.#isLogging && !currentScope()?.attempt;
+  }
+
   get isReplica(): boolean {
     return this.#finder !== undefined;
   }
@@ -208,9 +227,7 @@ export class Execution {
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
-    if (this.#isInSlice && !this.ending) this.#lateVariables?.afterSlice(this.#isOver);
-    this.#isInSlice = false;
-    if (this.#lateVariables?.next()) return true;
+    this.snapshots?.noteWait();
     this.#abandonLosers();
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
@@ -226,6 +243,8 @@ export class Execution {
       }
     }
     if (this.hasDiverged && this.ending?.kind !== "stuck") this.#stickBehindJournal();
+    const hasEnded = this.ending && this.ending.kind !== "stuck";
+    if (hasEnded && !this.#finder) this.#undoing.reportWithdrawn();
     return false;
   }
 
@@ -236,8 +255,8 @@ export class Execution {
   }
 
   /** Has the step's result delivered, whether or not the function waits for it. */
-  watch(step: LiveStep): void {
-    step.isWatched = true;
+  watch(step: LiveStep, how: "read" | "peek" = "read"): void {
+    if (step.deliveredAs === 0 && step.watch !== "read") step.watch = how;
     this.offer(step.entry?.number ?? 0);
   }
 
@@ -245,6 +264,14 @@ export class Execution {
   giveUp(step: LiveStep): void {
     step.isGivenUp = true;
     if (step.kind === "effect" && !this.#finder) this.run.review(step);
+  }
+
+  /** For `step.cancel`. It needs no record, because a replay calls it again. */
+  withdraw(step: LiveStep): void {
+    if (!this.#mayAct()) return;
+    step.isWithdrawn = true;
+    this.#undoing.withdrawn.add(step);
+    if (this.mayAttempt(step)) this.run.review(step);
   }
 
   stopWaitingForPermits(): void {
@@ -264,6 +291,7 @@ export class Execution {
   /** Ignores whatever the function still does. */
   drop(): void {
     this.stick("the run is no longer live");
+    this.snapshots?.drop();
   }
 
   /** For the function. */
@@ -278,7 +306,7 @@ export class Execution {
   }
 
   log(text: string): void {
-    const isNew = currentAttempt() || (this.#isLogging && !this.#isOver);
+    const isNew = currentScope()?.attempt || (this.#isLogging && !this.#isOver);
     if (isNew) this.run.log.info(`${this.run.label}: ${text}`);
   }
 
@@ -286,27 +314,28 @@ export class Execution {
     return !this.#finder && entry !== undefined && !entry.outcome;
   }
 
-  planEffect(name: string, action: Action, options: EffectOptions): Plan {
-    const place = { index: this.actions + 1, moves: this.moves + 1, nowMs: this.nowMs };
-    const plan = planEffect(name, action, options, place);
-    if (this.#mayAct()) {
-      this.actions++;
-      if (this.#finder) this.#finder(place.index, name, action);
-      else if (plan.effect) this.openEffects.set(place.index, plan.effect);
-    }
-    return plan;
+  /** For what a correct program rarely does. A real worker only logs it, and a simulation fails. */
+  suspect(what: string, isLikely = true): void {
+    const { label, log, code } = this.run;
+    const text = `${label} ${what} (${code.location})`;
+    log.warn(`troupe: ${text}`);
+    if (isLikely) code.probe?.fail(text);
+  }
+
+  setProgress(text: string): void {
+    if (this.#mayAct()) this.progress = text;
   }
 
   /** For the function. */
   start(plan: Plan, isShielded = currentScope()?.isShielded ?? false): LiveStep {
     const mayAct = this.#mayAct();
+    if (mayAct && plan.effect) this.#noteAction(plan.effect, false);
     if (mayAct) this.#passResumePoints();
     const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
-    if (mayAct && !isDeadline) this.moves++;
+    if (mayAct && !isDeadline) this.snapshots?.noteMove();
     if (mayAct && (isShielded || !this.#isStopping)) {
       const step = this.record(plan, isShielded);
-      if (!this.#finder && !isDeadline) this.run.code.probe?.branches.noteStart(step);
-      if (plan.effect && this.mayAttempt(step)) this.#lateVariables?.addEffect(plan.effect);
+      if (!this.#finder && !isDeadline) this.run.code.probe?.noteStart(step);
       return step;
     }
     const step = new LiveStep(this, plan, isShielded);
@@ -327,33 +356,40 @@ export class Execution {
     const known = entry?.request;
     const isSame = known?.do === request.do && (known.name ?? "") === request.name &&
       (known.type ?? "") === (request.type ?? "") && (known.key ?? "") === (request.key ?? "");
-    if (!entry || !isSame || (known.check ?? "") !== (request.check ?? "")) {
+    // `w.run` has no arguments, and may become `w.step` under a run.
+    const isComparable = !effect || effect.isOrdinary === entry?.isOrdinary;
+    if (!entry || !isSame || (isComparable && (known.check ?? "") !== (request.check ?? ""))) {
       const change = isSame ? "now has other arguments" : `is now ${describeRequest(request)}`;
       const label = `step ${this.steps.length + 1}${known ? ` (${describeRequest(known)})` : ""}`;
       const error = new Error(this.#divergence(`${label} ${change}`));
       this.stick(describe(error, this.run.code.location));
       return new LiveStep(this, plan, isShielded);
     }
-    const step = new LiveStep(this, plan, isShielded, entry);
+    const step = new (plan.Step ?? LiveStep)(this, plan, isShielded, entry);
     this.#failures.noteStep(this.#position);
     this.#timeReads = 0;
     this.steps.push(step);
     if (effect && this.mayAttempt(step)) this.run.review(step);
-    else if (effect) this.openEffects.delete(effect.index);
+    else this.#forgetAction(effect);
     return step;
   }
 
-  addUndo(step: LiveStep, [first, ...rest]: unknown[]): void {
-    if (step.kind === "sleep" || step.kind === "signal") {
-      throw new TypeError(`a ${step.kind} has nothing to undo`);
+  addUndo(
+    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
+  ): void {
+    if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
+    const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
+    let plan: Plan;
+    if (typeof first !== "function" && typeof rest[0] === "string") {
+      plan = planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2]);
+    } else if (kind === "cleanup" || step.plan.effect?.isOrdinary) {
+      plan = planStep(name, first, rest, options, this.nextPlace, () => "null");
+    } else {
+      plan = planRun(this, name, first, rest[0] ?? options);
     }
-    const name = `undo ${step.plan.request.name}`;
-    const plan = typeof rest[0] === "string"
-      ? planMessage(this.run.code, "call", first as Actor, rest[0], rest[1] as string, rest[2])
-      : this.planEffect(name, first as Action, rest[0] ?? {});
-    if (!this.#mayAct() || !step.entry) return;
-    this.#undoing.add(step, plan);
-    if (plan.effect) this.#lateVariables?.addUndo(step, plan.effect);
+    if (!this.#mayAct()) return;
+    if (plan.effect) this.#noteAction(plan.effect, true);
+    if (step.entry) this.#undoing.add(step, plan, kind === "cleanup");
   }
 
   /** With `stops`, adds to them how to stop waiting. */
@@ -367,8 +403,11 @@ export class Execution {
 
   within(step: LiveStep, ms: number): Promise<unknown> {
     const deadline = this.start(planSleep(ms, DEADLINE));
-    return this.#wait([step, deadline], (index, ended) => index ? undefined : this.#read(ended))
-      .finally(() => this.#abandon(deadline));
+    const read = (index: number, ended: LiveStep): unknown => {
+      if (index > 0) return undefined;
+      return ended.plan.effect?.isOrdinary ? this.#read(ended) ?? null : this.#read(ended);
+    };
+    return this.#wait([step, deadline], read).finally(() => this.#abandon(deadline));
   }
 
   shielded(scope: () => unknown): unknown {
@@ -394,13 +433,27 @@ export class Execution {
     const { text = "", unreadable } = step.entry?.outcome ?? {};
     try {
       if (unreadable) throw new InvalidValue(unreadable);
-      return step.plan.decode(text);
+      return step.plan.decode(text, step.entry?.isOrdinary ?? false);
     } catch (error) {
       if (this.#undoInstead()) return never();
       this.stick(`the result of ${step.label} cannot be read: ` +
         describe(error, this.run.code.location));
       return never();
     }
+  }
+
+  #noteAction(effect: Effect, isUndo: boolean): void {
+    this.actions++;
+    if (this.#finder) return this.#finder(effect, isUndo);
+    this.openEffects.set(effect.index, effect);
+    this.run.code.probe?.noteAction(effect);
+  }
+
+  /** A run that passes its growing history to each step must not keep all those copies. */
+  #forgetAction(effect: Effect | undefined): void {
+    if (!effect) return;
+    this.openEffects.delete(effect.index);
+    effect.args = undefined;
   }
 
   #begin(): boolean {
@@ -413,8 +466,8 @@ export class Execution {
     let input: unknown;
     try {
       if (journal.input.unreadable) throw new Error(journal.input.unreadable);
-      input = isFresh ? this.#admit(params, journal.input.text)
-        : params.decodeStrictly(journal.input.text);
+      if (isFresh) this.#admit(params, journal.input.text);
+      input = params.decodeStrictly(journal.input.text);
     } catch (error) {
       // The nodes check only the types, and no new code can repair a bad input.
       if (isFresh && error instanceof InvalidValue) {
@@ -426,26 +479,24 @@ export class Execution {
     }
     if (!this.#finder) journal.recordResume();
     driver.current = this;
-    this.#isInSlice = true;
     // No run sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe")
       .runInAsyncScope(() => void origin.run(this.#scope, () => this.#runFunction(input)));
     return true;
   }
 
-  /** Decodes a client's value. If that makes defaults that are not constant, records them. */
-  #admit(codec: Codec, text: string, record?: number): unknown {
+  /** Validates a client's value. If that makes defaults that are not constant, records them. */
+  #admit(codec: Codec, text: string, record?: number): void {
     const value = codec.decodeMessage(parseJson(text));
-    if (!codec.generates) return value;
+    if (!codec.generates) return;
     const completed = codec.encode(value);
     if (completed !== text) this.run.journal.fix({ record, text: completed });
-    return value;
   }
 
   async #runFunction(input: unknown): Promise<void> {
-    const { type, run, location } = this.run.code;
+    const { type, run } = this.run.code;
     try {
-      const result = await run(new LiveContext(this), input);
+      const result = await run(this.#scope.workflow, input);
       if (!this.#mayAct()) return;
       const schema = type.parts.result;
       const text = schema ? resultCodec(schema).encode(result) : "null";
@@ -460,8 +511,9 @@ export class Execution {
       const { journal } = this.run;
       const timeReads = this.#timeReads;
       if (timeReads > 0 && journal.hasLevel5 && !this.#finder) journal.fix({ timeReads });
-      if (isFromStep(error)) this.stick(error.message, repair);
-      else this.#stickAtBug(describe(error, location), repair);
+      if (!isFromStep(error)) return this.#stickAtBug(error, repair);
+      const [, details] = splitDetails(sources.get(error)?.entry?.outcome?.text);
+      this.stick(error.message + details, repair);
     }
   }
 
@@ -489,14 +541,15 @@ export class Execution {
     return undoes;
   }
 
-  #stickAtBug(text: string, repair: Repair): void {
-    const { journal } = this.run;
+  #stickAtBug(error: unknown, repair: Repair): void {
+    const { journal, code } = this.run;
+    const text = describe(error, code.location);
     const steps = this.steps.length;
     const isNew = !this.#finder && steps === journal.steps.length;
     if (isNew && steps > (journal.bug?.steps ?? 0)) {
       journal.fix({ bug: { text: shorten(text), steps } });
     }
-    this.stick(text, repair);
+    this.stick(text + detailsOf(error), repair);
   }
 
   /** The language does not show that a step starts while an exception is on its way out. */
@@ -505,16 +558,16 @@ export class Execution {
     if (bug?.steps !== steps.length) return divergence(difference);
     return `${divergence(difference)}. The run was first stuck on ${bug.text}. If a finally or ` +
       "catch block took that step after this error, the cleanup has run: terminate the run and " +
-      "start another, and prefer step.undo, which a bug does not trigger";
+      "start another, and prefer step.cleanup, which a bug does not trigger";
   }
 
   /** For a step that starts after a RunCancelled, and so is probably a cleanup. */
-  #reportSkipped({ kind, plan }: LiveStep): void {
-    if (this.#hasSkipped || !this.#isLogging || kind === "sleep" || kind === "signal") return;
+  #reportSkipped({ isPassive, plan }: LiveStep): void {
+    if (this.#hasSkipped || !this.#isLogging || isPassive) return;
     this.#hasSkipped = true;
     const { log, label, code } = this.run;
     log.warn(`troupe: ${label} was cancelled, so it skips ${describeRequest(plan.request)}; to ` +
-      "clean up, put the step in w.shielded(() => …), or use step.undo " +
+      "clean up, put the step in w.shielded(() => …), or use step.cleanup " +
       `(${locationIn(new Error().stack) ?? code.location})`);
   }
 
@@ -538,9 +591,8 @@ export class Execution {
     if (!this.#isLogging) return;
     const { all } = this.#waits;
     this.#hasReturned = true;
-    // Node.js reports only after the slice that a rejection has got a handler.
-    if (this.#unread.size > 0) setImmediate(() => this.#reportUnread());
-    if (all.size > 0) void reportLeftovers(this, [...all], this.#stepsBeforeSlice);
+    this.#reportUnread();
+    if (all.size > 0) this.run.code.probe?.noteLeftovers(this, [...all], this.#stepsBeforeSlice);
   }
 
   #reportUnread(): void {
@@ -554,30 +606,33 @@ export class Execution {
   #noteRejection(reason: unknown, promise: Promise<unknown>): void {
     if (this.#finder) return;
     const error = causeOf(reason);
+    // The earlier engine had only the other rule, and let a function catch any error later.
+    const mayBeCaught = this.run.journal.cancellation !== "stop" || isDeclared(error);
     if (isFromStep(error)) {
       // The function may await that branch only days later.
+      watchHandlers(promise, () => this.#unread.delete(promise));
       this.#unread.set(promise, error);
       if (this.#hasReturned) this.#reportUnread();
-    } else if (isDeclared(error) && (!this.#isOver || this.#hasFailed)) {
+    } else if (mayBeCaught && (!this.#isOver || this.#hasFailed)) {
       const { log, label, code } = this.run;
-      const text = describe(error, code.location);
+      const text = describe(error, code.location) + detailsOf(error);
       watchHandlers(promise, () => this.#uncaught.delete(promise));
       this.#uncaught.set(promise, text);
       log.warn(`troupe: ${label} has yet to await a branch that threw ${text}`);
     } else if (!this.run.journal.isUndoRequested) {
       const advice = this.#isOver ? "" : "a branch threw before it was awaited (if that is " +
         "expected, throw a Reject or your own class of Error): ";
-      this.stick(advice + describe(error, this.run.code.location));
+      this.stick(advice + describe(error, this.run.code.location) + detailsOf(error));
       this.run.wake();
     }
   }
 
   /** Whether the caller may start and await steps. */
   #mayAct(): boolean {
-    const attempt = currentAttempt();
+    const attempt = currentScope()?.attempt;
     if (attempt) {
       const error =
-        new Error("the function of a w.run cannot start or await steps; move them out of it");
+        new Error("the function of a step cannot start or await steps; move them out of it");
       attempt.misuse(error);
       throw error;
     }
@@ -593,7 +648,7 @@ export class Execution {
     if (uncaught) return this.stick(uncaught);
     const { location = this.run.code.type.name } = this.run.code;
     const line = locationIn(this.#resource?.stack) ?? locationIn(new Error().stack) ?? location;
-    this.stick("the workflow awaits something that is not a step; do I/O in w.run, and wait " +
+    this.stick("the workflow awaits something that is not a step; do I/O in w.step, and wait " +
       `with w.sleep (${line})`);
   }
 
@@ -641,16 +696,21 @@ export class Execution {
   }
 
   #read(step: LiveStep): unknown {
-    const { state, text, threw } = step.entry?.outcome ?? {};
-    if (state === "completed") return this.decode(step);
-    if (state !== "failed") {
-      const error = new StepUncertain(`${step.label} has an unknown outcome: ${text}`);
-      throw this.#failures.noteError(error, step);
-    }
-    const error = new StepFailed(text);
-    if (step.entry) restoreRejection(error, step.entry, this.#suspect);
-    if (threw) bugs.set(error, step);
+    step.isRead = step.entry?.outcome?.state === "completed";
+    if (step.isRead) return this.decode(step);
+    const error = this.#errorOf(step);
+    sources.set(error, step);
+    if (this.#isLogging) this.run.code.probe?.noteFailure(step, error);
     throw this.#failures.noteError(error, step);
+  }
+
+  #errorOf({ entry, plan, label, isWithdrawn }: LiveStep): Error {
+    const { state, text = "" } = entry?.outcome ?? {};
+    if (state === "failed") return errorOf(text, entry?.rejection, plan.effect?.options.rejects);
+    if (state === "abandoned" && isWithdrawn) {
+      return new StepFailed(`${label} was cancelled before it began`);
+    }
+    return new StepUncertain(`${label} has an unknown outcome: ${splitDetails(text)[0]}`);
   }
 
   #abandon({ entry }: LiveStep): void {
@@ -689,9 +749,7 @@ export class Execution {
   }
 
   #enterSlice(): true {
-    this.moves++;
-    this.#isInSlice = true;
-    this.#lateVariables?.beforeSlice();
+    this.snapshots?.noteMove();
     driver.current = this;
     return true;
   }
@@ -723,8 +781,10 @@ export class Execution {
     if (!chosen) return false;
     this.#lastOrder = Math.max(this.#lastOrder, chosen.order);
     const { step, notice, error } = chosen;
-    // Such a failure can still be repaired, or reported as a dead letter.
-    const isUnread = step && !notice && !step.isWatched &&
+    // Such a failure can still be repaired, or reported as a dead letter. An undo step that makes
+    // the run stuck must be read, because a repair voids no peek.
+    const isUnread = step && !notice && step.watch !== "read" &&
+      (!step.undoes || step.isRejected) &&
       step.entry?.outcome?.state !== "completed" && [...step.waits].every((wait) => wait.isRace);
     const timeMs = Math.max(this.nowMs, chosen.timeMs);
     const isPeek = isUnread || undefined;
@@ -788,10 +848,11 @@ export class Execution {
     const { state, order = 0 } = step.entry?.outcome ?? {};
     this.#lastOrder = Math.max(this.#lastOrder, order);
     step.endedAs ||= this.#position;
+    if (!isPeek || step.watch === "peek") step.watch = undefined;
     if (!isPeek) {
       step.deliveredAs = this.#position;
       step.stepsAtDelivery = this.steps.length;
-      this.openEffects.delete(step.plan.effect?.index ?? 0);
+      this.#forgetAction(step.plan.effect);
       const isCut = this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain");
       if (isCut) this.#waits.cancel(step);
     }
@@ -806,7 +867,7 @@ export class Execution {
     this.#isStopping = true;
     for (const step of this.steps) {
       if (step.isShielded || step.deliveredAs > 0 || step.kind === "send") continue;
-      if (step.kind === "sleep" || step.kind === "signal") {
+      if (step.isPassive) {
         this.#waits.cancel(step);
         this.#abandon(step);
       } else {

@@ -41,7 +41,7 @@ export interface Delivery {
   notice?: Notice;
   /** A race has only seen that the step has ended. */
   isPeek?: boolean;
-  /** Its step was repeated. */
+  /** A replay skips it, such as after its step was repeated. */
   isVoid?: boolean;
 }
 
@@ -53,6 +53,9 @@ export interface Request {
   key?: string;
   check?: string;
 }
+
+/** Begins the `check` of an effect that `w.step` has recorded. */
+export const ORDINARY = "=";
 
 /** One step. The members from `isReady` on concern effects. */
 export class Entry {
@@ -74,8 +77,10 @@ export class Entry {
   keyChanges = 0;
   /** Of the attempt that has failed it. */
   rejection: Rejection | undefined;
-  /** Known only to the owner that made that attempt. */
-  thrownClass: object | undefined;
+  /** How many earlier steps have its name and arguments. */
+  ordinal = 0;
+  /** It was cancelled, and has become a dead letter. */
+  isReported = false;
 
   constructor(
     readonly number: number,
@@ -85,6 +90,10 @@ export class Entry {
     readonly isLimited: boolean,
   ) {
     this.isReady = !isLimited;
+  }
+
+  get isOrdinary(): boolean {
+    return this.request.check?.startsWith(ORDINARY) ?? false;
   }
 
   notePermit(timeMs: number): void {
@@ -171,6 +180,9 @@ export class Journal {
   readonly #notices = new Map<number, Notice>();
   /** Undelivered notices: signals by their name, and the others under names that no signal has. */
   readonly #queues = new Map<string, Notice[]>();
+  /** Counts the steps by their arguments and name. */
+  readonly #alike = new Map<string, number>();
+  #progress: string | undefined;
   #unsent: string[] = [];
   #arrivals = 0;
   /** Of the last `resume`, until a function has continued after it. */
@@ -285,6 +297,11 @@ export class Journal {
     this.#write(JSON.stringify({ kind: "event", step, attempt, text }));
   }
 
+  storeProgress(text: string | undefined): void {
+    if (text !== this.#progress) this.#write(`{"kind":"progress","value":${text}}`);
+    this.#progress = text;
+  }
+
   /** Fixes these for all replays. */
   fix(options: Options): void {
     const text = JSON.stringify(options);
@@ -322,6 +339,11 @@ export class Journal {
 
   #add(request: Request, startedMs: number, isLimited: boolean): Entry {
     const entry = new Entry(this.steps.length + 1, request, startedMs, isLimited);
+    if (entry.isOrdinary) {
+      const identity = request.check + request.name;
+      entry.ordinal = this.#alike.get(identity) ?? 0;
+      this.#alike.set(identity, entry.ordinal + 1);
+    }
     this.steps.push(entry);
     this.bytes += STEP_BYTES;
     this.isFresh = false;
@@ -360,6 +382,8 @@ export class Journal {
     const entry = this.steps[step - 1];
     this.deliveries.push(delivery);
     if (entry && !isPeek) entry.delivery = delivery;
+    // Only a dead letter peeks at a completed step, and the function has not seen that.
+    if (isPeek && entry?.outcome?.state === "completed") entry.isReported = delivery.isVoid = true;
     if (notice) notice.isDelivered = true;
     if (entry && notice) entry.outcome = { ...notice, state: "completed" };
   }
@@ -399,7 +423,7 @@ export class Journal {
       if (entry.delivery) entry.delivery.isVoid = true;
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
-      entry.outcome = entry.delivery = entry.rejection = entry.thrownClass = undefined;
+      entry.outcome = entry.delivery = entry.rejection = undefined;
       entry.ranBefore = (entry.ranBefore || entry.attempts > 0) && !record.new_key;
       entry.attempts = entry.timeouts = entry.queuedForMs = 0;
       entry.hasLostAttempt = false;

@@ -1,20 +1,27 @@
 // Checks what a workflow's function asks for, and encodes it for the journal.
 
+import { AsyncResource } from "node:async_hooks";
 import type * as z from "zod";
 import { checkOptions, type Actor } from "../../actor.js";
-import { parseJson, writeString } from "../../values/json.js";
-import { readUntyped, writeResult } from "../../values/tagged.js";
+import { inside, parseJson, writeString } from "../../values/json.js";
+import { readUntyped, writeEssence, writeExactly } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import type { Workflow } from "../../workflow.js";
 import {
-  DELAY_OPTIONS, DUE_MS_MAX, hash, HOUR_MS, resultCodec, type WorkflowCode,
+  DELAY_OPTIONS, DUE_MS_MAX, hash, HOUR_MS, resultCodec, RUN_RESULT, type WorkflowCode,
 } from "../code.js";
-import type { Limit, RunOptions } from "../context.js";
-import type { Action, Effect, Plan } from "./step.js";
+import type { Limit, StepOptions } from "../context.js";
+import { ORDINARY } from "./journal.js";
+import type { Effect, Plan } from "./step.js";
 
-export type EffectOptions = RunOptions & { result?: z.ZodType };
+export type EffectOptions = StepOptions & { result?: z.ZodType };
+export type Place = Pick<Effect, "index" | "nowMs">;
 
-const OPTIONS = ["result", "retries", ...DELAY_OPTIONS, "timeoutMs", "atMostOnce", "limit"];
+const OPTIONS =
+  ["result", "retries", ...DELAY_OPTIONS, "timeoutMs", "atMostOnce", "limit", "rejects"];
+const NAME_BYTES_MAX = 256;
+const NAME_PREFIX_BYTES = 200;
+const SHOWN_BYTES_MAX = 4096;
 
 const nothing = (): null => null;
 const untyped = (text: string): unknown => readUntyped(parseJson(text));
@@ -33,15 +40,23 @@ function limitMember(limit: Limit): string {
   return `,"limit":${JSON.stringify({ name, key, max })}`;
 }
 
+function recordedName(name: string): string {
+  if (typeof name !== "string" || name === "") throw new TypeError("a step needs a name");
+  writeString(name);
+  if (Buffer.byteLength(name) <= NAME_BYTES_MAX) return name;
+  const prefix = Buffer.from(name).subarray(0, NAME_PREFIX_BYTES);
+  return `${new TextDecoder().decode(prefix, { stream: true })}~${hash(name)}`;
+}
+
+/** What `w.step` and `w.run` have in common. `write` is for a result without a schema. */
 export function planEffect(
-  name: string, action: Action, given: EffectOptions,
-  place: Pick<Effect, "index" | "moves" | "nowMs">,
-): Plan {
+  name: string, action: unknown, given: EffectOptions, place: Place, write: Effect["encode"],
+): Plan & { effect: Effect } {
   if (typeof action !== "function") throw new TypeError("a step needs a function, not its result");
-  checkOptions(given, OPTIONS, "w.run");
+  checkOptions(given, OPTIONS, "a step's options");
   const options = { ...given };
   for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
-  const { timeoutMs = 1, atMostOnce = false, retries = 0, limit, result } = options;
+  const { timeoutMs = 1, atMostOnce = false, retries = 0, rejects = [], limit, result } = options;
   if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
     throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
   }
@@ -49,24 +64,64 @@ export function planEffect(
   if (!(typeof retries === "number" && retries >= 0)) {
     throw new RangeError(`retries must be a number from 0, not ${retries}`);
   }
-  if (options.retries === 0 && options.timeoutMs && options.atMostOnce === undefined) {
-    throw new TypeError("retries: 0 does not keep a timeout or crash from repeating the step; " +
-      "add atMostOnce: true, or atMostOnce: false to allow that");
+  if (!Array.isArray(rejects) || rejects.some((type: { prototype?: object }) => !type?.prototype)) {
+    throw new TypeError("rejects must be an array of classes");
   }
   const codec = result && resultCodec(result);
-  const encode = codec ? (value: unknown) => codec.encode(value) : writeResult;
+  const encode = codec ? (value: unknown) => codec.encode(value) : write;
   return {
-    request: { do: "effect", name },
+    request: { do: "effect", name: recordedName(name) },
     members: limit === undefined ? "" : limitMember(limit),
     decode: codec ? (text) => codec.decodeStrictly(text) : untyped,
-    effect: { action, options, encode, ...place },
+    effect: {
+      name, action: action as Effect["action"], isOrdinary: false, options, encode, ...place,
+      context: new AsyncResource("troupe"),
+    },
   };
+}
+
+/** Most steps return nothing, so that has the plain text, and null needs a tag. */
+function writeStepResult(value: unknown): string {
+  return value === null ? '{"$tagged":null}' : writeExactly(value ?? null);
+}
+
+function writeArguments(name: string, args: unknown[]): string {
+  try {
+    return writeExactly(args);
+  } catch (error) {
+    throw inside(`the arguments of ${name}`, error);
+  }
+}
+
+export function planStep(
+  name: string, action: unknown, args: unknown[], options: EffectOptions, place: Place,
+  write = writeStepResult,
+): Plan {
+  const { request, members, decode, effect } = planEffect(name, action, options, place, write);
+  const text = writeArguments(name, args);
+  const compared = [...args];
+  while (compared.length > 0 && compared.at(-1) === undefined) compared.pop();
+  const shown = Buffer.byteLength(text) > SHOWN_BYTES_MAX
+    ? ',"truncated":true' : `,"shown":${JSON.stringify(text)}`;
+  return {
+    request: { ...request, check: ORDINARY + hash(writeEssence(compared)) },
+    members: args.length > 0 ? members + shown : members,
+    decode: (result, isOrdinary) =>
+      (isOrdinary && result === "null" && !options.result ? undefined : decode(result, isOrdinary)),
+    effect: { ...effect, isOrdinary: true, args: text },
+  };
+}
+
+/** New objects for each call. */
+export function argumentsOf({ args = "[]" }: Effect): unknown[] {
+  return untyped(args) as unknown[];
 }
 
 export function planMessage(
   code: WorkflowCode, kind: "call" | "send", to: Actor, key: string, name: string, value: unknown,
 ): Plan {
-  const { params, result } = to.message(name, "api", "internal");
+  const { params, result } = kind === "call"
+    ? to.message(name, "api", "internal", "queries") : to.message(name, "api", "internal");
   checkReceiver(code.types, to, key);
   const text = params.encode(value ?? {});
   return {
@@ -76,15 +131,21 @@ export function planMessage(
   };
 }
 
+export function planResult(code: WorkflowCode, type: Workflow, key: string): Plan {
+  checkReceiver(code.types, type, key);
+  const { result } = type.parts;
+  return {
+    request: { do: "call", name: RUN_RESULT, type: type.name, key },
+    members: "",
+    decode: result ? (text) => resultCodec(result).decodeStrictly(text) : nothing,
+  };
+}
+
 export function planChild(code: WorkflowCode, child: Workflow, key: string, input: unknown): Plan {
   const { request, members } =
     planMessage(code, "call", child as unknown as Actor, key, "start", input);
-  const { result } = child.parts;
-  return {
-    request: { ...request, do: "child", name: child.name },
-    members,
-    decode: result ? (text) => resultCodec(result).decodeStrictly(text) : nothing,
-  };
+  const { decode } = planResult(code, child, key);
+  return { request: { ...request, do: "child", name: child.name }, members, decode };
 }
 
 export function planSleep(ms: number, name = ""): Plan {

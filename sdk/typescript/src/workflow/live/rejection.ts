@@ -1,22 +1,33 @@
-// Records the fields of the Reject that an action has thrown, and restores them. Its class cannot
-// be recorded: names are not unique, and a bundler changes them.
+// Records the error that has failed a step, and makes it again. Class names are not unique, and
+// a bundler changes them, so the journal has a position in the step's option `rejects`.
 
-import { messageOf, mismatchListeners, type Reject, type StepFailed } from "../../errors.js";
+import { messageOf, StepFailed } from "../../errors.js";
 import { parseJson } from "../../values/json.js";
 import { readUntyped, writeResult } from "../../values/tagged.js";
-import type { Entry } from "./journal.js";
+import type { ErrorClass } from "../context.js";
 
 export interface Rejection {
+  listed?: number;
   /** Each with its value as JSON, or the reason why it has none. */
   fields: { name: string; text?: string; problem?: string }[];
 }
 
 const CHARACTERS_MAX = 64 * 1024;
 
+/** The index of the error's most specific class. */
+export function findListed(
+  error: unknown, rejects: readonly ErrorClass[] = [],
+): number | undefined {
+  const matches = rejects.filter((type) => error instanceof type);
+  const best = matches.find((type) => !matches.some((other) => other.prototype instanceof type));
+  return best && rejects.indexOf(best);
+}
+
 /** Undefined if the message says everything. */
-export function rejectionOf(error: Reject): Rejection | undefined {
+export function rejectionOf(error: Error, listed: number | undefined): Rejection | undefined {
   let left = CHARACTERS_MAX;
   const names = Object.keys(error).filter((name) => !["name", "message", "stack"].includes(name));
+  if (listed !== undefined) names.push("name");
   const fields = names.flatMap((name): Rejection["fields"] => {
     try {
       const value: unknown = Reflect.get(error, name);
@@ -29,23 +40,21 @@ export function rejectionOf(error: Reject): Rejection | undefined {
       return name === "cause" ? [] : [{ name, problem: messageOf(problem) }];
     }
   });
-  return fields.length > 0 ? { fields } : undefined;
+  return fields.length > 0 ? { listed, fields } : undefined;
 }
 
-/** Calls `report` when the function relies on something that the error has lost. */
-export function restoreRejection(
-  error: StepFailed, { rejection, thrownClass = {} }: Entry, report: (what: string) => void,
-): void {
-  mismatchListeners.set(error, (type) => {
-    if (type !== thrownClass && !Object.prototype.isPrototypeOf.call(type, thrownClass)) return;
-    report("tests a step's error for the class that its action threw, but gets a StepFailed; " +
-      "test one of its fields, such as a code, or return a value from the action");
-  });
-  for (const { name, text, problem } of rejection?.fields ?? []) {
-    const set = (value: unknown): void => void Object.defineProperty(
-      error, name, { value, enumerable: true, writable: true, configurable: true });
-    const get = (): void => report(`reads ${name} of a step's error, which is lost: ${problem}`);
-    if (text === undefined) Object.defineProperty(error, name, { get, set, configurable: true });
-    else set(readUntyped(parseJson(text)));
+/** It calls no constructor, whose parameters are unknown. */
+export function errorOf(
+  message: string, rejection?: Rejection, rejects: readonly ErrorClass[] = [],
+): Error {
+  const error = new StepFailed(message);
+  const type = rejects[rejection?.listed ?? -1];
+  if (type) Object.setPrototypeOf(error, type.prototype as object);
+  for (const { name, text } of rejection?.fields ?? []) {
+    if (text === undefined) continue;
+    const value = readUntyped(parseJson(text));
+    Object.defineProperty(error, name,
+      { value, enumerable: true, writable: true, configurable: true });
   }
+  return error;
 }

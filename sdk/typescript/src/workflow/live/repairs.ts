@@ -1,6 +1,7 @@
 // Names the steps that a repair repeats ("Resuming" in docs/specification/workflows.md).
 
 import { StepUncertain } from "../../errors.js";
+import { causesOf } from "../../worker/location.js";
 import type { Place } from "./journal.js";
 import type { LiveStep } from "./step.js";
 
@@ -22,21 +23,13 @@ export function hasReached(here: Place, place: Place): boolean {
     here.timeReads - place.timeReads) >= 0;
 }
 
-/** The error, those that it aggregates, and their causes. */
-function causesOf(error: unknown): unknown[] {
-  const all = new Set([error]);
-  for (const one of all) {
-    if (one instanceof Error) all.add(one.cause);
-    if (one instanceof AggregateError) for (const part of one.errors) all.add(part);
-  }
-  return [...all];
+export function isAtMostOnce({ plan }: LiveStep): boolean {
+  const { atMostOnce, retries } = plan.effect?.options ?? {};
+  return atMostOnce === true || (plan.effect?.isOrdinary === true && retries === 0);
 }
 
-function isAtMostOnce({ plan }: LiveStep): boolean {
-  return plan.effect?.options.atMostOnce === true;
-}
-
-function isRepeatable({ entry, kind }: LiveStep, isRetry: boolean): boolean {
+function isRepeatable({ entry, kind, isWithdrawn }: LiveStep, isRetry: boolean): boolean {
+  if (isWithdrawn) return false;
   const { state, threw = false } = entry?.outcome ?? {};
   return state === "failed" ? isRetry || threw : state === "uncertain" && kind === "effect";
 }
@@ -79,7 +72,7 @@ export class Failures {
     if (steps.length === 0) return { steps: [], can_undo: isUncertain };
     // The function may have given up on any other step, and compensated for it.
     const unread = this.#steps.filter((step, index) =>
-      step.deliveredAs === 0 && step.entry?.outcome?.state !== "completed" &&
+      step.deliveredAs === 0 && step.entry?.outcome?.state !== "completed" && !step.isWithdrawn &&
       !isAtMostOnce(step) && (index >= this.#firstOfBatch || step.waits.size > 0));
     return { ...repairOf([...steps, ...unread]), caught: caught.length > 0 };
   }

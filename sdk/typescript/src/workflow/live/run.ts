@@ -23,6 +23,9 @@ export interface RunHost {
   checkLease(): void;
 }
 
+/** A turn has a time limit, so a replay asks for a new one after this long. */
+const REPLAY_MS_PER_TURN = 2000;
+
 function endRecord({ kind, text }: Ending, repair?: Repair): string {
   if (kind === "restart") return `{"kind":"restart","input":${text}}`;
   if (kind === "completed") return `{"kind":"end","phase":"completed","value":${text}}`;
@@ -92,6 +95,9 @@ export class LiveRun implements Job {
   /** What the turn that it holds asks for. */
   #owes: "nothing" | "an append" | "the last append" = "nothing";
   #isDriven = false;
+  #drivenSinceMs: number | undefined;
+  /** It has more code to run, but first needs a new turn. */
+  #isPaused = false;
   /** The run was resumed or terminated, so this execution must not go on. */
   #isOutdated = false;
   #isEndSent = false;
@@ -116,7 +122,8 @@ export class LiveRun implements Job {
   get isBusy(): boolean {
     const contents = this.#contents;
     if (this.turnId !== "" || !contents) return this.turnId !== "";
-    return contents.effects.hasAttempts || contents.journal.hasUnsent || !contents.execution;
+    const { effects, journal, execution } = contents;
+    return effects.hasAttempts || journal.hasUnsent || !execution || this.#isPaused;
   }
 
   get hasAttempts(): boolean {
@@ -124,7 +131,7 @@ export class LiveRun implements Job {
   }
 
   get isWorking(): boolean {
-    return this.#isDriven || this.hasAttempts;
+    return this.#isDriven || this.#isPaused || this.hasAttempts;
   }
 
   /** It holds a turn, and could start an attempt if the worker had capacity. */
@@ -159,7 +166,8 @@ export class LiveRun implements Job {
       return true;
     }
     const records = run.records ?? [];
-    this.#owes = records.length > 0 ? "an append" : "nothing";
+    this.#owes = records.length > 0 || this.#isPaused ? "an append" : "nothing";
+    this.#isPaused = false;
     this.#position = run.position;
     this.#clockOffsetMs = nowMs - this.#host.clock.now();
     for (const record of records) this.#read(contents, record);
@@ -171,15 +179,20 @@ export class LiveRun implements Job {
   }
 
   wake(contents: Contents): void {
-    if (contents !== this.#contents || this.#isDriven) return;
+    if (contents !== this.#contents || this.#isDriven || this.#isPaused) return;
     this.#isDriven = true;
+    this.#drivenSinceMs = undefined;
     this.#host.drive(this);
   }
 
   next(): boolean {
-    for (let contents; (contents = this.#contents)?.execution;) {
+    const nowMs = this.#host.clock.now();
+    this.#drivenSinceMs ??= nowMs;
+    this.#isPaused = this.turnId !== "" && nowMs - this.#drivenSinceMs > REPLAY_MS_PER_TURN;
+    for (let contents; !this.#isPaused && (contents = this.#contents)?.execution;) {
       const { effects, execution, journal } = contents;
-      if (effects.next() || (!this.#isOutdated && execution.next())) return true;
+      if (effects.next() || execution.snapshots?.next()) return true;
+      if (!this.#isOutdated && execution.next()) return true;
       if (execution.hasDiverged && this.#earlier) {
         this.#replayEarlier(contents, this.#earlier);
         continue;
@@ -187,11 +200,12 @@ export class LiveRun implements Job {
       this.#earlier = undefined;
       if (execution.hasDiverged) journal.discardUnsent();
       if (execution.hasDiverged) break;
+      journal.storeProgress(execution.progress);
       if (effects.reviewAll()) continue;
       if (!this.#isOutdated && this.code.probe?.review(execution)) return true;
       break;
     }
-    this.#logIfStuck();
+    if (!this.#isPaused) this.#logIfStuck();
     this.#isDriven = false;
     this.#host.settled(this);
     return false;
@@ -206,6 +220,7 @@ export class LiveRun implements Job {
     if (this.turnId === "") return undefined;
     if (this.#owes === "the last append") return this.#lastAppend;
     if (!contents || this.#isDriven) return undefined;
+    if (this.#isPaused) return this.#send([], ',"more":true', false);
     const { journal, effects, execution } = contents;
     const records = journal.takeUnsent();
     if (this.#mayAttempt) effects.grant(Math.min(capacity, journal.roomAfter(records)), records);
@@ -226,7 +241,8 @@ export class LiveRun implements Job {
   abandon(reason: string): string | undefined {
     this.#contents?.effects.drop(reason);
     if (this.#owes === "the last append") return this.append(0);
-    const records = this.#isDriven ? [] : this.#contents?.journal.takeUnsent() ?? [];
+    const records =
+      this.#isDriven || this.#isPaused ? [] : this.#contents?.journal.takeUnsent() ?? [];
     this.drop(reason);
     return this.turnId === "" ? undefined : this.#send(records, "", true);
   }
@@ -255,6 +271,7 @@ export class LiveRun implements Job {
     this.#earlier?.records.push(record);
     if (record.kind === "terminate") {
       this.#isOutdated = this.mustRelease = true;
+      execution?.snapshots?.drop();
       return effects.terminate();
     }
     if (execution && (record.kind === "resume" || record.kind === "repeat")) {

@@ -15,7 +15,7 @@ type Report = (what: string, isLikely: boolean) => void;
 
 function swallowed({ label }: LiveStep): string {
   return `waits for a signal that ${label} has already taken, in a branch that had lost its ` +
-    "race; start that branch once and pass the same promise to each race, or race w.signal itself";
+    "race; start that branch once and pass the same promise to each race, or use w.race";
 }
 
 export class SignalTakers {
@@ -42,6 +42,12 @@ export class SignalTakers {
   /** Takes one slice. `first` is the recorded step, or else the one that is next in line. */
   async choose(signal: Notice, first: LiveStep, isRecorded: boolean): Promise<void> {
     const entrant = await this.#loserOf(first);
+    // Bun has no such stack traces, so there the oldest wait always gets the signal.
+    const hasRivals = this.#waits.takers(first.plan.request.name).all.size > 1;
+    if (process.versions.bun && hasRivals && !isRecorded) {
+      this.#report(`gives a signal to ${first.label}, and on Bun cannot tell whether that branch ` +
+        "has lost its race; race signals with w.race", false);
+    }
     const [step] = entrant && !isRecorded ? await this.#firstAwaited(first, entrant) : [];
     this.#choice = step ? { signal, step } : { signal, step: first, entrant };
   }

@@ -1,26 +1,28 @@
 // A step, as one execution of a workflow's function holds it.
 
-import { callSites } from "../../worker/location.js";
-import type { Attempt, RunOptions, Step } from "../context.js";
+import type { AsyncResource } from "node:async_hooks";
+import { RUN_RESULT } from "../code.js";
+import type { Step, StepOptions } from "../context.js";
 import { Contender } from "./driver.js";
 import type { Execution } from "./execution.js";
 import { describeRequest, type Entry, type Request } from "./journal.js";
 import type { Wait } from "./waits.js";
 
-export type Action = (attempt: Attempt) => unknown;
-
-/** An action, where the function has passed it. */
+/** A step's function, its *action*, where the workflow has passed it. */
 export interface Effect {
-  readonly action: Action;
-  readonly options: RunOptions;
+  readonly name: string;
+  readonly action: (...args: unknown[]) => unknown;
+  /** It follows the rules of `w.step`, and not those of `w.run`. */
+  readonly isOrdinary: boolean;
+  /** As JSON, for as long as an attempt may need them. */
+  args?: string;
+  readonly options: StepOptions;
   readonly encode: (result: unknown) => string;
   /** Counts the actions of an execution, from 1. */
   readonly index: number;
-  /** The execution's `moves` and time at that point. */
-  readonly moves: number;
+  /** The function's time at that point, and the values of its AsyncLocalStorages. */
   readonly nowMs: number;
-  /** Whether the action's variables are still as they were. Unset until they were compared. */
-  isUnchanged?: () => boolean;
+  readonly context: AsyncResource;
 }
 
 /** What is needed to start a step. */
@@ -28,14 +30,16 @@ export interface Plan {
   readonly request: Request;
   /** Further members of its record, each after a comma. */
   readonly members: string;
-  readonly decode: (text: string) => unknown;
+  /** `isOrdinary` is that of the step's record. */
+  readonly decode: (text: string, isOrdinary: boolean) => unknown;
   readonly effect?: Effect;
+  readonly Step?: typeof LiveStep;
 }
 
-/** The frames in which a step is still the value of the expression that has started it. */
-const FRAMES = 3;
+/** A step that has an effect and a record. */
+export type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
 
-type Settled<T> = ((value: unknown) => T | PromiseLike<T>) | null;
+export type Settled<T> = ((value: unknown) => T | PromiseLike<T>) | null;
 
 export class LiveStep extends Contender implements Step<unknown> {
   readonly waits = new Set<Wait>();
@@ -45,10 +49,14 @@ export class LiveStep extends Contender implements Step<unknown> {
   endedAs = 0;
   /** How many steps had started when its result was delivered. */
   stepsAtDelivery = 0;
-  /** The engine waits for it, even if the function does not. */
-  isWatched = false;
+  /** The engine waits for it, even if the function does not. A peek leaves a failure unread. */
+  watch: "read" | "peek" | undefined;
+  /** A wait has returned its value. */
+  isRead = false;
   /** Awaiting it throws RunCancelled. */
   isCancelled = false;
+  /** The function has called its `cancel`. */
+  isWithdrawn = false;
   /** An effect that gets no further attempt. */
   isGivenUp = false;
   /** An effect that gets no first one. */
@@ -56,11 +64,11 @@ export class LiveStep extends Contender implements Step<unknown> {
   /** A signal that has lost a race. If it is awaited again, `successor` takes its place. */
   isAbandoned = false;
   successor: LiveStep | undefined;
-  /** The step that this one undoes. */
-  undone: LiveStep | undefined;
-  /** None of the function's code ran between the start of this effect and the wait for it. */
-  isAwaitedAtOnce = false;
-  #startSites: number[] | undefined;
+  /** How many undo and cleanup steps it has. */
+  undoSteps = 0;
+  /** For one of those: that step, and which of them this is. */
+  undoes: { step: LiveStep; index: number } | undefined;
+  #undoOptions: StepOptions = {};
 
   /** A step without an entry was started too late, and has no record. */
   constructor(
@@ -80,51 +88,54 @@ export class LiveStep extends Contender implements Step<unknown> {
     return `step ${this.entry?.number} (${describeRequest(this.plan.request)})`;
   }
 
-  /** `await` reads this at once, but calls it later. */
+  /** It only waits, so nothing is left behind if it is abandoned. */
+  get isPassive(): boolean {
+    const { do: kind, name } = this.plan.request;
+    return kind === "sleep" || kind === "signal" || (kind === "call" && name === RUN_RESULT);
+  }
+
+  /** It has failed, and not because of a handler's bug. */
+  get isRejected(): boolean {
+    return this.entry?.outcome?.state === "failed" && !this.entry.outcome.threw;
+  }
+
   get then(): <A, B>(resolved?: Settled<A>, rejected?: Settled<B>) => Promise<A | B> {
-    if (this.#startSites) {
-      this.isAwaitedAtOnce = this.#startSites.includes(callSites(readThen, 1)[0] ?? -1);
-      this.#startSites = undefined;
-    }
     return (resolved, rejected) => this.execution.resultOf(this).then(resolved, rejected);
   }
 
-  /** `callee` is the function that the user has called. */
-  noteStart(callee: (...args: never[]) => unknown): void {
-    this.#startSites = callSites(callee, FRAMES);
-  }
-
   catch<B>(rejected?: Settled<B>): Promise<unknown> {
-    this.#noteChained();
     return this.execution.resultOf(this).catch(rejected);
   }
 
   finally(settled?: (() => void) | null): Promise<unknown> {
-    this.#noteChained();
     return this.execution.resultOf(this).finally(settled);
   }
 
   async within(ms: number): Promise<unknown> {
-    this.#noteChained();
     return this.execution.within(this, ms);
   }
 
   undo(...args: unknown[]): this {
-    this.execution.addUndo(this, args);
-    // eslint-disable-next-line @typescript-eslint/unbound-method -- only marks a frame
-    if (this.#startSites) this.noteStart(this.undo);
+    this.execution.addUndo(this, "undo", args, this.#undoOptions);
     return this;
+  }
+
+  cleanup(...args: unknown[]): this {
+    this.execution.addUndo(this, "cleanup", args, this.#undoOptions);
+    return this;
+  }
+
+  undoOptions(options: StepOptions): this {
+    this.#undoOptions = options;
+    return this;
+  }
+
+  cancel(): void {
+    if (!this.plan.effect?.isOrdinary) throw new TypeError("only a w.step can be cancelled");
+    this.execution.withdraw(this);
   }
 
   contend(stops: (() => void)[]): Promise<unknown> {
     return this.execution.resultOf(this, stops);
   }
-
-  #noteChained(): void {
-    this.isAwaitedAtOnce ||= this.#startSites !== undefined;
-    this.#startSites = undefined;
-  }
 }
-
-// eslint-disable-next-line @typescript-eslint/unbound-method -- only marks a frame
-const readThen = Object.getOwnPropertyDescriptor(LiveStep.prototype, "then")?.get as () => unknown;

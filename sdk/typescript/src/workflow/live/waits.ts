@@ -32,7 +32,7 @@ interface Takers {
 }
 
 function isInterruptible({ steps }: Wait): boolean {
-  return steps.every(({ kind, isShielded }) => kind !== "call" && kind !== "effect" && !isShielded);
+  return steps.every((step) => (step.isPassive || step.kind === "child") && !step.isShielded);
 }
 
 /** A binary heap, with the earliest arrival on top. */
@@ -161,7 +161,7 @@ export class Waits {
   }
 
   #isWanted(step: LiveStep): boolean {
-    return step.deliveredAs === 0 && !step.isCancelled && (step.isWatched || step.waits.size > 0);
+    return step.deliveredAs === 0 && !step.isCancelled && (!!step.watch || step.waits.size > 0);
   }
 
   #addTaker(step: LiveStep): void {

@@ -9,7 +9,7 @@ import type * as z from "zod";
 import { checkOptions, type Actor } from "../../actor.js";
 import { Cancelled, Reject, StepFailed, StepUncertain } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
-import { parseJson } from "../../values/json.js";
+import { isPlainObject, parseJson } from "../../values/json.js";
 import { readUntyped, writeUntyped } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import { describe } from "../../worker/location.js";
@@ -109,6 +109,14 @@ class ReplayedStep implements Step<unknown> {
 
   undo(): never {
     this.replay.reject("undo");
+  }
+
+  cleanup(): never {
+    this.replay.reject("cleanup");
+  }
+
+  undoOptions(): never {
+    this.replay.reject("undoOptions");
   }
 
   async within(ms: number): Promise<unknown> {
@@ -379,7 +387,11 @@ export class Replay {
       get shouldRestart() {
         return reject("w.shouldRestart");
       },
-      shielded: () => reject("w.shielded"),
+      get isReplaying() {
+        return reject("w.isReplaying");
+      },
+      ...Object.fromEntries(["shielded", "step", "options", "setProgress", "workflow"]
+        .map((name) => [name, () => reject(`w.${name}`)])),
       random: () => randomOf(this.#history.id, this.#randoms++),
       log: (text: string) => {
         if (this.#lastOrder > loggedUpTo && !this.#ending) log?.(text);
@@ -407,6 +419,7 @@ export class Replay {
           (text) => (result ? resultCodec(result).decodeText(text) : null), params);
       },
       race: (steps: readonly unknown[]) => {
+        if (isPlainObject(steps)) reject("w.race with names");
         if (steps.length > 0 && steps.every((step) => step instanceof ReplayedStep)) {
           return this.wait([...steps], true);
         }

@@ -1,6 +1,6 @@
 // An invoice that charges a card once, although the request may be sent repeatedly.
 
-import { App, workflow } from "troupe";
+import { App, attempt, workflow } from "troupe";
 import * as z from "zod";
 
 export const app = new App("billing");
@@ -16,7 +16,9 @@ export const Invoice = workflow("Invoice", {
   result: z.string(),
 });
 
+const charge = (invoice: string, cents: number) => gateway.charge(invoice, cents, attempt().key);
+
 app.workflow(Invoice, async (w, { cents }) => {
-  const approved = await w.run("charge", ({ key }) => gateway.charge(w.key, cents, key));
+  const approved = await w.step("charge", charge, w.key, cents);
   return approved ? "paid" : "declined";
 }, { cancellation: "stop" });

@@ -1,11 +1,12 @@
-// Reads the `this` of an arrow function. Only a paused debugger shows it, in the frame that has
-// made the function. That is too slow for a real worker.
+// Asks the debugger about a function: which file has it, and the `this` of an arrow function. Only
+// a paused debugger shows that, in the frame that has made the function.
 
 import type { Debugger, Runtime, Session } from "node:inspector";
 import { createRequire } from "node:module";
 
 const BOX = 'globalThis[Symbol.for("troupe")]';
 const receivers = new WeakMap<object, unknown>();
+const urls = new Map<string | undefined, string>();
 const box: { value?: unknown } = {};
 let session: Session | undefined;
 
@@ -28,6 +29,9 @@ function connect(): Session | undefined {
   if (inspector.url()) return undefined;
   session = new inspector.Session();
   session.connect();
+  session.on("Debugger.scriptParsed", ({ params: { scriptId, url } }) => {
+    if (url) urls.set(scriptId, url);
+  });
   post("Debugger.enable");
   return session;
 }
@@ -43,9 +47,13 @@ function propertiesOf(value: unknown, kind: "internal" | "private"): Runtime.Pro
     { objectId: idOf(value), ownProperties: true })[`${kind}Properties`] ?? [];
 }
 
-function findOnStack(target: object): unknown {
-  const place = propertiesOf(target, "internal").find(({ name }) => name === "[[FunctionLocation]]")
+function placeOf(target: object): Debugger.Location | undefined {
+  return propertiesOf(target, "internal").find(({ name }) => name === "[[FunctionLocation]]")
     ?.value?.value as Debugger.Location | undefined;
+}
+
+function findOnStack(target: object): unknown {
+  const place = placeOf(target);
   const encloses = ({ type, startLocation, endLocation }: Debugger.Scope): boolean =>
     type === "local" && isInOrder(startLocation, place) && isInOrder(place, endLocation);
   box.value = undefined;
@@ -75,15 +83,27 @@ function viewOf(receiver: object): object {
   return view;
 }
 
-/** The first call for a function must come while the method that has made it is on the stack. */
-export function receiverOf(target: object): object | undefined {
+function debugging<T>(body: () => T): T | undefined {
   if (!connect()) return undefined;
   Reflect.set(globalThis, Symbol.for("troupe"), box);
-  if (!receivers.has(target)) receivers.set(target, findOnStack(target));
-  const receiver = receivers.get(target);
-  const view = receiver instanceof Object ? viewOf(receiver) : undefined;
+  const result = body();
   post("Runtime.releaseObjectGroup", { objectGroup: "troupe" });
   Reflect.deleteProperty(globalThis, Symbol.for("troupe"));
   box.value = undefined;
-  return view;
+  return result;
+}
+
+/** Call it while the method that has made the function is on the stack. */
+export function noteReceiver(target: object): void {
+  if (!receivers.has(target)) receivers.set(target, debugging(() => findOnStack(target)));
+}
+
+export function receiverOf(target: object): object | undefined {
+  const receiver = receivers.get(target);
+  return receiver instanceof Object ? debugging(() => viewOf(receiver)) : undefined;
+}
+
+/** For a function or class. */
+export function isFromLibrary(target: object): boolean {
+  return /^node:|node_modules/.test(debugging(() => urls.get(placeOf(target)?.scriptId)) ?? "");
 }

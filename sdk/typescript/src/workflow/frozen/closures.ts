@@ -3,10 +3,11 @@
 // so that either can be called. That is only a shortcut: in any doubt, they count as different.
 
 import type { Session } from "node:inspector";
+import { createRequire } from "node:module";
 import { types } from "node:util";
 import { runInThisContext } from "node:vm";
 import { isPlainObject } from "../../values/json.js";
-import { LiveContext } from "./context.js";
+import { LiveContext } from "../live/context.js";
 
 type Post = (method: string, params: object) => {
   result?: { objectId?: string };
@@ -21,8 +22,7 @@ const IDENTIFIER = /[$_\p{ID_Start}][$\p{ID_Continue}]*/gu;
 /** These reach values without naming a variable. */
 const HIDDEN = /\b(this|super|arguments|eval)\b|\[native code\]|\\u/;
 
-let readScopes: ScopeReader | undefined;
-let loading: Promise<void> | undefined;
+let reader: ScopeReader | undefined;
 const freeNames = new Map<string, string[]>();
 
 function scopeReaderOf(session: Session): ScopeReader {
@@ -37,6 +37,7 @@ function scopeReaderOf(session: Session): ScopeReader {
   Reflect.set(globalThis, name, box);
   const { result } = post("evaluate", { expression: 'globalThis[Symbol.for("troupe")]' });
   Reflect.deleteProperty(globalThis, name);
+  if (!result) return () => undefined;  // Bun and Deno reply too late.
   const onBox = (body: string, ...args: object[]): string | undefined => post("callFunctionOn", {
     objectId: result?.objectId,
     functionDeclaration: `function (value) { ${body}; }`,
@@ -57,12 +58,18 @@ function scopeReaderOf(session: Session): ScopeReader {
 }
 
 /** Without the inspector, no function has variables. */
-export function loadInspector(): Promise<void> {
-  return (loading ??= import("node:inspector").then(({ Session }) => {
-    const session = new Session();
+function readScopes(target: object): Scopes | undefined {
+  if (reader) return reader(target);
+  try {
+    const inspector =
+      createRequire(process.execPath)("node:inspector") as { Session: typeof Session };
+    const session = new inspector.Session();
     session.connect();
-    readScopes = scopeReaderOf(session);
-  }).catch(() => undefined));
+    reader = scopeReaderOf(session);
+  } catch {
+    reader = () => undefined;
+  }
+  return reader(target);
 }
 
 export function sourceOf(target: object): string {
@@ -71,7 +78,7 @@ export function sourceOf(target: object): string {
 
 /** The variables whose names occur in its source. Undefined if they cannot be read. */
 function namedVariables(target: object, source: string): Map<string, unknown> | undefined {
-  const scopes = readScopes?.(target);
+  const scopes = readScopes(target);
   if (!scopes) return undefined;
   const locals = Array.from(scopes).filter(({ description }) => description !== "Global");
   const variables = new Map<string, unknown>();
@@ -92,7 +99,7 @@ function freeNamesOf(source: string, names: string[]): string[] {
   let free = freeNames.get(wrapper);
   if (free) return free;
   try {
-    const [scope] = Array.from(readScopes?.(runInThisContext(wrapper) as object) ?? []);
+    const [scope] = Array.from(readScopes(runInThisContext(wrapper) as object) ?? []);
     free = scope?.description.startsWith("Closure") ? Object.keys(scope.object) : [];
   } catch {
     free = [];  // Such as a method, whose source is no expression.

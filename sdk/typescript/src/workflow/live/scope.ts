@@ -1,0 +1,33 @@
+// Lets any code find the workflow or the attempt that has called it.
+
+import { origin, type RunScope } from "../../worker/rejections.js";
+import type { WorkflowDeclaration } from "../../workflow.js";
+import type { UndoAttempt, WorkflowContext } from "../context.js";
+
+export function currentScope(): RunScope | undefined {
+  const scope = origin.getStore();
+  return scope && "rejected" in scope ? scope : undefined;
+}
+
+/**
+ * The attempt of the step whose function is running. Throws outside a step. In an undo or cleanup
+ * step, `T` is the result of its step.
+ *
+ * @example
+ * const charge = (cents: number) => cards.charge(cents, { idempotencyKey: attempt().key });
+ */
+export function attempt<T = unknown>(): UndoAttempt<T> {
+  const current = currentScope()?.attempt?.given;
+  if (!current) throw new Error("attempt() works only in the function of a live run's step");
+  return current as UndoAttempt<T>;
+}
+
+/**
+ * The `w` of the workflow whose function is running. Undefined elsewhere, also in a step.
+ *
+ * @example
+ * if (!currentWorkflow()?.isReplaying) metrics.count("orders");
+ */
+export function currentWorkflow(): WorkflowContext<WorkflowDeclaration> | undefined {
+  return currentScope()?.workflow as WorkflowContext<WorkflowDeclaration> | undefined;
+}

@@ -1,0 +1,51 @@
+// A real worker on Node.js, or on the runtime whose command is in WORKER_RUNTIME.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import type { Profiler } from "node:inspector";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
+import { workflow } from "troupe";
+import { TestCluster } from "troupe/testing";
+import * as z from "zod";
+
+const runtime = process.env.WORKER_RUNTIME?.split(" ");
+
+/** Also returns the functions of the frozen folder that Node.js has called. */
+async function runOnWorker(t: TestContext, name: string): Promise<[unknown, string[]]> {
+  const cluster = await TestCluster.start({ nodes: 1 });
+  const folder = await mkdtemp(join(tmpdir(), "troupe-"));
+  const [program = process.execPath, ...args] = runtime ?? [];
+  const script = fileURLToPath(new URL("runtime-app.js", import.meta.url));
+  const coverage = runtime ? {} : { NODE_V8_COVERAGE: folder };
+  const env = { ...process.env, TROUPE_ENDPOINTS: cluster.endpoints.join(), ...coverage };
+  const worker = spawn(program, [...args, script],
+    { env, timeout: 120_000, stdio: ["ignore", "pipe", "inherit"] });
+  t.after(() => Promise.all([worker.kill(9), cluster.stop(), rm(folder, { recursive: true })]));
+  const exit = once(worker, "exit");
+  await Promise.race([once(worker.stdout, "data"), exit]);
+  const run = cluster.client("runtime", { timeoutMs: 60_000 })
+    .workflow(workflow(name, { result: z.unknown() }), "r");
+  await run.start({});
+  const result = await run.result({ timeoutMs: 60_000 });
+  worker.kill();
+  assert.deepEqual(await exit, [0, null]);
+  const texts = (await readdir(folder)).map((file) => readFile(join(folder, file), "utf8"));
+  return [result, (await Promise.all(texts))
+    .flatMap((text) => (JSON.parse(text) as Profiler.TakePreciseCoverageReturnType).result)
+    .flatMap(({ url, functions }) => (url.includes("/frozen/") ? functions.slice(1) : []))
+    .flatMap(({ functionName, ranges }) => (ranges[0]?.count ? functionName : []))];
+}
+
+test("a worker with only w.step runs no frozen code, and loads no inspector", async (t) => {
+  assert.deepEqual(await runOnWorker(t, "Steps"), [["acme", "caught", false], []]);
+});
+
+test("w.run sees the variables as they were on every runtime", async (t) => {
+  const [result, called] = await runOnWorker(t, "Runs");
+  assert.deepEqual([result, called.includes("startRun")], ["ann", !runtime]);
+});
