@@ -1,6 +1,6 @@
 // The handlers and the workflow.
 
-import { App, Reject, RunCancelled, StepFailed } from "troupe";
+import { App, attempt, Reject, RunCancelled, StepFailed } from "troupe";
 import { Board, type BoardState, FREE_CARDS, PRO_CARDS, Subscription, User } from "./types.js";
 
 export const MONTH_MS = 30 * 86_400_000;
@@ -92,8 +92,8 @@ app.workflow(Subscription, async (w, { board, cents }) => {
     for (;;) {
       // A cancellation must not come between a charge and the month that it pays for.
       await w.shielded(async () => {
-        // Call your payment provider here, with `key` as the idempotency key.
-        await w.run("charge", ({ key }) => console.log(`charging ${cents} cents: ${key}`));
+        // Call your payment provider here, with this key as the idempotency key.
+        await w.step("charge", () => console.log(`charging ${cents} cents: ${attempt().key}`));
         await w.call(Board, board, "paid");
       });
       await w.sleep(MONTH_MS);
