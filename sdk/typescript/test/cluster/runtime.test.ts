@@ -25,7 +25,10 @@ async function runOnWorker(t: TestContext, name: string): Promise<[unknown, stri
   const env = { ...process.env, TROUPE_ENDPOINTS: cluster.endpoints.join(), ...coverage };
   const worker = spawn(program, [...args, script],
     { env, timeout: 120_000, stdio: ["ignore", "pipe", "inherit"] });
-  t.after(() => Promise.all([worker.kill(9), cluster.stop(), rm(folder, { recursive: true })]));
+  t.after(() => {
+    worker.kill(9);
+    return Promise.all([cluster.stop(), rm(folder, { recursive: true })]);
+  });
   const exit = once(worker, "exit");
   await Promise.race([once(worker.stdout, "data"), exit]);
   const run = cluster.client("runtime", { timeoutMs: 60_000 })

@@ -339,8 +339,13 @@ scenario("an action may change its own objects, and a retry gets them as they we
 scenario("a called handler's exception fails the run, after its finally block", async () => {
   const Stock = actor("Stock", { api: { take: {} } });
   for (const cleansUp of [false, true]) {
-    const runs = await serve(appOf((w) => w.call(Stock, "k", "take")
-      .finally(() => cleansUp && w.run("release", () => 1))).actor(Stock, { take: boom }));
+    const runs = await serve(appOf(async (w) => {
+      try {
+        await w.call(Stock, "k", "take");
+      } finally {
+        if (cleansUp) await w.run("release", () => 1);
+      }
+    }).actor(Stock, { take: boom }));
     await runs.call("start");
     const { phase, steps } = await runs.status();
     assert.deepEqual([phase, steps], ["failed", cleansUp ? 2 : 1]);
