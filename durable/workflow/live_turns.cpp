@@ -458,6 +458,10 @@ void live_run::deliver(run_record record) {
   } else if (record.number == 0) {
     require_rule(!is_pending, "a step without a result was delivered");
     if (!peeks && live_.undelivered.erase(record.step)) live_.unanswered.insert(record.step);
+    // Only the worker knows that the function has cancelled the step, and never read its result.
+    if (!record.value.empty() && backend_.has_level_5()) {
+      backend_.add_dead_letter(journal_.step(record.step).request.name, std::string(record.value));
+    }
   } else {
     const auto& request = journal_.step(record.step).request;
     const auto is_taken = [&](const journal_signal& one) {

@@ -79,6 +79,26 @@ TEST_CASE("progress, queries, awaiting and a result of 990,000 bytes need level 
   CHECK(s.apply(start_with_go(s, "p", "1")).success == is_new);
 }
 
+TEST_CASE("from level 5, a step that is delivered with an error becomes a dead letter") {
+  const bool is_new = GENERATE(true, false);
+  live_shard s(is_new ? codec::group_level::level_5 : codec::group_level::level_4);
+  s.start("a", step_record(1, "effect") + ',' + attempt_record(1));
+  const auto reported =
+      result_record(1) + ',' + deliver_record(1, R"(,"peek":true,"error":"it was cancelled")");
+  SECTION("before a restart") {
+    s.append("a", reported + R"(,{"kind":"restart"})");
+    CHECK(s.status_of("a").at("phase") == "running");
+  }
+  SECTION("after the end") {
+    s.append("a", end_record("completed"));
+    s.append("a", reported);
+    CHECK(s.status_of("a").at("phase") == "completed");
+  }
+  const auto letters = s.dead_letters();
+  REQUIRE(letters.size() == (is_new ? 1U : 0U));
+  if (is_new) CHECK(letters.front().reason.message == "it was cancelled");
+}
+
 TEST_CASE("a start with a signal does both or neither, and only signals a run that exists") {
   live_shard s;
   CHECK(s.call(start_with_go(s, "p", std::string(600'000, 'x'))).failure.code ==
