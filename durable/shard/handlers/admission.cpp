@@ -80,7 +80,8 @@ error check_receiver(shard_write& w, const actor_address& receiver) {
 /// A new version's handlers run before its schema is stored.
 error check_types_stored(const shard_write& w, const handler_run& run) {
   for (const auto& message : run.messages()) {
-    if (!w.awaits_type(message.actor.type)) continue;
+    const auto& type = message.actor.type;
+    if (!w.awaits_type(type) || is_removed_type(w.mode, *w.active, type)) continue;
     return {error_code::no_leader,
             "the shard of " + actor_text(message.actor) +
                 " is unknown until a version with that type is active, at feature level 4",

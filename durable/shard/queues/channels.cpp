@@ -13,6 +13,7 @@ namespace {
 
 /// A reply to batches_query ends with the batch that exceeds this.
 constexpr std::uint64_t batches_bytes_max = std::uint64_t{4} << 20U;
+constexpr std::uint64_t type_wait_ms = 60'000;
 
 std::string outgoing_key(std::uint32_t to, std::uint64_t sequence) {
   auto key = row_key(row_kind::outgoing, to);
@@ -118,12 +119,17 @@ outgoing_batch read_batch(const state_view& view, const shard_status& status,
 }
 
 /// Whether the shard cannot tell yet where the batch's receivers and senders belong.
-bool is_ahead_of_schema(const shard_write& w, const receive_command& batch) {
+bool is_ahead_of_schema(const shard_write& w, const receive_command& batch,
+                        std::uint64_t stamp_ms) {
   // The replicas' programs may differ while a version is not active, and must not be consulted.
   if (w.record.status.version < batch.version) return w.mode.has_level_4;
+  // An extension may be about to add an unknown type. But the type may also belong to a version
+  // that this shard has skipped, and then never comes, so only a recent message waits for it.
+  const bool may_be_removed = w.mode.has_workers && w.mode.has_level_5;
   return std::ranges::any_of(batch.messages, [&](const channel_message& message) {
     const auto& item = message.item;
-    return item && (w.awaits_type(item->actor.type) || w.awaits_type(item->sender.type));
+    if (!item || (may_be_removed && item->time_ms + type_wait_ms <= stamp_ms)) return false;
+    return w.awaits_type(item->actor.type) || w.awaits_type(item->sender.type);
   });
 }
 
@@ -213,7 +219,7 @@ error check_batch(const shard_write& w, const receive_command& batch, std::uint6
   const auto not_active = [&] {
     return later("version " + std::to_string(batch.version) + " is not active in this shard yet");
   };
-  if (is_ahead_of_schema(w, batch)) return not_active();
+  if (is_ahead_of_schema(w, batch, stamp_ms)) return not_active();
   if (!is_well_formed(w, batch)) {
     return {error_code::invalid_argument, "messages: are not a batch for this shard", {}};
   }

@@ -54,7 +54,8 @@ TEST_CASE("from level 5, a version may remove a type that has no actors") {
 
 TEST_CASE("a message for a removed type becomes a dead letter, and does not block its channel") {
   worker_shard sender(shrinking_app(1, 2), 0);
-  worker_shard receiver(sender.app, 1);
+  const bool has_stored_type = GENERATE(true, false);
+  worker_shard receiver(has_stored_type ? sender.app : shrinking_app(2, 2), 1);
   std::string from = "a";
   std::string to = "b";
   while (shard_of("Log", from, 2) != 0) from += 'a';
@@ -64,6 +65,10 @@ TEST_CASE("a message for a removed type becomes a dead letter, and does not bloc
   sender.finish(sender.turn_of(from), R"([{"value":"","actions":[)" + send + "]}]");
   REQUIRE(receiver.apply(declare_command{shrinking_app(2, 2)->encoded_schema, {1, 2}}).success);
   const auto batch = sender.read<batches_reply>(batches_query{{{1, 0}}}).batches.at(0).command;
+  if (!has_stored_type) {
+    CHECK(receiver.apply_bytes(batch).code == error_code::overloaded);
+    receiver.advance(61'000);
+  }
   REQUIRE(receiver.apply_bytes(batch).success);
   receiver.advance(0);
   CHECK(receiver.dead_letters().at(0).can_retry);
