@@ -297,3 +297,25 @@ def test_an_invalid_input_also_fails_a_replay():
         pass
 
     assert continued(flow, continued(flow, [], cancellation="stop"))[-1]["phase"] == "failed"
+
+
+def test_an_uncertain_step_fails_the_run_if_it_has_got_its_undo_step_since():
+    async def flow(w: troupe.Workflow) -> None:
+        step = w.options(retries=0).step("a", divmod, 1, 0)
+        try:
+            await step
+        finally:
+            step.undo(int)
+
+    assert continued(flow, [])[-1]["phase"] == "failed"
+
+
+def test_a_cancelled_step_that_completes_unread_is_reported_once():
+    async def flow(w: troupe.Workflow) -> None:
+        step = w.step("a", int)
+        await w.step("b", int)
+        step.cancel()
+
+    history = continued(flow, [], level=5)
+    assert [each["step"] for each in history if "error" in each] == [1]
+    assert continued(flow, history, level=5) == history[-1:]

@@ -3,6 +3,7 @@
 import dataclasses
 import enum
 import json
+import pickle
 import random
 import time
 from collections.abc import Awaitable, Callable
@@ -90,6 +91,15 @@ def test_stored_tags_load_under_a_new_hint_and_from_a_former_module() -> None:
     assert UNHINTED.decode(stored) == troupe.Cron("x")
 
 
+@pytest.mark.parametrize("module, value", [
+    ("_client", troupe.RunStatus("running", 1, None, "", False, NOW, None, 0, 0, [])),
+    ("_context", troupe.Address("a", "b")), ("_steps", troupe.Limit("a", 1))])
+def test_a_pickle_that_names_a_former_module_loads(module: str, value: object) -> None:
+    today = pickle.dumps(value, protocol=2)
+    former = today.replace(type(value).__module__.encode(), f"troupe.{module}".encode())
+    assert former != today and pickle.loads(former) == value
+
+
 class Declined(Exception):
     def __init__(self, code: int, token: str) -> None:
         self.code, self._token, self.at = code, token, NOW
@@ -115,6 +125,15 @@ def test_a_listed_error_keeps_its_class_message_and_fields(error: Exception, fie
     (lambda: len("abc"), "int64")])
 def test_only_a_constant_default_is_registered(factory: Callable[[], int], kind: str) -> None:
     assert Record().define(Types(), [Field("f", int, factory=factory)]).schema["f"]["type"] == kind
+
+
+def test_reading_the_clock_does_not_change_the_json_of_a_registered_field() -> None:
+    class Open(pydantic.BaseModel, extra="allow"):
+        year: int = pydantic.Field(default_factory=lambda: date.today().year)
+
+    age = Field("f", timedelta, factory=lambda: timedelta(date.today().year))
+    assert Record().define(Types(), [age]).encode({"f": timedelta(seconds=1)}) == {"f": 1000}
+    assert Types().codec(Open).type == {"struct": "Open"}
 
 
 def test_a_generated_default_may_be_optional() -> None:

@@ -350,5 +350,9 @@ def test_generated_values_come_back_equal_or_are_rejected_by_name(typed, data):
 
 
 @pytest.mark.parametrize("hint", [Any, dict])
-def test_an_untyped_integer_may_have_any_size(hint):
-    assert stored(hint, {"a": 10**20 + 1}) == {"a": 10**20 + 1}
+def test_an_untyped_integer_is_rejected_only_if_a_node_would_round_it(hint):
+    for kept in (2**64 - 1, 10**20):
+        assert stored(hint, {"a": kept}) == {"a": kept}
+    for rounded in (10**20 + 1, -2**63 - 1, 10**400):
+        with pytest.raises(Mismatch, match="64 bits"):
+            stored(hint, {"a": rounded})

@@ -156,9 +156,20 @@ def _warn_of_tuples() -> None:
                 "type hint such as tuple[int, str]")
 
 
-def _json(value: Any) -> Any:
-    if value is None or isinstance(value, int):
+def _untyped_integer(value: int) -> int | float:
+    """A node stores one beyond 64 bits as a double, and would round a worker's silently."""
+    if -0x8000_0000_0000_0000 <= value <= 0xFFFF_FFFF_FFFF_FFFF:
         return value
+    if abs(value) > sys.float_info.max or float(value) != value:
+        raise Mismatch("the int does not fit in 64 bits, and a float would round it; use a str")
+    return float(value)
+
+
+def _json(value: Any) -> Any:
+    if value is None:
+        return value
+    if isinstance(value, int):
+        return _untyped_integer(value)
     if isinstance(value, str):
         return text(value)
     if isinstance(value, float) and math.isfinite(value):
@@ -517,7 +528,8 @@ class Record:
                 codec.type != "time_ms" and repeats_its_value(field.factory, codec.encode))
             if repeats:
                 described["default"] = codec.encode(field.factory())
-            if known.is_registered and (not repeats or reads_changing_source(field.factory)):
+            if known.is_registered and (
+                    not repeats or known.unfreezes(field.hint, field.factory, codec)):
                 if repeats:
                     self.earlier_fields[field.name] = described
                 codec, described = known.generated(field.hint)
@@ -650,6 +662,17 @@ class Types:
     def has_unset_fields(self) -> bool:
         return any(issubclass(cls, pydantic.BaseModel) and record.with_defaults({})
                    for cls, record in self.structs.items())
+
+    def unfreezes(self, hint: Any, factory: Callable[[], Any], usual: Codec) -> bool:
+        """Whether a default is generated although it repeats its value. An earlier release may have
+        registered the field in its usual form, so the exact form must be the same JSON."""
+        if not (self._has_exact_forms and reads_changing_source(factory)):
+            return False
+        value = factory()
+        with contextlib.suppress(DefinitionError, Mismatch):
+            return bool(usual.type == "json"
+                        or ExactForm(hint).dump(value) == encode_untyped(value))
+        return False
 
     def generated(self, hint: Any) -> tuple[Codec, dict[str, Any]]:
         """The codec and the description of a field whose default is not constant."""

@@ -2,6 +2,10 @@
 
 Comparing two values is not enough: `int(time.time())` gives the same for a whole second. So this
 also observes whether the factory calls a clock or a source of random numbers.
+
+Taking every factory for generated would need no observation, but would change the stored schema and
+the JSON of each app with a constant one. Running a factory for each value is always right, and one
+that this module misses stays constant, as in earlier releases.
 """
 
 import gc

@@ -1,17 +1,20 @@
 """Decides what an exception that leaves a workflow's function means for its run."""
 
 import asyncio
+from typing import Any
 
 from ..._errors import Reject, RunCancelled, StepFailed, StepUncertain, leaves
+from .steps import LiveStep
 
 
 class Endings:
     def __init__(self) -> None:
-        self._final: dict[int, BaseException] = {}
+        self._raised: dict[int, tuple[BaseException, LiveStep[Any]]] = {}
 
-    def note_final(self, error: BaseException) -> None:
-        """For a step's error that fails the run, although others of its class would not."""
-        self._final[id(error)] = error
+    def note_error(self, error: BaseException, step: LiveStep[Any]) -> None:
+        """A StepUncertain or a class in `rejects` can fail the run only if a step has raised it."""
+        if step._is_ordinary and not isinstance(error, StepFailed):
+            self._raised[id(error)] = error, step
 
     def fails_run(self, error: BaseException, steps: int, has_stop_rule: bool) -> bool:
         """For a run that has started this many steps. Any other exception makes it stuck."""
@@ -19,7 +22,7 @@ class Endings:
             # `resume` repeats a call whose handler threw, but only until the next step starts.
             return not has_stop_rule or error._bug_at_step != steps
         if isinstance(error, StepUncertain):
-            return id(error) in self._final
+            return id(error) in self._raised and self._raised[id(error)][1]._undos > 0
         return self.is_outcome(error)
 
     def bug_in(self, error: BaseException) -> BaseException | None:
@@ -27,7 +30,7 @@ class Endings:
 
     def is_outcome(self, error: BaseException) -> bool:
         """Whether it comes from a step, rather than from a bug in the function."""
-        if id(error) in self._final:
+        if id(error) in self._raised:
             return True
         # As `within` does, `asyncio.timeout` and `wait_for` fail the run.
         return isinstance(error, (Reject, RunCancelled, StepFailed, StepUncertain)) or (

@@ -32,8 +32,8 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..._definitions.workflows import WorkflowType
-from ..._errors import (Cancelled, RunCancelled, StepFailed, StepUncertain, bounded, describe,
-                        details, leaves, locate, log, needs_level_5, warn_once)
+from ..._errors import (Cancelled, RunCancelled, bounded, describe, details, leaves, locate, log,
+                        needs_level_5, warn_once)
 from ..._lazy import lazy
 from ..._values.codecs import VOID, Codec, Mismatch
 from ..attempts import current as current_attempt
@@ -404,11 +404,7 @@ class Function:
     def note_error(self, error: Exception, step: LiveStep[Any]) -> None:
         """For the error of a step, before a wait raises it."""
         self.failures.note_error(error, step)
-        if isinstance(error, StepUncertain):
-            if step._is_ordinary and step._undos:
-                self._endings.note_final(error)
-        elif not isinstance(error, StepFailed):  # Its class is in `rejects`.
-            self._endings.note_final(error)
+        self._endings.note_error(error, step)
 
     def blame(self, error: BaseException, is_retry: bool = False) -> None:
         """For the exception that stops the run."""
