@@ -21,7 +21,7 @@ class Attempt:
     """A request at the mock service. After the reply "lost", it was applied but has thrown."""
 
     run: str
-    step: str  # "s1", or "undo s1"
+    step: str  # "s1", or "undo s1" for its undo or cleanup step
     key: str
     reply: str
     began: float
@@ -90,6 +90,11 @@ class History:
                 if "undo" in each:
                     self.statements["undo " + each["id"]] = each["undo"] | {"around": ()}
 
+    @property
+    def is_stand_in(self) -> bool:
+        """It ran without Troupe, and only serves comparisons."""
+        return self.language.startswith("plain-")
+
     def options(self, step: str) -> dict:
         return self.statements[step].get("options", {})
 
@@ -111,8 +116,20 @@ class History:
             steps[each.run, each.step].append(each)
         return steps
 
-    def undoing(self, run: str) -> list[Attempt]:
+    def counts_all_attempts(self, step: str) -> bool:
+        """The `retries` of `w.step` do. Those of `w.run` and C++ apply only after an exception."""
+        return self.language != "cpp" and not self.statements[step].get("earlier")
+
+    def final_steps(self, run: str) -> list[Attempt]:
+        """The attempts of its undo and cleanup steps."""
         return [each for each in self.attempts if each.run == run and each.step.startswith("undo")]
+
+    def undoing(self, run: str) -> list[Attempt]:
+        """Those of them that only a failure explains."""
+        read = set() if self.crashes else {note.step for note in self.noted("ok", run)}
+        unwanted = {note.step for note in self.noted("withdrawn", run)} - read
+        return [each for each in self.final_steps(run) if not (
+            self.statements[each.step].get("cleanup") or each.step.split()[1] in unwanted)]
 
     def noted(self, what: str, run: str = "") -> list[Note]:
         return [each for each in self.notes if each.what == what and run in ("", each.run)]

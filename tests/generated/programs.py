@@ -11,7 +11,7 @@ LIMIT_KEYS = ["x", "y"]
 FLOWS = ["a", "b"]  # A client starts these. The other flows are children and restarts.
 
 # Each of these is also a feature, which a program may leave out.
-STEPS = ["call", "send", "sleep", "signal", "child"]
+STEPS = ["call", "send", "sleep", "signal", "child", "query", "signal run", "await run"]
 BLOCKS = ["try", "parallel", "race", "shielded", "if version 2"]
 ENDINGS = ["fail", "bug", "restart"]
 OPTIONS = {"retries": [0, 1, 2], "retry_delay_min": [200], "retry_delay_max": [1000],
@@ -22,9 +22,11 @@ COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replac
 REAL_COMMANDS = ["restore", "reshard", "rescue", "pause node", "pin"]  # They need real processes.
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
             "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
-            "expiry"]
+            "expiry", "earlier form", "rejects", "cleanup", "give up", "named race", "progress",
+            "undo uncertain"]
 # Most rules need one of these, so more programs have them.
-FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace"}
+FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace",
+            "undo uncertain", "await run"}
 # With these, a correct result depends on timing.
 TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry"}
 
@@ -45,6 +47,7 @@ class Generator:
         self.option_sets = [{}, self.options(), self.options(), self.options()]
         self.flows: dict[str, list[dict]] = {}
         self.count = 0
+        self.last_child = ""
 
     def uses(self, feature: str, probability: float = 0.5) -> bool:
         return feature in self.features and self.random.random() < probability
@@ -54,6 +57,7 @@ class Generator:
 
     def program(self) -> dict:
         for name in FLOWS:
+            self.last_child = ""
             self.add_flow(name, depth=2)
         commands = ["start", "add", *self.among(["signal", *COMMANDS])]
         script = ["upgrade a"] * self.uses("upgrade", 0.7) + ["add a", "start a", "start b"]
@@ -92,19 +96,31 @@ class Generator:
     def statement(self, depth: int) -> dict:
         if depth and self.among(BLOCKS) and self.random.random() < 0.4:
             return self.compound(self.pick(self.among(["try", *BLOCKS])), depth - 1)
+        if self.uses("progress", 0.15):
+            return self.new("progress")
         made = self.step(depth)
-        if made["do"] in ("effect", "call", "child") and self.uses("no wait", 0.35):
+        if made["do"] == "effect" and "earlier" not in made and self.uses("give up", 0.3):
+            made |= self.giving_up()
+        elif made["do"] in ("effect", "call", "child") and self.uses("no wait", 0.35):
             made["no_wait"] = True
         elif made["do"] != "send" and self.uses("deadline", 0.3):
             made["within_ms"] = self.deadline_ms()
         return made
+
+    def giving_up(self) -> dict:
+        """The flow cancels the effect at a deadline, and may then wait for its real outcome."""
+        how = {"give_up": self.pick(["read", "leave"])}
+        if self.uses("close race"):
+            return how | {"within_ms": self.pick([100, 1500])}
+        return how | {"within_ms": 1500, "replies": ["slow"], "options": {}, "limited": False}
 
     def compound(self, kind: str, depth: int) -> dict:
         made = self.new(kind)
         if kind == "race":
             rival = (self.step(0, is_awaited=True) if self.uses("close race")
                      else self.new("sleep") | {"ms": self.deadline_ms()})
-            return made | {"body": [self.step(0, is_awaited=True), rival]}
+            return made | {"body": [self.step(0, is_awaited=True), rival],
+                           "named": self.uses("named race", 0.8)}
         if kind == "parallel" and not self.uses("branches"):
             return made | {"body": [self.step(0, is_awaited=True) for _ in range(3)]}
         made["body"] = self.block(depth, 2, 3) if kind == "parallel" else self.block(depth, 1, 2)
@@ -114,11 +130,16 @@ class Generator:
 
     def step(self, depth: int, is_awaited: bool = False) -> dict:
         kinds = [each for each in self.among(STEPS)
-                 if not (each == "child" and depth < 2 or each == "send" and is_awaited)]
+                 if not (each == "child" and depth < 2 or each == "send" and is_awaited
+                         or each == "await run" and not self.last_child)]
         made = self.new(self.pick(["effect"] * 4 + kinds))
         match made["do"]:
             case "effect":
                 made |= self.effect() | {"limited": self.uses("limit", 0.8)}
+                if self.uses("earlier form"):
+                    made["earlier"] = True
+                elif self.uses("rejects"):
+                    made["rejects"] = True
                 if made["limited"] and self.uses("limit key", 0.8):
                     made["limit_key"] = self.pick(LIMIT_KEYS)
             case "call" | "send":
@@ -126,11 +147,25 @@ class Generator:
             case "sleep":
                 made["ms"] = self.pick([300, 2000, MINUTE_MS])
             case "child":
+                self.last_child = ""
                 self.add_flow(made["id"], depth=0)
+                self.last_child = made["id"]
+            case "await run":
+                made["child"] = self.last_child
         if made["do"] in ("effect", "call") and self.uses("undo", 0.7):
-            made["undo"] = ({"handler": self.pick(["ok", "ok", "reject"])}
-                            if self.uses("undo call") else self.effect())
+            is_of_step = made["do"] == "effect" and "earlier" not in made
+            made["undo"] = self.undo(is_of_step)
+            if is_of_step and "undo uncertain" not in self.features:
+                made["options"] = {}
         return made
+
+    def undo(self, is_of_step: bool) -> dict:
+        """An undo function has the rules of `w.run`, unless `w.step` has started its step."""
+        is_cleanup = self.uses("cleanup")
+        is_earlier = not (is_of_step or is_cleanup)
+        if self.uses("undo call") or is_earlier and "earlier form" not in self.features:
+            return {"handler": self.pick(["ok", "ok", "reject"]), "cleanup": is_cleanup}
+        return self.effect() | {"cleanup": is_cleanup, "earlier": is_earlier}
 
     def effect(self) -> dict:
         """The mock service gives these replies to the attempts in turn, and then "ok"."""
@@ -165,7 +200,8 @@ def simpler_blocks(block: list[dict]) -> Iterator[list[dict]]:
                              if inner or part == "catch"]
         replacements += [[{name: value for name, value in each.items() if name != part}]
                          for part in ("undo", "options", "replies", "limited", "limit_key",
-                                      "within_ms") if each.get(part)]
+                                      "within_ms", "give_up", "rejects", "named")
+                         if each.get(part)]
         yield from (block[:at] + replacement + block[at + 1:] for replacement in replacements)
 
 

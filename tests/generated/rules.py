@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
-from history import RECOVERY_MS, Attempt, Command, History, waits_of
+from history import RECOVERY_MS, Attempt, Command, History, Note, waits_of
 from programs import TIMER_MS
 
 LATENCY_MS = 1000  # Without a crash, a commit reaches the workers within this time.
@@ -28,7 +28,7 @@ Violations = Iterator[Violation]
 def check(h: History) -> list[Violation]:
     if h.errors:
         return [Violation("the trial does not finish", detail="; ".join(h.errors))]
-    return [violation for rule in RULES for violation in rule(h)]
+    return [] if h.is_stand_in else [violation for rule in RULES for violation in rule(h)]
 
 
 def live_runs(h: History) -> list[str]:
@@ -201,6 +201,7 @@ def at_most_once_holds(h: History) -> Violations:
 def steps_get_their_retries(h: History) -> Violations:
     """An effect ages from its start, except while it waits for a permit."""
     cancelled = [each.subject["value"] for each in h.sent("cancel effect")]
+    cancelled += [{"run": note.run, "step": note.step} for note in h.noted("withdrawn")]
     for note in h.noted("uncertain"):
         if {"run": note.run, "step": note.step} in cancelled:
             continue
@@ -218,10 +219,38 @@ def steps_get_their_retries(h: History) -> Violations:
         once = options.get("at_most_once")
         is_old = age + LATENCY_MS >= options.get("retry_period", RETRY_PERIOD_MS)
         # An exception is final if `retries` attempts came before it, however they ended.
-        is_final = thrown and attempts[-1].reply in ("error", "lost") and (
+        has_thrown = thrown and attempts[-1].reply in ("error", "lost")
+        is_final = (has_thrown or h.counts_all_attempts(note.step)) and (
             len(attempts) > options.get("retries", 0 if once else math.inf))
         if not (is_final or late >= (1 if once else TIMEOUTS_MAX) or (thrown or late) and is_old):
             yield Violation("a step is given up early", note.run, note.step)
+
+
+def retries_end(h: History) -> Violations:
+    for (run, step), attempts in h.by_step().items():
+        rounds = 1 + len(h.sent("resume", "retry", run=run))
+        allowed = rounds * (1 + h.options(step).get("retries", math.inf))
+        if h.counts_all_attempts(step) and len(attempts) > allowed:
+            yield Violation("a step has too many attempts", run, step)
+
+
+def withdrawals(h: History) -> list[Note]:
+    """The calls of `step.cancel` that no fault, bug or operator can have kept from committing."""
+    return [note for note in h.noted("withdrawn") if not (
+        h.has_crash(note.time, note.time) or h.sent("go back")
+        or h.sent("resume", "cancel", "terminate", "delete", "pause", run=note.run))]
+
+
+def withdrawn_steps_end(h: History) -> Violations:
+    for note in withdrawals(h):
+        run, step = note.run, note.step
+        if begins_between(h, run, step, note.time + LATENCY_MS, math.inf):
+            yield Violation("a cancelled step begins again", run, step)
+        statement = h.statements[step]
+        if statement["give_up"] == "leave" and h.phase(run) == "completed" and (
+                has_taken_effect(h, run, step)) and not (
+                is_undone(h, run, "undo " + step) if "undo" in statement else h.letters(run)):
+            yield Violation("a cancelled step is neither undone nor reported", run, step)
 
 
 def runs_end(h: History) -> Violations:
@@ -243,6 +272,11 @@ def steps_make_progress(h: History) -> Violations:
         if max(activity, default=0) < time - IDLE_MS and not (
                 h.sent("pause", run=run) or h.sent("go back") or h.has_crash(time, time)):
             yield Violation("a step waits although the service is idle", run)
+
+
+def has_taken_effect(h: History, run: str, step: str) -> bool:
+    return f"{run} {step}" in h.stored("ledger") or any(
+        each.is_applied for each in h.attempts_of(run, step))
 
 
 def is_undone(h: History, run: str, undo: str) -> bool:
@@ -268,11 +302,24 @@ def failed_runs_are_undone(h: History) -> Violations:
             continue
         forgotten = restarted_flows(h, run)
         for step, statement in h.statements.items():
-            is_applied = f"{run} {step}" in h.stored("ledger") or any(
-                each.is_applied for each in h.attempts_of(run, step))
-            if "undo" in statement and statement["flow"] not in forgotten and is_applied and (
-                    not is_undone(h, run, "undo " + step)):
+            if "undo" in statement and statement["flow"] not in forgotten and (
+                    has_taken_effect(h, run, step) and not is_undone(h, run, "undo " + step)):
                 yield Violation("a failed run leaves a step applied", run, step)
+
+
+def ended_runs_are_cleaned_up(h: History) -> Violations:
+    for run in [run for run in live_runs(h) if h.phase(run) in ("completed", "failed")]:
+        for step, statement in h.statements.items():
+            if statement.get("undo", {}).get("cleanup") and (
+                    has_taken_effect(h, run, step) and not is_undone(h, run, "undo " + step)):
+                yield Violation("a cleanup step does not run", run, step)
+
+
+def progress_is_stored(h: History) -> Violations:
+    for run, statuses in h.statuses.items():
+        values = [line.split()[0] for line in h.result(run) if line.endswith(" progress")]
+        if values and h.phase(run) and statuses[-1]["progress"] != values[-1]:
+            yield Violation("a run's last progress is lost", run, values[-1])
 
 
 def was_on_its_way(h: History, first: Attempt) -> bool:
@@ -329,8 +376,7 @@ def steps_take_effect(h: History) -> Violations:
             kind = h.statements[step]["do"]
             if kind not in ("effect", "call", "send", "child"):
                 continue
-            is_applied = (any(each.is_applied for each in h.attempts_of(run, step))
-                          or f"{run} {step}" in h.stored("ledger") or f"{run}.{step}" in h.statuses)
+            is_applied = has_taken_effect(h, run, step) or f"{run}.{step}" in h.statuses
             if outcome == "ok" and not is_applied or (
                     outcome == "failed" and kind == "call" and is_applied):
                 yield Violation("a step reports the wrong outcome", run, step)
@@ -353,6 +399,7 @@ def values_are_kept(h: History) -> Violations:
             if item.get("extra", "") != (item["id"] if item["version"] == 2 else ""):
                 yield Violation("a stored field changes", actor, item["id"], str(item))
     sent = {each.body["id"]: each.body.get("extra", "") for each in h.commands if each.body}
+    sent |= {f"{note.run} {note.step}": "" for note in h.noted("started")}  # The runs' own signals.
     for note in h.noted("receives"):
         if note.value["extra"] != sent.get(note.value["id"]):
             yield Violation("an input or signal loses a field", note.run, note.value["id"])
@@ -388,20 +435,39 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          steps_get_their_retries, runs_end, failed_runs_are_undone, undoing_is_final,
          signals_arrive, cancellations_arrive, steps_take_effect, values_are_kept,
          steps_make_progress, time_follows_a_repair, limits_hold, repairs_are_announced,
-         cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait]
+         cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait, retries_end,
+         withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored]
+
+
+def summary_at_end(h: History, run: str) -> dict:
+    return {"phase": h.phase(run), "result": sorted(h.result(run)),
+            "progress": h.statuses[run][-1].get("progress"),
+            "attempts": sorted(each.step for each in h.attempts if each.run == run),
+            "undo order": [each.step for each in h.final_steps(run)],
+            "calls": sorted(each for each in h.stored("ledger") if each.split()[0] == run),
+            "dead letters": len(h.letters(run))} if run in h.statuses else {}
+
+
+def summary_before_repairs(h: History, run: str) -> dict:
+    """A stand-in has no operator, so its runs stay stuck, or keep waiting for a signal."""
+    notes = [each for each in h.notes if each.run == run and each.time < h.fixed]
+    if not notes:
+        return {}
+    status = h.statuses[run][0]
+    attempts = [each.step for each in h.attempts if each.run == run and each.began < h.fixed]
+    return {"phase": status["phase"], "result": sorted(status["result"] or []),
+            "outcomes": sorted({(each.step, each.what) for each in notes if each.value is None}),
+            "progress": status.get("progress"), "attempts": sorted(attempts),
+            "undo order": [each for each in attempts if each.startswith("undo")],
+            "calls": sorted({message for message, time in h.handled
+                             if message.split()[0] == run and time < h.fixed})}
 
 
 def compare(one: History, other: History) -> Violations:
     """For a program whose results do not depend on timing."""
-    def summary(h: History, run: str) -> dict:
-        return {"phase": h.phase(run), "result": sorted(h.result(run)),
-                "attempts": sorted(each.step for each in h.attempts if each.run == run),
-                "undo order": [each.step for each in h.undoing(run)],
-                "calls": sorted(each for each in h.stored("ledger") if each.split()[0] == run),
-                "dead letters": len(h.letters(run))} if run in h.statuses else {}
-
+    summary = summary_before_repairs if one.is_stand_in or other.is_stand_in else summary_at_end
     for run in sorted({*one.statuses, *other.statuses}):
         first, second = summary(one, run), summary(other, run)
         for part in [part for part in first | second if first.get(part) != second.get(part)][:1]:
-            yield Violation("the languages differ", run, part,
-                            f"{first.get(part)} and {second.get(part)}")
+            yield Violation("the stages differ", run, part, f"{first.get(part)} in {one.language} "
+                            f"and {second.get(part)} in {other.language}")

@@ -16,7 +16,12 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
     {"id": "pay", **ONCE},
     {"id": "post", "do": "effect", "options": {"retry_period": 5000}},
-    {"id": "ping", "do": "effect", "options": {"retries": 1, "timeout": 1000}},
+    {"id": "ping", "do": "effect", "options": {"retries": 1, "timeout": 1000}, "earlier": True},
+    {"id": "poll", "do": "effect", "options": {"retries": 1}},
+    {"id": "lock", "do": "effect", "undo": {"cleanup": True}},
+    {"id": "bid", "do": "effect", "give_up": "leave", "undo": {}},
+    {"id": "ask", "do": "effect", "give_up": "leave"},
+    {"id": "half", "do": "progress"},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
     {"id": "nap", "do": "sleep"},
     {"id": "again", "do": "restart"}], "again": [{"id": "rest", "do": "sleep"}]}}
@@ -398,6 +403,55 @@ class Rules(unittest.TestCase):
         cancel = self.cancel_permit_holder()
         with self.breaks("a limit is exceeded"):
             cancel.error = {"code": "invalid_argument"}
+
+    def test_retries_count_every_attempt_of_a_step(self):
+        self.attempt("poll", "slow")
+        self.attempt("poll", "slow")
+        self.note("poll", "uncertain")
+        with self.breaks("a step has too many attempts"):
+            self.attempt("poll")
+
+    def test_a_completed_run_cleans_up(self):
+        self.attempt("lock")
+        self.attempt("undo lock")
+        with self.breaks("a cleanup step does not run"):
+            self.h.attempts.pop()
+
+    def test_a_cancelled_step_gets_no_further_attempt(self):
+        self.note("bid", "withdrawn")
+        with self.breaks("a cancelled step begins again"):
+            self.attempt("bid", "error")
+
+    def test_a_cancelled_step_is_undone_unless_it_is_read(self):
+        self.attempt("bid")
+        self.note("bid", "withdrawn")
+        self.attempt("undo bid")
+        with self.breaks("a completed run is undone"):
+            self.note("bid", "ok")
+        self.h.notes.pop()
+        with self.breaks("a cancelled step is neither undone nor reported"):
+            self.h.attempts.pop()
+
+    def test_a_cancelled_step_without_an_undo_step_is_a_dead_letter(self):
+        self.attempt("ask")
+        self.note("ask", "withdrawn")
+        self.h.dead_letters.append({"actor": {"key": "a1"}})
+        with self.breaks("a cancelled step is neither undone nor reported"):
+            self.h.dead_letters.clear()
+
+    def test_the_status_has_the_last_progress(self):
+        self.status.update(result=["half progress"], progress="half")
+        with self.breaks("a run's last progress is lost"):
+            self.status["progress"] = None
+
+    def test_a_stand_in_is_compared_only_up_to_the_repairs(self):
+        self.note("book", "started")
+        plain = copy.deepcopy(self.h)
+        plain.language, self.h.fixed = "plain-python", 1000
+        repeated = self.attempt("book")
+        self.assertEqual(list(rules.compare(self.h, plain)), [])
+        repeated.began = 0
+        self.assertEqual([each.part for each in rules.compare(self.h, plain)], ["attempts"])
 
     def test_languages_make_the_same_attempts(self):
         other = copy.deepcopy(self.h)

@@ -19,18 +19,25 @@ BUILD = HERE.parents[1] / "build"
 CPP_STAGE = BUILD / "release/tests/generated/troupe_cpp_stage"
 SIMULATED = set(programs.FEATURES) - set(programs.REAL_COMMANDS)
 WORKERS = SIMULATED - {"cancel effect"}  # Only a C++ app lists its effects.
+PLAIN = WORKERS - programs.TIMING - {"earlier form"}
 # The command of each stage, and the features that it can run.
 STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], WORKERS),
     "typescript": (["node", HERE / "typescript/stage.mjs"], WORKERS),
+    "pyc": ([sys.executable, HERE / "python/compiled.py"], WORKERS),
+    "minified": (["node", HERE / "typescript/minified.mjs"], WORKERS),
+    "plain-python": ([sys.executable, HERE / "python/stand_in.py"], PLAIN),
+    "plain-javascript": (["node", HERE / "typescript/stand-in.mjs"], PLAIN),
     "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches"}),
     "processes": ([sys.executable, HERE / "python/processes.py"],
                   {*programs.REAL_COMMANDS, "upgrade", "go back", "call", "send", "undo",
-                   "undo call", "limit", "try", "parallel", "branches", "fail", "restart"}),
+                   "undo call", "limit", "try", "parallel", "branches", "fail", "restart",
+                   "cleanup", "earlier form"}),
 }
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {
-    "cpp": {"timeout"},  # An attempt cannot be abandoned, so a late result counts.
+    "cpp": {"timeout",  # An attempt cannot be abandoned, so a late result counts.
+            "undo uncertain"},  # Its run is stuck, even if the step has an undo step.
 }
 
 

@@ -66,6 +66,10 @@ class Trial:
             reply = history.statements[step]["handler"]
             history.attempts.append(Attempt(run, step, message, reply, now, now))
 
+    def status(self, run: str, status: dict) -> None:
+        """From a stand-in, in which no operator reads it."""
+        self.history.statuses[run] = [{"result": None, "error": ""} | status]
+
     def crash(self) -> None:
         self.history.crashes.append(self.history.now)
 
@@ -94,7 +98,8 @@ class Stage:
         """Runs this plan, or that of the program's seed, and returns the last history. If `fails`
         is true of it, the explorer shrinks the plan, and writes generated-SEED.plan."""
         self.process = self.process or subprocess.Popen(
-            self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            [*self.command, self.directory.resolve()],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.write({"program": program, "keys": FLOWS, "actions": PLAN_ACTIONS_MAX,
                     "plan": str(plan or ""), "directory": str(self.directory)})
         trial = None

@@ -51,7 +51,7 @@ struct version_2 {
   };
   struct go {
     std::string id;
-    std::string extra;
+    std::string extra{};
     TROUPE_FIELDS(go, id, extra)
   };
 };
@@ -162,7 +162,7 @@ class interpreter {
   }
 
  private:
-  using started = std::variant<step<void>, step<go>, step<trace>>;
+  using started = std::variant<step<void>, step<go>, step<trace>, step<contents<Version>>>;
 
   void note_payload(const json& id, const auto& got) {
     json payload{{"id", got.id}, {"extra", ""}};
@@ -192,6 +192,9 @@ class interpreter {
       w_.shielded([&] { block(s.at("body")); });
     } else if (kind == "if version 2") {
       if (w_.version() == 2) block(s.at("body"));
+    } else if (kind == "progress") {
+      w_.set_progress(id);
+      record(s, "progress");
     } else if (kind == "fail") {
       throw step_failed("the program fails");
     } else if (kind == "bug") {
@@ -255,10 +258,13 @@ class interpreter {
   }
 
   void add_undo(const step<void>& undone, const json& undo, const std::string& id) {
+    const bool is_cleanup = undo.value("cleanup", false);
     if (undo.contains("handler")) {
-      undone.undo<ledger>("ledger", add{w_.key() + ' ' + id, undo.at("handler")});
+      const add sent{w_.key() + ' ' + id, undo.at("handler")};
+      is_cleanup ? undone.cleanup<ledger>("ledger", sent) : undone.undo<ledger>("ledger", sent);
     } else {
-      std::visit([&](const auto& sent) { undone.undo(sent); }, request_for(undo, w_.key(), id));
+      std::visit([&](const auto& sent) { is_cleanup ? undone.cleanup(sent) : undone.undo(sent); },
+                 request_for(undo, w_.key(), id));
     }
   }
 
@@ -267,6 +273,9 @@ class interpreter {
     if (kind == "sleep") return w_.sleep(milliseconds(s.value("ms", 0)));
     if (kind == "signal") return w_.signal<go>();
     if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{id});
+    if (kind == "query") return w_.call<ledger>("ledger", show{});
+    if (kind == "signal run") return w_.call<Job>(w_.key(), go{w_.key() + ' ' + id});
+    if (kind == "await run") return w_.result_of<Job>(w_.key() + '.' + s.value("child", ""));
     const step_limit limit{"service", current_program->at("limit"), s.value("limit_key", "")};
     const auto effect = [&](const auto& sent) {
       return s.value("limited", false) ? w_.effect(sent, limit) : w_.effect(sent);
@@ -274,10 +283,18 @@ class interpreter {
     return std::visit(effect, request_for(s, w_.key(), id));
   }
 
+  /// After its deadline. Returns whether the flow cancels the step and then waits for its outcome.
+  bool reads_late(const json& s, const any_step& late) {
+    if (!s.contains("give_up")) return false;
+    late.cancel();
+    record(s, "withdrawn");
+    return s.at("give_up") == "read";
+  }
+
   void wait(const json& s, const started& one) {
     const auto get = [&]<class T>(const step<T>& awaited) {
       const milliseconds deadline(s.value("within_ms", 0));
-      if (deadline.count() > 0 && !awaited.get_for(deadline)) return;
+      if (deadline.count() > 0 && !awaited.get_for(deadline) && !reads_late(s, awaited)) return;
       awaited.get();
       if constexpr (std::is_same_v<T, go>) note_payload(s.at("id"), awaited.get());
       record(s, "ok");
@@ -303,6 +320,7 @@ template <class Version, cancellation_rule Rule>
 struct job {
   TROUPE_FIELDS(job)
   using signals = list<typename Version::go>;
+  using progress = workflow::progress<std::string>;
   static constexpr auto cancellation = Rule;
 
   static trace run(workflow& w, const typename Version::input& given) {

@@ -10,21 +10,33 @@ import troupe
 from link import link
 
 MS = timedelta(milliseconds=1)
+
+
+class Declined(Exception):
+    """Only the option `rejects` makes it final."""
+
+
 OUTCOMES = {troupe.RunCancelled: "cancelled", troupe.Cancelled: "cancelled",
-            troupe.StepUncertain: "uncertain", troupe.StepFailed: "failed"}
+            troupe.StepUncertain: "uncertain", troupe.StepFailed: "failed", Declined: "failed"}
 
 
-async def request(run: str, step: str) -> None:
-    attempt = troupe.attempt()
-    served = link.ask("attempt", run=run, step=step, key=attempt.key, undone_key=attempt.undone_key)
+async def request(run: str, step: str, declines: bool = False, key: str = "",
+                  undone_key: str = "") -> str:
+    served = link.ask("attempt", run=run, step=step, key=key, undone_key=undone_key)
     response = asyncio.ensure_future(asyncio.sleep(served["ms"] / 1000))
     while not response.done():  # Like a blocking call, it cannot be cancelled.
         with contextlib.suppress(asyncio.CancelledError):
             await asyncio.shield(response)
     if served["reply"] == "reject":
-        raise troupe.Reject("the service rejects it")
+        raise (Declined if declines else troupe.Reject)("the service rejects it")
     if served["reply"] in ("error", "lost"):
         raise ConnectionError("no response")
+    return step
+
+
+async def keyed_request(run: str, step: str, declines: bool = False) -> str:
+    attempt = troupe.attempt()
+    return await request(run, step, declines, attempt.key, attempt.undone_key)
 
 
 def options_of(effect: dict) -> dict:
@@ -39,7 +51,7 @@ class Version:
     def __init__(self, program: dict, version: int) -> None:
         lifetime = program["lifetimes_ms"][version - 1] * MS
         app = troupe.App("generated", version=version, shards=program["shards"],
-                         workflow_retention=lifetime)
+                         workflow_retention=lifetime, cancellation=program["cancellation"])
 
         @dataclass
         class Go:
@@ -92,15 +104,13 @@ class Version:
         async def second(w: troupe.Workflow, flow: str, id: str = "", extra: str = "") -> list[str]:
             if id:
                 link.note(w.key, "input", "receives", {"id": id, "extra": extra})
-            run = Run(self, w)
-            await run.block(program["flows"][flow])
-            link.note(w.key, "", "returns", run.trace)
-            return run.trace
+            return await Run(self, w).flow(program["flows"][flow])
 
         self.app, self.signal, self.limit = app, Go, program["limit"]
+        self.request = keyed_request
         app.actor(name="cart", expiry=lifetime)(list_type())
         self.ledger = app.actor(name="ledger")(list_type())
-        self.job = app.workflow(name="job", signals=[Go], cancellation=program["cancellation"])(
+        self.job = app.workflow(name="job", signals=[Go], progress=str)(
             second if version == 2 else first)
 
 
@@ -113,6 +123,11 @@ class Run:
         self.trace.append(f"{s['id']} {outcome}")
         link.note(self.w.key, s["id"], outcome)
 
+    async def flow(self, statements: list[dict]) -> list[str]:
+        await self.block(statements)
+        link.note(self.w.key, "", "returns", self.trace)
+        return self.trace
+
     async def block(self, statements: list[dict]) -> None:
         for s in statements:
             await self.statement(s)
@@ -123,7 +138,7 @@ class Run:
             case "try":
                 try:
                     await self.block(s["body"])
-                except (troupe.StepFailed, troupe.StepUncertain):
+                except (troupe.StepFailed, troupe.StepUncertain, Declined):
                     await self.block(s["catch"])
                     if s["rethrow"]:
                         raise
@@ -133,8 +148,11 @@ class Run:
                     raise error
             case "race":
                 steps = [self.start(each) for each in s["body"]]
-                winner = await w.race(*steps)
-                await self.wait(s["body"][steps.index(winner)], winner)
+                winner = await self.race(s, steps)
+                await self.wait(s["body"][winner], steps[winner])
+            case "progress":
+                w.set_progress(s["id"])
+                self.record(s, "progress")
             case "shielded":
                 with w.shielded():
                     await self.block(s["body"])
@@ -155,13 +173,31 @@ class Run:
                 if step is not None and not s.get("no_wait"):
                     await self.wait(s, step)
 
+    async def race(self, s: dict, steps: list[troupe.Step]) -> int:
+        """A named race raises its winner's error, and the other form then shows whose that is."""
+        if s.get("named"):
+            try:
+                name, value = await self.w.race(**{str(at): each for at, each in enumerate(steps)})
+            except troupe.Cancelled:
+                raise
+            except (troupe.StepFailed, troupe.StepUncertain, Declined):
+                pass
+            else:
+                assert value == await steps[int(name)], "a race gives another step's value"
+                return int(name)
+        return steps.index(await self.w.race(*steps))
+
     def start(self, s: dict) -> troupe.Step | None:
         w, code, name = self.w, self.code, s["id"]
         match s["do"]:
             case "effect":
                 limit = (troupe.Limit("service", code.limit, key=s.get("limit_key", ""))
                          if s.get("limited") else None)
-                step = w.run(name, request, w.key, name, limit=limit, **options_of(s))
+                if s.get("earlier"):
+                    step = w.run(name, code.request, w.key, name, limit=limit, **options_of(s))
+                else:
+                    step = w.options(limit=limit, rejects=[Declined], **options_of(s)).step(
+                        name, code.request, w.key, name, declines="rejects" in s)
             case "call" | "send":
                 post = w.call if s["do"] == "call" else w.send
                 step = post(code.ledger, "ledger", code.ledger.add, f"{w.key} {name}", s["handler"])
@@ -171,21 +207,45 @@ class Run:
                 step = w.signal(code.signal)
             case "child":
                 step = w.child(code.job, f"{w.key}.{name}", name)
-        if handler := s.get("undo", {}).get("handler"):
-            step.undo(code.ledger, "ledger", code.ledger.add, f"{w.key} undo {name}", handler)
-        elif "undo" in s:
-            step.undo(request, w.key, f"undo {name}", **options_of(s["undo"]))
+            case "query":
+                step = w.call(code.ledger, "ledger", code.ledger.show)
+            case "signal run":
+                step = w.workflow(code.job, w.key).signal(code.signal(f"{w.key} {name}"))
+            case "await run":
+                step = w.workflow(code.job, f"{w.key}.{s['child']}").result()
+        if "undo" in s:
+            self.add_undo(step, s["undo"], f"undo {name}")
         self.record(s, "started")
         return step
+
+    def add_undo(self, step: troupe.Step, undo: dict, name: str) -> None:
+        code, run = self.code, self.w.key
+        register = step.cleanup if undo["cleanup"] else step.undo
+        if "handler" in undo:
+            register(code.ledger, "ledger", code.ledger.add, f"{run} {name}", undo["handler"])
+        elif undo["earlier"]:
+            register(code.request, run, name, **options_of(undo))
+        else:
+            step.undo_options(**options_of(undo))
+            register(code.request, run, step=name)
+
+    async def give_up(self, s: dict, step: troupe.FunctionStep) -> None:
+        step.cancel()
+        self.record(s, "withdrawn")
+        if s["give_up"] == "read":
+            await self.wait({"id": s["id"], "do": "effect"}, step)
 
     async def wait(self, s: dict, step: troupe.Step) -> None:
         try:
             value = await (step.within(s["within_ms"] * MS) if "within_ms" in s else step)
         except troupe.StepTimeout:
+            if "give_up" in s:
+                await self.give_up(s, step)
             return
         except tuple(OUTCOMES) as error:
             self.record(s, next(name for kind, name in OUTCOMES.items() if isinstance(error, kind)))
             raise
+        assert s["do"] != "effect" or value == s["id"], "a step gives another's result"
         if s["do"] == "signal":
             link.note(self.w.key, s["id"], "receives",
                       {"id": value.id, "extra": getattr(value, "extra", "")})

@@ -1,25 +1,34 @@
 // Turns a program into an app of the TypeScript SDK. Uses only its public API.
 
+import assert from "node:assert/strict";
 import * as troupe from "../../../sdk/typescript/build/lib/index.js";
 import * as z from "../../../sdk/typescript/node_modules/zod/index.js";
 import * as link from "./link.mjs";
 
+/** Only the option `rejects` makes it final. */
+export class Declined extends Error {}
+
+const isCaught = (error) =>
+  [troupe.StepFailed, troupe.StepUncertain, Declined].some((type) => error instanceof type);
 const OUTCOMES = [[troupe.RunCancelled, "cancelled"], [troupe.Cancelled, "cancelled"],
-  [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"]];
+  [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"], [Declined, "failed"]];
 const OPTIONS = {
   retries: "retries", retry_delay_min: "retryDelayMinMs", retry_delay_max: "retryDelayMaxMs",
   retry_period: "retryPeriodMs", timeout: "timeoutMs", at_most_once: "atMostOnce",
 };
 
-/** Like a blocking call, the action ignores its abort signal. */
-function request(run, step) {
-  return async ({ key, undoneKey }) => {
-    const { reply, ms } = link.ask("attempt", { run, step, key, undone_key: undoneKey });
-    await link.sleep(ms);
-    if (reply === "reject") throw new troupe.Reject("the service rejects it");
-    if (reply === "error" || reply === "lost") throw new Error("no response");
-  };
+/** Like a blocking call, it ignores its abort signal. */
+export async function request(run, step, declines = false, { key = "", undoneKey } = {}) {
+  const { reply, ms } = link.ask("attempt", { run, step, key, undone_key: undoneKey });
+  await link.sleep(ms);
+  if (reply === "reject") throw new (declines ? Declined : troupe.Reject)("the service rejects it");
+  if (reply === "error" || reply === "lost") throw new Error("no response");
+  return step;
 }
+
+const keyedRequest = (run, step, declines) => request(run, step, declines, troupe.attempt());
+/** For `w.run`. */
+const actionOf = (run, step) => (attempt) => request(run, step, false, attempt);
 
 function optionsOf({ options = {} }) {
   const named = Object.entries(options).map(([name, value]) => [OPTIONS[name], value]);
@@ -55,45 +64,55 @@ export function versionOf(program, version) {
   const code = {
     version,
     limit: { name: "service", max: program.limit },
-    app: new troupe.App("generated",
-      { version, shards: program.shards, workflowRetentionMs: lifetimeMs }),
+    request: keyedRequest,
+    app: new troupe.App("generated", {
+      version, shards: program.shards, workflowRetentionMs: lifetimeMs,
+      cancellation: program.cancellation,
+    }),
     cart: troupe.actor("cart", { ...list, expiryMs: lifetimeMs }),
     ledger: troupe.actor("ledger", list),
     job: troupe.workflow("job", {
       input: payload.extend({ flow: z.string() }),
       signals: { go: payload },
       result: z.array(z.string()),
+      progress: z.string(),
     }),
   };
   code.app.actor(code.cart, handlers).actor(code.ledger, handlers);
   code.app.workflow(code.job, async (w, { flow, id, extra = "" }) => {
     if (id) link.note(w.key, "input", "receives", { id, extra });
-    const trace = await interpret(code, w, program.flows[flow]);
-    link.note(w.key, "", "returns", trace);
-    return trace;
-  }, { cancellation: program.cancellation });
+    return await interpret(code, w, program.flows[flow]);
+  });
   return code;
 }
 
-async function interpret(code, w, flow) {
+export async function interpret(code, w, flow) {
   const trace = [];
   const message = (s) =>
     [code.ledger, "ledger", "add", { id: `${w.key} ${s.id}`, handler: s.handler }];
   const steps = {
-    effect: (s) => w.run(s.id, request(w.key, s.id),
-      { ...optionsOf(s), ...s.limited && { limit: { ...code.limit, key: s.limit_key } } }),
+    effect(s) {
+      const options =
+        { ...optionsOf(s), ...s.limited && { limit: { ...code.limit, key: s.limit_key } } };
+      if (s.earlier) return w.run(s.id, actionOf(w.key, s.id), options);
+      return w.options({ ...options, rejects: [Declined] })
+        .step(s.id, code.request, w.key, s.id, "rejects" in s);
+    },
     call: (s) => w.call(...message(s)),
     send: (s) => w.send(...message(s)),
     sleep: (s) => w.sleep(s.ms),
     signal: () => w.signal("go"),
     child: (s) => w.child(code.job, `${w.key}.${s.id}`, { flow: s.id }),
+    query: () => w.call(code.ledger, "ledger", "show"),
+    "signal run": (s) => w.workflow(code.job, w.key).signal("go", { id: `${w.key} ${s.id}` }),
+    "await run": (s) => w.workflow(code.job, `${w.key}.${s.child}`).result(),
   };
   const others = {
     async try(s) {
       try {
         await block(s.body);
       } catch (error) {
-        if (![troupe.StepFailed, troupe.StepUncertain].some((t) => error instanceof t)) throw error;
+        if (!isCaught(error)) throw error;
         await block(s.catch);
         if (s.rethrow) throw error;
       }
@@ -104,8 +123,12 @@ async function interpret(code, w, flow) {
     },
     async race(s) {
       const rivals = s.body.map(start);
-      const winner = await w.race(rivals);
+      const winner = await (s.named ? namedRace(rivals) : w.race(rivals));
       await wait(s.body[winner], rivals[winner]);
+    },
+    progress(s) {
+      w.setProgress(s.id);
+      record(s, "progress");
     },
     shielded: (s) => w.shielded(() => block(s.body)),
     "if version 2": (s) => block(code.version === 2 && w.version === 2 ? s.body : []),
@@ -137,18 +160,43 @@ async function interpret(code, w, flow) {
     if (step && !s.no_wait) await wait(s, step);
   }
 
+  /** It throws its winner's error, and the other form then shows whose that is. */
+  async function namedRace(rivals) {
+    try {
+      const { name, value } = await w.race({ ...rivals });
+      assert.deepEqual(value, await rivals[name]);
+      return name;
+    } catch (error) {
+      if (!isCaught(error) || error instanceof troupe.Cancelled) throw error;
+      return await w.race(rivals);
+    }
+  }
+
+  function addUndo(step, undo, id) {
+    const method = undo.cleanup ? "cleanup" : "undo";
+    if (undo.handler) step[method](...message({ ...undo, id }));
+    else if (undo.earlier) step.undo(actionOf(w.key, id), optionsOf(undo));
+    else step.undoOptions(optionsOf(undo))[method](code.request, w.key, id);
+  }
+
   function start(s) {
     const step = steps[s.do](s);
-    if (s.undo?.handler) step.undo(...message({ ...s.undo, id: `undo ${s.id}` }));
-    else if (s.undo) step.undo(request(w.key, `undo ${s.id}`), optionsOf(s.undo));
+    if (s.undo) addUndo(step, s.undo, `undo ${s.id}`);
     record(s, "started");
     return step;
   }
 
   async function wait(s, step) {
     try {
-      const value = await (s.within_ms ? step.within(s.within_ms) : step);
-      if (s.within_ms && value === undefined) return;
+      let value = await (s.within_ms ? step.within(s.within_ms) : step);
+      if (s.within_ms && value === undefined) {
+        if (!s.give_up) return;
+        step.cancel();
+        record(s, "withdrawn");
+        if (s.give_up !== "read") return;
+        value = await step;
+      }
+      if (s.do === "effect") assert.equal(value, s.id);
       if (s.do === "signal") link.note(w.key, s.id, "receives", { extra: "", ...value });
       record(s, "ok");
     } catch (error) {
@@ -159,5 +207,6 @@ async function interpret(code, w, flow) {
   }
 
   await block(flow);
+  link.note(w.key, "", "returns", trace);
   return trace;
 }
