@@ -79,7 +79,9 @@ function noteRead(
   const logs = locationIn(frame) ? isLogged(file, Number(line), Number(column)) : undefined;
   // A schema may have a default that is not constant.
   const isOwn = file.startsWith(`${OWN_FOLDER}`) || stack.includes(`${OWN_FOLDER}values`);
-  const read = { what, location: locationIn(stack), isMistake: logs === false };
+  // In a bundle, the SDK's own reads look like the app's.
+  const isMistake = logs === false && OWN_FOLDER !== undefined;
+  const read = { what, location: locationIn(stack), isMistake };
   return reader.noteRead(execution, isOwn || logs ? undefined : read);
 }
 
