@@ -90,6 +90,22 @@ def test_a_value_that_differs_between_replays_fails_the_test(value, problem):
 
 
 @needs_server
+@pytest.mark.parametrize("year", [
+    "datetime.now().year", "datetime.now(tz=timezone.utc).year", "date.today().year",
+    "time.gmtime().tm_year", "int(time.strftime('%Y'))"])
+def test_a_branch_on_the_date_fails_also_in_code_without_source(year):
+    read, clocks = eval(f"lambda: {year}"), (datetime.now, time.time)
+    this_year = read()
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.step("early" if read() == this_year else "late", nothing)
+
+    with pytest.raises(Failure, match=r"\(effect early\) is now effect late"):
+        result_of(flow)
+    assert (datetime.now, time.time) == clocks
+
+
+@needs_server
 def test_a_loop_over_a_set_is_named_also_late_in_a_long_run():
     async def mail(w):
         for name in NAMES:

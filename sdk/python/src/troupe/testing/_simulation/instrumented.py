@@ -132,8 +132,9 @@ class Hooks:
 
     @staticmethod
     def callee(function: Any) -> Any:
-        kind = type(function)
-        identity = id(function.real if kind is ShiftedClock else function)
+        if type(function) is ShiftedClock:
+            function = function.real
+        kind, identity = type(function), id(function)
         if identity in _FORBIDDEN:
             _report(_FORBIDDEN[identity][1])
         elif kind is FunctionType:
