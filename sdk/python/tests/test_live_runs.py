@@ -16,13 +16,14 @@ from troupe._workflow.live import task_order
 from troupe._workflow.live.run import LiveRun, RunTurn
 
 
-def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None, **options):
+def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None, given=None,
+              **options):
     """Confirms each append and runs its attempts. Returns the appended records."""
     app = troupe.App("a")
     workflow = app.workflow(flow, **options)
     app.schema()
     host = Mock(clock=clock, was_paused=lambda _: False, is_draining=lambda _: False)
-    start = {"kind": "start", "input": {}, "level": level}
+    start = {"kind": "start", "input": given or {}, "level": level}
     journal = [{"number": number, "time_ms": 1, **record}
                for number, record in enumerate([start, *history], 1)]
     run, appends = None, [] if appends is None else appends
@@ -290,6 +291,30 @@ def test_a_default_from_the_clock_is_hashed_but_an_earlier_journal_may_omit_it()
 
     assert continued(flow, [])[0]["check"] == digest([{"era": 2}])
     assert continued(flow, [effect(1, "a", check=digest([{}]))])[-1]["phase"] == "completed"
+
+
+def test_an_input_s_default_from_the_clock_is_recorded_but_an_earlier_journal_may_omit_it():
+    class Bill(pydantic.BaseModel):
+        era: int = pydantic.Field(default_factory=lambda: datetime.date.today().year // 1000)
+
+    async def flow(w: troupe.Workflow, bill: Bill) -> int:
+        return bill.era + await w.run("a", int)
+
+    given = {"bill": {}}
+    assert continued(flow, [], given=given)[0]["text"] == '{"input":{"bill":{"era":2}}}'
+    assert continued(flow, [effect(1, "a")], given=given)[-1]["value"] == 2
+
+
+def test_a_validator_s_rejection_fails_the_run():
+    @dataclasses.dataclass
+    class Bill:
+        def __post_init__(self):
+            raise troupe.Reject("no")
+
+    async def flow(w: troupe.Workflow, bill: Bill) -> None:
+        pass
+
+    assert continued(flow, [], given={"bill": {}})[-1]["phase"] == "failed"
 
 
 def test_an_invalid_input_also_fails_a_replay():

@@ -188,22 +188,24 @@ def test_time_randomness_and_logs_are_safe_under_replay(engine, caplog):
     assert caplog.text.count("hello there") == 1
 
 
-def test_retries_double_their_delay_and_resume_keeps_the_key():
+def test_retries_double_their_delay_and_resume_keeps_the_key(engine):
     attempts = []
 
     async def flaky() -> int:
-        attempts.append((troupe.attempt().key, run.shard.now_ms))
+        attempts.append(troupe.attempt())
         return 1 // (len(attempts) > 3)
 
     async def flow(w: troupe.Workflow) -> int:
         return await w.run("flaky", flaky, retries=2)
 
-    run = Run(flow, drain=False)
+    run = Run(flow, engine, drain=False)
     status = run.after(10)
     assert status["phase"] == "stuck" and "(test_released_workflows.py:" in status["error"]
     run.call("resume")
     assert run.after()["result"] == 1
-    assert attempts == [(attempts[0][0], ms) for ms in (1000, 2000, 4000, 11_000)]
+    assert [each.key for each in attempts] == [attempts[0].key] * 4
+    assert [round((each.deadline - attempts[0].deadline) / SECOND)
+            for each in attempts[1:3]] == [1, 3]
 
 
 def test_resume_does_not_retry_a_step_that_later_steps_depend_on(engine):
@@ -395,6 +397,21 @@ def test_a_step_runs_only_with_its_recorded_arguments():
     assert (run.after()["phase"], paid) == ("stuck", ["ann"])
 
 
+def test_a_retry_after_a_replay_runs_only_with_its_recorded_arguments(engine):
+    names, tried = ["ann", "bob"], []
+
+    def pay(name: str) -> None:
+        tried.append(name)
+        raise troupe.Retry(60 * SECOND)
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.run("pay", pay, names[0])
+
+    run = Run(flow, engine)
+    names.reverse()
+    assert (run.after(61)["phase"], tried) == ("stuck", ["ann"])
+
+
 def test_a_finally_block_does_not_change_the_arguments_of_a_step(engine):
     async def flow(w: troupe.Workflow) -> int:
         names = ["ann"]
@@ -406,9 +423,9 @@ def test_a_finally_block_does_not_change_the_arguments_of_a_step(engine):
     assert Run(flow, engine).after()["result"] == 1
 
 
-def shop(*added, **changed):
+def shop(*added, version=1, **changed):
     """An app whose run passes an Item to each kind of step. Item also has the `added` fields."""
-    app = troupe.App("a")
+    app = troupe.App("a", version=version)
     Item = dataclasses.make_dataclass("Item", [("count", int), *added], frozen=True)
 
     @app.actor
@@ -428,17 +445,20 @@ def shop(*added, **changed):
         for step in [w.call(Stock, "k", Stock.take, item), w.child(child, "k", item),
                      w.run("use", lambda *_: None, item, [{"a": item}], {item})]:
             await step
+        await w.sleep(60 * SECOND)
 
     return app
 
 
 @pytest.mark.parametrize("changed, phase", [
     ({}, "completed"), ({"note": "x"}, "stuck"), ({"count": 2}, "stuck")])
-def test_a_new_field_changes_the_arguments_only_if_it_is_not_at_its_default(changed, phase):
-    shard = Shard(shop())
+def test_a_new_field_changes_the_arguments_only_if_it_is_not_at_its_default(engine, changed, phase):
+    shard = engine(shop())
     shard.call("W", "k", "start", first={"count": 1})
-    shard.app = shop(("note", str, ""), **changed)
-    shard.drain()
+    if engine is not Shard:  # The other has recorded its steps with the start.
+        shard.drain()
+    shard.deploy(shop(("note", str, ""), version=2, **changed))
+    shard.drain(61_000)
     assert shard.call("W", "k", "status")["value"]["phase"] == phase
 
 
@@ -529,6 +549,34 @@ def test_a_step_has_its_workflow_s_context_and_may_have_a_long_name(engine):
         return [await w.run("é" * 200, TENANT.get), await w.step("async", tenant)]
 
     assert Run(flow, engine).after()["result"] == ["acme", "acme"]
+
+
+def test_a_result_may_have_nearly_a_megabyte_and_an_untyped_number_21_digits(engine):
+    size = 900_000 if engine is Shard else 990_000
+
+    async def flow(w: troupe.Workflow, number: Any) -> str:
+        return f"{number:{size}.0f}"
+
+    assert Run(flow, engine, number=10**20).after()["result"].strip() == str(10**20)
+
+
+@pytest.mark.parametrize("error", [ValueError, TypeError, troupe.Reject])
+def test_a_start_that_a_validator_rejects_leaves_the_key_free(engine, error):
+    @dataclasses.dataclass
+    class Price:
+        cents: int
+
+        def __post_init__(self):
+            if not self.cents:
+                raise error("it is free")
+
+    async def flow(w: troupe.Workflow, price: Price) -> int:
+        return price.cents
+
+    run = Run(flow, engine, price={"cents": 0})
+    assert run.after()["phase"] == ""
+    run.call("start", price={"cents": 1})
+    assert run.after()["result"] == 1
 
 
 def test_w_run_may_become_w_step_under_a_run(engine):

@@ -37,6 +37,10 @@ class Till:
             raise ConnectionResetError
         return self.total if failures else object()
 
+    @troupe.api
+    def add_later(self, c: troupe.Context) -> None:
+        c.set_timer("add", MINUTE, Till.add, 2)
+
     @troupe.query
     def share(self, c: troupe.Context, parts: int) -> int:
         return 12 // parts
@@ -139,3 +143,60 @@ def test_an_actor_retries_only_the_exceptions_of_its_commands(sim: Simulation) -
     for handler in (Till.add, Till.share):
         with pytest.raises(troupe.Error, match="refused"):
             till.call(handler, 0)
+
+
+def test_an_actor_retries_a_timer(sim: Simulation) -> None:
+    sim.client.ref(Till, "a").call(Till.add_later)
+    sim.advance(2 * MINUTE)
+    assert sim.state(Till, "a").total == 1
+
+
+def test_a_wait_for_a_missing_or_failed_run_fails(
+        troupe_simulation: Callable[..., Simulation]) -> None:
+    chain = troupe.App("a")
+
+    @chain.workflow
+    async def link(w: troupe.Workflow, other: str) -> None:
+        await w.workflow(link, other).result()
+
+    client, errors = troupe_simulation(chain, nodes=1).client, []
+    for key, other in ("ab", "ca"):
+        client.workflow(link, key).start(other)
+        with pytest.raises(troupe.Error):
+            client.workflow(link, key).result()
+        status = client.workflow(link, key).status()
+        errors.append((status.phase, status.error))
+    assert errors == [("failed", errors[0][1])] * 2
+
+
+def version_with(version: int, input_class: str, *workflows: str) -> troupe.App:
+    made = troupe.App("a", version=version)
+    Input: Any = dataclasses.make_dataclass(input_class, [("cents", int)])
+
+    async def flow(w: troupe.Workflow, given: Input) -> Input:
+        await w.step("new", bool, given)
+        await w.run("earlier", bool, given)
+        await w.sleep(5 * MINUTE)
+        return given
+
+    for name in workflows:
+        made.workflow(name=name)(flow)
+    return made
+
+
+def test_a_version_may_rename_an_input_s_class_and_remove_only_unused_types(
+        troupe_simulation: Callable[..., Simulation]) -> None:
+    first = version_with(1, "Order", "used", "unused")
+    first.actor(dataclasses.make_dataclass("Empty", []))
+    sim = troupe_simulation(first, nodes=1)
+    run = sim.client.ref("a/used", "k")
+    run.call("start", given={"cents": 5})
+    sim.advance(MINUTE)
+    sim.kill_worker(replace=False)
+    sim.start_worker(version_with(2, "Purchase", "used"))
+    sim.advance(5 * MINUTE)
+    assert run.call("status")["result"] == {"cents": 5}
+    with pytest.raises(troupe.Error, match="unused"):
+        sim.client.ref("a/unused", "k").call("status")
+    with pytest.raises(troupe.Error, match="invalid_argument.*used"):
+        sim.start_worker(version_with(3, "Purchase", "other"))

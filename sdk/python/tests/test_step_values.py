@@ -2,6 +2,7 @@
 
 import dataclasses
 import enum
+import functools
 import json
 import pickle
 import random
@@ -122,7 +123,7 @@ def test_a_listed_error_keeps_its_class_message_and_fields(error: Exception, fie
 @pytest.mark.parametrize("factory, kind", [
     (lambda: int(time.time()), "json"), (lambda: date.today().year, "json"),
     (lambda: datetime.now().year, "json"), (lambda: random.choice([1, 1]), "json"),
-    (lambda: len("abc"), "int64")])
+    (functools.partial(random.getrandbits, 0), "json"), (lambda: len("abc"), "int64")])
 def test_only_a_constant_default_is_registered(factory: Callable[[], int], kind: str) -> None:
     assert Record().define(Types(), [Field("f", int, factory=factory)]).schema["f"]["type"] == kind
 

@@ -183,7 +183,7 @@ class WorkflowType(Generic[P, R]):
             or not getattr(kind, "__dataclass_params__").init for kind in self._signals)
 
     def _validate(self, name: str, message: dict[str, Any]) -> None:
-        """For `start` or a signal. Raises ValueError or OverflowError."""
+        """For `start` or a signal. Raises what its validators raise."""
         self._runs.handlers[name].validate(message)
         for kind, route in self._signals.items():
             if route == name:

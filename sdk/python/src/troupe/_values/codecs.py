@@ -47,6 +47,8 @@ _MILLISECOND = timedelta(milliseconds=1)
 _UNGENERATED = {"$troupe.generated": True}
 LOST = "would be lost"  # Starts the problem with a field that earlier releases dropped.
 is_replaying = ContextVar("troupe.is_replaying", default=False)
+# An earlier release has left out of its journals the generated defaults that it took for constant.
+may_be_earlier = ContextVar("troupe.may_be_earlier", default=True)
 
 
 class Retired:
@@ -572,7 +574,8 @@ class Record:
         done = _convert(self._decoders, values)
         for name, factory in self._generated:
             if done.get(name, _UNGENERATED) is _UNGENERATED:
-                if is_replaying.get():
+                if is_replaying.get() and not (
+                        name in self.earlier_fields and may_be_earlier.get()):
                     raise Mismatch("was not recorded, and its default is not constant", name)
                 done[name] = factory()
         return done

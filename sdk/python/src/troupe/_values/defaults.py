@@ -8,6 +8,7 @@ the JSON of each app with a constant one. Running a factory for each value is al
 that this module misses stays constant, as in earlier releases.
 """
 
+import functools
 import gc
 import os
 import random
@@ -34,7 +35,8 @@ def repeats_its_value(factory: Callable[[], Any], encode: Callable[[Any], Any]) 
 
 
 def reads_changing_source(factory: Callable[[], Any]) -> bool:
-    called: list[object] = []
+    # The profiler does not see what a `partial` calls.
+    called: list[object] = [factory.func] if isinstance(factory, functools.partial) else []
 
     def observe() -> None:
         was_collecting = gc.isenabled()

@@ -137,9 +137,7 @@ class Turn:
             rows.begin()
         try:
             if item["kind"] == "check":
-                _validated(self._app._workflows[self._type.name]._validate, item["name"],
-                           item["params"])
-                self._end(b"{}")
+                self._check(item)
                 return
             if not self.is_simulated and (tracer := _tracing.tracer()):
                 self._span = _tracing.start_work(
@@ -171,6 +169,17 @@ class Turn:
                 self._succeed(value)
         except BaseException as error:  # Even sys.exit() fails only this item.
             self._fail(error)
+
+    def _check(self, item: dict[str, Any]) -> None:
+        """A validator may raise anything, as `assert` does. The node would accept the start or
+        signal after any result but this rejection."""
+        try:
+            self._app._workflows[self._type.name]._validate(item["name"], item["params"])
+        except Exception as error:
+            is_plain = isinstance(error, (ValueError, OverflowError, Reject))
+            problem = str(error) if is_plain else describe(error)
+            raise CodedReject("invalid_argument", problem) from None
+        self._end(b"{}")
 
     def _note_destroy(self) -> None:
         if self._rows:

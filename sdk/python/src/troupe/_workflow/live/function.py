@@ -32,8 +32,8 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..._definitions.workflows import WorkflowType
-from ..._errors import (Cancelled, RunCancelled, bounded, describe, details, leaves, locate, log,
-                        needs_level_5, warn_once)
+from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
+                        locate, log, needs_level_5, warn_once)
 from ..._lazy import lazy
 from ..._values.codecs import VOID, Codec, Mismatch
 from ..attempts import current as current_attempt
@@ -288,7 +288,7 @@ class Function:
         elif self._journal.is_new:
             try:
                 validation.validate_input(self.workflow, self._journal)
-            except (ValueError, OverflowError) as error:
+            except (ValueError, OverflowError, Reject) as error:
                 self._decide(records.failure(str(error)))
             except BaseException as error:
                 self.crash(error)

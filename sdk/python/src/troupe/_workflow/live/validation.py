@@ -10,7 +10,7 @@ from typing import Any
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import bounded
-from ..._values.codecs import Mismatch, is_replaying
+from ..._values.codecs import Mismatch, is_replaying, may_be_earlier
 from ..._variables import fresh_context
 from .journal import Journal, Record
 
@@ -22,8 +22,12 @@ def replaying() -> contextvars.Context:
 
 
 def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
+    if valid == given:
+        return False
+    variables = replaying()
+    variables.run(may_be_earlier.set, False)
     try:
-        return bool(valid != given and valid != replaying().run(reread, given))
+        return bool(valid != variables.run(reread, given))
     except Mismatch:
         return True
 
