@@ -48,6 +48,12 @@ def test_the_hash_has_hidden_and_generated_fields_and_the_journal_shows_no_hidde
     assert arguments.shown((), {"as": given[1]}) == '[{"as":{"tags":[],"day":5}}]'
 
 
+def test_steps_that_differ_in_a_secret_have_different_hashes_and_do_not_show_it() -> None:
+    one, other = (Effect.of(len, (pydantic.SecretStr(each),), {}, {}) for each in "ab")
+    assert one.hash_of_arguments() != other.hash_of_arguments()
+    assert arguments.shown(one.args, {}) == '["**********"]'
+
+
 def test_the_copy_of_a_model_shares_nothing_that_can_change() -> None:
     login = Login(password="x")
     twin = arguments.copied(login)

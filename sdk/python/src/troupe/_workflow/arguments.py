@@ -73,6 +73,8 @@ def canonical(value: Any) -> Any:
 def _canonical_scalar(value: Any) -> Any:
     if isinstance(value, enum.Enum):
         return canonical(value.value)
+    if isinstance(value, (pydantic.Secret, pydantic.SecretStr, pydantic.SecretBytes)):
+        return canonical(value.get_secret_value())  # Its JSON is the same for all secrets.
     if isinstance(value, float):
         return int(value) if value.is_integer() else float(value)
     if isinstance(value, datetime):
