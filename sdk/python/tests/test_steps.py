@@ -143,6 +143,20 @@ def test_a_stuck_run_shows_its_causes_and_a_cancellation_cleans_it_up(site: Site
     assert (site.after(site.run.cancel).phase, site.notes) == ("failed", ["fail", "unlock"])
 
 
+@pytest.mark.parametrize("size, needs_resume", [(1_030_000, False), (2_000_000, True)])
+def test_a_cancellation_undoes_a_run_whose_result_is_too_large(site: Site, size: int,
+                                                               needs_resume: bool) -> None:
+    async def flow(w: troupe.Workflow) -> str:
+        await w.step("a", int).undo(site.do, "undo")
+        return "x" * size
+
+    assert site.start(flow).phase == "stuck"
+    status = site.after(site.run.cancel)
+    if needs_resume and status.phase == "stuck":  # The node has rejected the whole append.
+        status = site.after(site.run.resume)
+    assert (status.phase, site.notes) == ("failed", ["undo"])
+
+
 @pytest.mark.parametrize("what, seconds, notes", [
     ("pay", 1, ["pay", "undo"]), ("fail", 1, ["fail", "undo"]), ("reject", 1, ["reject"]),
     ("pay", 0, [])])

@@ -48,6 +48,7 @@ def cluster():
 
 @contextlib.contextmanager
 def serving(cluster, app):
+    app.schema()  # Many types take seconds of CPU time, which must not count towards the wait.
     loop = asyncio.new_event_loop()
     task = loop.create_task(app.serve(endpoints=cluster.endpoints))
     thread = threading.Thread(target=lambda: loop.run_until_complete(asyncio.wait([task])))

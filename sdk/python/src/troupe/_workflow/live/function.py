@@ -399,6 +399,9 @@ class Function:
             self.end = end
             if end.get("phase") in ("stuck", "failed"):
                 end |= self._journal.from_level_5(**{"steps": [], **self._repair})
+            elif end.get("phase") == "completed" and self._stops and not self._is_undoing:
+                # The node makes the run stuck if its result is too large.
+                end |= self._journal.from_level_5(can_undo=True)
         self._loop.is_open = False
 
     def note_error(self, error: Exception, step: LiveStep[Any]) -> None:
