@@ -24,7 +24,7 @@ app = troupe.App("shop", **({"version": 2, "workflow_retention": timedelta(secon
 
 def charge() -> str:
     if sys.argv[1] == "broken":
-        raise ConnectionError("the till is unplugged")
+        raise ConnectionError("the till is unplugged") from OSError("no power")
     return "paid"
 
 def reserve(item: str) -> None:
@@ -35,6 +35,15 @@ def reserve(item: str) -> None:
 async def order(w: troupe.Workflow, item: str) -> str:
     await w.step("reserve", reserve, item)
     return await w.options(retry_delay_max=timedelta(seconds=1)).step("charge", charge)
+
+def gift() -> None:
+    troupe.attempt().wait_cancelled()
+
+@app.workflow
+async def regret(w: troupe.Workflow) -> None:
+    step = w.step("gift", gift)
+    await w.step("beside it", int)
+    step.cancel()
 
 app.run()
 """
@@ -67,6 +76,8 @@ class LiveRunCommandsTest(unittest.TestCase):
         self.assertIn("sold out", end_of("rare")["error"])
         for words in (("workflow", "show", "shop", "order", "common"), ("app", "workers", "shop")):
             wait_until(lambda: "the till is unplugged" in cluster.ctl(*words), "the step's error")
+        self.assertIn("caused by: OSError: no power",
+                      cluster.ctl("workflow", "show", "shop", "order", "common"))
         for series in ('troupe_app_runs{app="shop",phase="running",version="1"} 1',
                        'troupe_app_runs_ended_total{app="shop",type="order",phase="failed"} 1'):
             wait_until(lambda: series in scraped(node), series)
@@ -81,6 +92,10 @@ class LiveRunCommandsTest(unittest.TestCase):
             "not retried: 1, such as order/common: the run cannot be retried: it was terminated"])
         self.start_worker(cluster, "fixed")
         self.assertEqual(end_of("rare")["result"], "paid")
+
+        self.assertEqual(ask(node, "POST", "/actors/v1/shop/regret/a/start", "{}").status, 200)
+        wait_until(lambda: "cancelled but has completed" in cluster.ctl("app", "dead-letters",
+                                                                        "shop"), "a dead letter")
 
         self.start_worker(cluster, "forgetful")
         wait_until(lambda: cluster.ctl_json("workflow", "count", "shop")["counts"] == [],
