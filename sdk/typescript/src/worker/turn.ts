@@ -76,8 +76,8 @@ export class TurnRun implements TurnScope {
   #next = 0;
   #results = "";
   #isOver = false;
-  /** The current handler has returned, so an error concerns its result, which no retry repairs. */
-  #hasReturned = false;
+  /** Any other error concerns a stored value, an input or a result, which no retry repairs. */
+  #isInHandler = false;
   #began = 0;
   #span: Span | undefined;
 
@@ -140,7 +140,7 @@ export class TurnRun implements TurnScope {
       if (!item || this.#isOver) break;
       if (this.#next++ > 0 && this.#host.clock.now() - this.#began > TURN_MS_MAX) break;
       const c = new ItemContext(this, item, undefined);
-      this.#hasReturned = false;
+      this.#isInHandler = false;
       try {
         if (this.#host.mayTrace) this.#span = startWork(this.type.name, this.turn.key, item);
         if (this.#span?.traceparent) item.traceparent = this.#span.traceparent;
@@ -191,8 +191,10 @@ export class TurnRun implements TurnScope {
     }
     const proceed = (): unknown => {
       retired.are = "hidden";
+      this.#isInHandler = false;
       return this.#invoke(c);
     };
+    this.#isInHandler = true;
     const migrated = this.#code.migrate?.(c, from);
     return isThenable(migrated) ? migrated.then(proceed) : proceed();
   }
@@ -211,6 +213,7 @@ export class TurnRun implements TurnScope {
       throw new CodedReject("invalid_argument", error.message);
     }
     if (item.kind === "query") c.closed = "a query cannot change anything";
+    this.#isInHandler = true;
     return handler(c, params);
   }
 
@@ -223,11 +226,12 @@ export class TurnRun implements TurnScope {
     const response: Response<unknown> = error
       ? { ok: false, error: new TroupeError(error.code, error.message), tag }
       : { ok: true, value: codec.decode(value ?? null), tag };
+    this.#isInHandler = true;
     return handler(c, response);
   }
 
   #succeed(c: ItemContext, returned: unknown): void {
-    this.#hasReturned = true;
+    this.#isInHandler = false;
     if (this.rows?.isStale) throw new Error("the handler has caught the failure of a read");
     const unfinished = c.usedTables?.unfinishedRead(true);
     if (unfinished) throw unfinished;
@@ -279,7 +283,7 @@ export class TurnRun implements TurnScope {
     const text = describe(error, this.#code.location);
     const isPlain = error instanceof InvalidValue || !(error instanceof Error);
     this.log.error(`troupe: ${this.label} failed: ${text}${isPlain ? "" : `\n${inspect(error)}`}`);
-    if (!this.#code.retryExceptions || this.#hasReturned || c.item.kind === "query") {
+    if (!this.#code.retryExceptions || !this.#isInHandler || c.item.kind === "query") {
       return this.#add(c, JSON.stringify({ error: shorten(text) }));
     }
     this.#retry(c, Math.min(RETRY_MS_MIN * 2 ** (c.item.attempt - 1), RETRY_MS_MAX));

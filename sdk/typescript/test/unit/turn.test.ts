@@ -177,3 +177,10 @@ test("retryExceptions repeats only an unexpected exception, with a growing pause
     assert.deepEqual(results.map((one) => one.retry_ms ?? 0), [0, 0, 0, pauseMs]);
   }
 });
+
+test("retryExceptions does not repeat a response that its schema rejects", async () => {
+  const Job = actor("Job", { responses: { done: z.int() } });
+  const turns = new Turns(new App("a").actor(Job, { done() {} }, { retryExceptions: true }));
+  const response = { ...item("response", ""), tag: "done:", value: "text" };
+  assert.match((await turns.run("Job", "j", [response]))[0]?.error ?? "", /expected number/);
+});
