@@ -351,3 +351,44 @@ scenario("a called handler's exception fails the run, after its finally block", 
     assert.deepEqual([phase, steps], ["failed", cleansUp ? 2 : 1]);
   }
 });
+
+scenario("branches run concurrently, also many after a large result", async () => {
+  const runs = await started(async (w) => {
+    const text = await w.run("load", () => "x".repeat(200_000));
+    return Promise.all([1, 2, 3, 4].map(async (branch) => {
+      let sum = 0;
+      for (let i = 0; i < 2; i++) sum += await w.run(`${branch}-${i}`, () => branch + text.length);
+      return sum;
+    }));
+  });
+  assert.deepEqual((await runs.status()).result, [400_002, 400_004, 400_006, 400_008]);
+  assert.equal((await runs.steps()).steps[0]!.truncated, true);
+});
+
+scenario("a run may have a result of 990,000 bytes", async () => {
+  const runs = await started(async (w) => "x".repeat(await w.run("size", () => 990_000)));
+  const { error, result } = await runs.status();
+  assert.deepEqual([error, String(result).length], ["", 990_000]);
+});
+
+scenario("resume leaves a running child and its deadline alone", async () => {
+  const runs = await started(async (w, { n }) =>
+    (n === 1 ? w.signal("go") : await w.child(Flow, "child", { n: 1 }).within(HOUR_MS) ?? "late"));
+  await runs.drain();
+  assert.equal((await runs.call("resume")).reject, undefined);
+  assert.equal((await runs.status()).phase, "running");
+  await runs.passHour();
+  assert.equal((await runs.status()).result, "late");
+});
+
+scenario("a helper may wrap w", async () => {
+  const runs = await started((w) =>
+    Promise.all([{ ...w }, new Proxy(w, {}), Object.create(w) as typeof w]
+      .map(async (wrapped) => await wrapped.run("a", () => true) && +wrapped.now > 0)));
+  assert.deepEqual((await runs.status()).result, [true, true, true]);
+});
+
+scenario("negative retries allow one attempt", async () => {
+  const runs = await started(async (w) => w.run("a", boom, { retries: -1 }));
+  assert.match((await runs.status()).error, /attempt 1 failed/);
+});

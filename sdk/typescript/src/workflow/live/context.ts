@@ -14,7 +14,7 @@ import { LiveStep } from "./step.js";
 
 const PROGRESS_BYTES_MAX = 16 * 1024;
 
-/** Its functions need no `this`, so that they can be destructured. */
+/** Its members need no `this`, so that it can be destructured, spread or wrapped in a Proxy. */
 export class LiveContext {
   readonly key: string;
   readonly version: number;
@@ -24,18 +24,12 @@ export class LiveContext {
     this.#execution = execution;
     this.key = execution.run.key;
     this.version = execution.run.version;
-  }
-
-  get now(): Date {
-    return new Date(currentScope()?.attempt?.nowMs ?? this.#execution.readTime());
-  }
-
-  get shouldRestart(): boolean {
-    return this.#execution.shouldRestart;
-  }
-
-  get isReplaying(): boolean {
-    return this.#execution.isReplaying;
+    const now = (): Date => new Date(currentScope()?.attempt?.nowMs ?? execution.readTime());
+    Object.defineProperties(this, {
+      now: { get: now, enumerable: true },
+      shouldRestart: { get: () => execution.shouldRestart },
+      isReplaying: { get: () => execution.isReplaying },
+    });
   }
 
   readonly random = (): number => (currentScope()?.attempt ?? this.#execution).random();

@@ -56,14 +56,11 @@ export function planEffect(
   checkOptions(given, OPTIONS, "a step's options");
   const options = { ...given };
   for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
-  const { timeoutMs = 1, atMostOnce = false, retries = 0, rejects = [], limit, result } = options;
+  const { timeoutMs = 1, atMostOnce = false, rejects = [], limit, result } = options;
   if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
     throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
   }
   if (typeof atMostOnce !== "boolean") throw new TypeError("atMostOnce must be true or false");
-  if (!(typeof retries === "number" && retries >= 0)) {
-    throw new RangeError(`retries must be a number from 0, not ${retries}`);
-  }
   if (!Array.isArray(rejects) || rejects.some((type: { prototype?: object }) => !type?.prototype)) {
     throw new TypeError("rejects must be an array of classes");
   }
@@ -98,6 +95,10 @@ export function planStep(
   write = writeStepResult,
 ): Plan {
   const { request, members, decode, effect } = planEffect(name, action, options, place, write);
+  const { retries = 0 } = options;
+  if (!(typeof retries === "number" && retries >= 0)) {
+    throw new RangeError(`retries must be a number from 0, not ${retries}`);
+  }
   const text = writeArguments(name, args);
   const compared = [...args];
   while (compared.length > 0 && compared.at(-1) === undefined) compared.pop();

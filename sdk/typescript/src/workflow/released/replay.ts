@@ -384,11 +384,14 @@ export class Replay {
       get now() {
         return now();
       },
-      get shouldRestart() {
-        return reject("w.shouldRestart");
-      },
-      get isReplaying() {
-        return reject("w.isReplaying");
+      // Inherited, so that `{ ...w }` does not read them.
+      __proto__: {
+        get shouldRestart() {
+          return reject("w.shouldRestart");
+        },
+        get isReplaying() {
+          return reject("w.isReplaying");
+        },
       },
       ...Object.fromEntries(["shielded", "step", "options", "setProgress", "workflow"]
         .map((name) => [name, () => reject(`w.${name}`)])),
