@@ -99,6 +99,10 @@ app.workflow(Trip, async (w, input) => {
   w.step("i", reserve, 2);
   // @ts-expect-error An argument is missing.
   w.step("j", reserve, "Ann").cleanup(reserve);
+  const child = w.child(Trip, "c", input).undoOptions();
+  typeOf(await child.undo(reserve, "Ann").within(1)).is<string | undefined>();
+  // @ts-expect-error An ordinary function does not get the attempt.
+  child.undo(({ key }: { key: string }) => key);
   const first = await w.race({ answer: w.signal("approve"), room: w.step("k", reserve, "Ann") });
   if (first.name === "answer") typeOf(first.value).is<{ ok: boolean }>();
   typeOf(await w.call(Order, "a", "total")).is<bigint>();

@@ -150,6 +150,7 @@ export class TestCluster {
         ...neutralEnvironment(),
         TROUPE_ENDPOINTS: this.endpoints.join(),
         TROUPE_READY_FILE: readyFile,
+        TROUPE_BLOCKING_LINE: "1",
         ...(this.#accounts.token && !env.TROUPE_USER && !env.TROUPE_TOKEN_FILE &&
           { TROUPE_TOKEN: this.#accounts.token }),
         ...env,

@@ -1,5 +1,5 @@
 // The script of a thread that renews the worker's leases while a handler blocks the event loop, and
-// reports the line that blocks. The nodes then give the worker no more turns.
+// reports that. The nodes then give the worker no more turns.
 
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
@@ -9,7 +9,8 @@ import { locationIn } from "./location.js";
 
 const REPORT_MS = 1000;
 
-const { memory, ownFolder } = workerData as { memory: SharedArrayBuffer; ownFolder?: string };
+const { memory, ownFolder, findsLine } =
+  workerData as { memory: SharedArrayBuffer; ownFolder?: string; findsLine: boolean };
 const list = new LeaseList(memory);
 let connections: Connections | undefined;
 let place = "";
@@ -52,11 +53,12 @@ async function blockingLine(): Promise<string | undefined> {
 }
 
 async function report(): Promise<void> {
-  const line = await blockingLine().catch(() => undefined);
+  const line = findsLine ? await blockingLine().catch(() => undefined) : undefined;
+  const advice = findsLine ? "" : "; to see the line, set TROUPE_BLOCKING_LINE=1";
   place = line ?? "";
   // The logger and `console` need the main thread, which may never return.
   writeSync(2, `troupe: the event loop has been blocked for a second${line ? ` (${line})` : ""}, ` +
-    "so all actors of this worker wait; use async functions or a worker thread\n");
+    `so all actors of this worker wait; use async functions or a worker thread${advice}\n`);
 }
 
 let seen = 0;

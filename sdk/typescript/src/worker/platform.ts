@@ -36,7 +36,8 @@ export const realPlatform: Platform = {
   defer: (task) => void setImmediate(task),
   serve({ memory }, log) {
     if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
-    const workerData = { memory, ownFolder: OWN_FOLDER };
+    const findsLine = process.env.TROUPE_BLOCKING_LINE === "1";
+    const workerData = { memory, ownFolder: OWN_FOLDER, findsLine };
     const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });
     thread.on("error", (error) => log.warn(
       `troupe: a handler that blocks for a second may run twice: ${error.message}`));

@@ -24,17 +24,10 @@ export interface BaseStep<T> extends Pick<Promise<T>, "then" | "catch" | "finall
   cleanup<D extends ActorDeclaration, N extends Commands<D>>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>
   ): this;
-  /** Sets the options of the functions that a later `cleanup`, or `undo` of a `w.step`, gets. */
-  undoOptions(options: StepOptions): this;
 }
 
-/** A step of `w.step`. */
-export interface FunctionStep<T> extends BaseStep<T> {
-  /**
-   * Waits for at most this long, and gives `undefined` after that. The step goes on. A result of
-   * `undefined` becomes null here.
-   */
-  within(ms: number): Promise<(T extends void ? null : T) | undefined>;
+/** A step whose `undo` takes an ordinary function and its arguments, as `w.step` does. */
+export interface UndoableStep<T> extends BaseStep<T> {
   /**
    * Registers a function that undoes this step if the run fails or is cancelled. It also runs if
    * this step's outcome is unknown, but not if this step has failed or never began.
@@ -44,6 +37,17 @@ export interface FunctionStep<T> extends BaseStep<T> {
   undo<D extends ActorDeclaration, N extends Commands<D>>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>
   ): this;
+  /** Sets the options of the functions that a later `undo` or `cleanup` gets. */
+  undoOptions(options?: StepOptions): this;
+}
+
+/** A step of `w.step`. */
+export interface FunctionStep<T> extends UndoableStep<T> {
+  /**
+   * Waits for at most this long, and gives `undefined` after that. The step goes on. A result of
+   * `undefined` becomes null here.
+   */
+  within(ms: number): Promise<(T extends void ? null : T) | undefined>;
   /**
    * Ends the retries, and aborts the attempt's `signal`. Awaiting the step still gives its real
    * outcome. If nothing reads its result, it is undone even if the run completes.
@@ -61,6 +65,13 @@ export interface Step<T> extends BaseStep<T> {
   undo<D extends ActorDeclaration, N extends Commands<D>>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>
   ): Step<T>;
+  /**
+   * A later `undo` or `cleanup` takes an ordinary function, and runs it with these options.
+   *
+   * @example
+   * await w.child(Trip, key, input).undoOptions().undo(apologize, guest);
+   */
+  undoOptions(options?: StepOptions): UndoableStep<T> & Pick<Step<T>, "within">;
 }
 
 /** One attempt of a step's function, which gets it from `attempt()`. */

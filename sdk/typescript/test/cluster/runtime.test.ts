@@ -15,16 +15,21 @@ import * as z from "zod";
 
 const runtime = process.env.WORKER_RUNTIME?.split(" ");
 
-/** Also returns the functions of the frozen folder that Node.js has called. */
-async function runOnWorker(t: TestContext, name: string): Promise<[unknown, string[]]> {
+/** Also returns the functions of the frozen folder that Node.js has called, and the log. */
+async function runOnWorker(t: TestContext, name: string): Promise<[unknown, string[], string]> {
   const cluster = await TestCluster.start({ nodes: 1 });
   const folder = await mkdtemp(join(tmpdir(), "troupe-"));
   const [program = process.execPath, ...args] = runtime ?? [];
   const script = fileURLToPath(new URL("runtime-app.js", import.meta.url));
   const coverage = runtime ? {} : { NODE_V8_COVERAGE: folder };
   const env = { ...process.env, TROUPE_ENDPOINTS: cluster.endpoints.join(), ...coverage };
-  const worker = spawn(program, [...args, script],
-    { env, timeout: 120_000, stdio: ["ignore", "pipe", "inherit"] });
+  const worker = spawn(program, [...args, script], { env, timeout: 120_000 });
+  let log = "";
+  worker.stderr.on("data", (text: Buffer) => {
+    process.stderr.write(text);
+    log += text.toString();
+    if (log.includes("has been blocked")) worker.stdin.end();
+  });
   t.after(() => {
     worker.kill(9);
     return Promise.all([cluster.stop(), rm(folder, { recursive: true })]);
@@ -41,11 +46,18 @@ async function runOnWorker(t: TestContext, name: string): Promise<[unknown, stri
   return [result, (await Promise.all(texts))
     .flatMap((text) => (JSON.parse(text) as Profiler.TakePreciseCoverageReturnType).result)
     .flatMap(({ url, functions }) => (url.includes("/frozen/") ? functions.slice(1) : []))
-    .flatMap(({ functionName, ranges }) => (ranges[0]?.count ? functionName : []))];
+    .flatMap(({ functionName, ranges }) => (ranges[0]?.count ? functionName : [])), log];
 }
 
 test("a worker with only w.step runs no frozen code, and loads no inspector", async (t) => {
-  assert.deepEqual(await runOnWorker(t, "Steps"), [["acme", "caught", false], []]);
+  const [result, called, log] = await runOnWorker(t, "Steps");
+  assert.deepEqual([result, called], [["acme", "caught", "a1", false], []]);
+  // The lease thread has its own modules. With the inspector, it would name the line.
+  assert.match(log, /blocked for a second, .*TROUPE_BLOCKING_LINE/);
+});
+
+test("a branch that has lost its race leaves signals to later waits", async (t) => {
+  assert.deepEqual((await runOnWorker(t, "Races"))[0], [1, 2]);
 });
 
 test("w.run sees the variables as they were on every runtime", async (t) => {

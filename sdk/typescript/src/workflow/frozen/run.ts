@@ -1,7 +1,8 @@
 // `w.run`, which released programs use. It promises that an attempt sees the variables as
 // they were at the call. JavaScript has no such closures, so this folder reads stacks, source text
 // and the inspector, and runs the function a second time. It gets only corrections. Nothing in it
-// runs until a workflow calls `w.run`, or gives a function to the `undo` of a call or child.
+// runs until a workflow calls `w.run`, or gives a function to the `undo` of a call or child
+// without `undoOptions`.
 
 import v8 from "node:v8";
 import { writeResult } from "../../values/tagged.js";

@@ -195,7 +195,7 @@ export class Execution {
     return timeMs;
   }
 
-  /** For its `end`, if it is stuck or has failed. */
+  /** For its `end`. */
   get repair(): Repair {
     const { repair = { steps: [] } } = this.ending ?? {};
     const canUndo = this.run.journal.cancellation === "stop" || repair.can_undo === true;
@@ -374,18 +374,19 @@ export class Execution {
     return step;
   }
 
+  /** `options` are those of `undoOptions`. Released programs never call that, or `cleanup`. */
   addUndo(
-    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
+    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options?: EffectOptions,
   ): void {
     if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
     const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
     let plan: Plan;
     if (typeof first !== "function" && typeof rest[0] === "string") {
       plan = planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2]);
-    } else if (kind === "cleanup" || step.plan.effect?.isOrdinary) {
-      plan = planStep(name, first, rest, options, this.nextPlace, () => "null");
+    } else if (kind === "cleanup" || options || step.plan.effect?.isOrdinary) {
+      plan = planStep(name, first, rest, options ?? {}, this.nextPlace, () => "null");
     } else {
-      plan = planRun(this, name, first, rest[0] ?? options);
+      plan = planRun(this, name, first, rest[0] ?? {});
     }
     if (!this.#mayAct()) return;
     if (plan.effect) this.#noteAction(plan.effect, true);

@@ -18,6 +18,8 @@ export class Races {
   /** Both have only pending promises. */
   readonly #byName = new Map<string | null, Entrant>();
   readonly #byPromise = new Map<unknown, Entrant>();
+  /** In the order in which their races ended. Some have since settled, or entered another race. */
+  readonly #losers: Entrant[] = [];
   readonly #countSteps: () => number;
   #entrants = 0;
 
@@ -29,6 +31,13 @@ export class Races {
     return this.#byName.size;
   }
 
+  /** Of the pending promises that no race waits for, the one that lost last. */
+  lastLoser(): Entrant | undefined {
+    const losers = this.#losers;
+    for (let last; (last = losers.at(-1)) && !this.#isLoser(last);) losers.pop();
+    return losers.at(-1);
+  }
+
   /** Delays any value equally, so the winner stays the same. `stops` run after the race. */
   enter(value: unknown, stops: (() => void)[]): Promise<unknown> {
     const promise = Promise.resolve(value);
@@ -37,12 +46,17 @@ export class Races {
     stops.push(() => {
       entrant.openRaces--;
       entrant.stepsAtLoss = this.#countSteps();
+      if (this.#isLoser(entrant)) this.#losers.push(entrant);
     });
     return entrant.proxy;
   }
 
   among(awaiters: Frame[]): Entrant[] {
     return awaiters.flatMap((frame) => this.#byName.get(frame.getFunctionName()) ?? []);
+  }
+
+  #isLoser({ promise, openRaces }: Entrant): boolean {
+    return openRaces === 0 && this.#byPromise.has(promise);
   }
 
   #add(promise: Promise<unknown>): Entrant {

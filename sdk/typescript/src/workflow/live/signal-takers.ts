@@ -1,6 +1,9 @@
 // Chooses the step that takes a signal: the oldest, except that a branch that has lost its race
 // yields to a step that has started since. It cannot be denied the signal, because it may set a
 // flag that the function reads. The choice is recorded, so no replay depends on what is found here.
+//
+// Bun does not show which branch a wait belongs to. While a loser is pending there, every step from
+// before its loss yields.
 
 import { awaitersOf, watchHandlers } from "./awaiters.js";
 import type { Notice } from "./journal.js";
@@ -10,6 +13,7 @@ import type { Waits } from "./waits.js";
 
 /** The function may await a loser again, so this many are examined again for each signal. */
 const RECENT_MAX = 4;
+const canTrace = (): boolean => !process.versions.bun;
 
 type Report = (what: string, isLikely: boolean) => void;
 
@@ -27,6 +31,7 @@ export class SignalTakers {
   /** Losers that have taken the latest signal of a name, and that nothing has awaited since. */
   readonly #unread = new Map<string, { step: LiveStep; entrant: Entrant; isMissed?: true }>();
   #choice: { signal: Notice; step: LiveStep; entrant?: Entrant } | undefined;
+  #hasWarned = false;
 
   constructor(races: Races, waits: Waits, report: Report) {
     this.#races = races;
@@ -42,14 +47,15 @@ export class SignalTakers {
   /** Takes one slice. `first` is the recorded step, or else the one that is next in line. */
   async choose(signal: Notice, first: LiveStep, isRecorded: boolean): Promise<void> {
     const entrant = await this.#loserOf(first);
-    // Bun has no such stack traces, so there the oldest wait always gets the signal.
     const hasRivals = this.#waits.takers(first.plan.request.name).all.size > 1;
-    if (process.versions.bun && hasRivals && !isRecorded) {
-      this.#report(`gives a signal to ${first.label}, and on Bun cannot tell whether that branch ` +
-        "has lost its race; race signals with w.race", false);
+    if (!canTrace() && hasRivals && this.#races.lastLoser() && !isRecorded && !this.#hasWarned) {
+      this.#hasWarned = true;
+      this.#report("has several waits for a signal, and on Bun cannot tell which has lost a " +
+        "race, so those from before that race yield; race signals with w.race", false);
     }
     const [step] = entrant && !isRecorded ? await this.#firstAwaited(first, entrant) : [];
-    this.#choice = step ? { signal, step } : { signal, step: first, entrant };
+    this.#choice = step ? { signal, step }
+      : { signal, step: first, entrant: canTrace() ? entrant : undefined };
   }
 
   noteDelivery(notice: Notice | undefined, taker: LiveStep | undefined): void {
@@ -100,7 +106,11 @@ export class SignalTakers {
   }
 
   /** Undefined unless all waits for the step lead only to races that have ended. */
-  async #loserOf({ waits }: LiveStep): Promise<Entrant | undefined> {
+  async #loserOf({ waits, entry }: LiveStep): Promise<Entrant | undefined> {
+    if (!canTrace()) {
+      const last = this.#races.lastLoser();
+      return last && (entry?.number ?? 0) <= last.stepsAtLoss ? last : undefined;
+    }
     let loser: Entrant | undefined;
     for (const { settle } of [...waits].reverse()) {
       loser = this.#races.among(await awaitersOf(settle)).find((one) => one.openRaces === 0);

@@ -68,7 +68,7 @@ export class LiveStep extends Contender implements Step<unknown> {
   undoSteps = 0;
   /** For one of those: that step, and which of them this is. */
   undoes: { step: LiveStep; index: number } | undefined;
-  #undoOptions: StepOptions = {};
+  #undoOptions: StepOptions | undefined;
 
   /** A step without an entry was started too late, and has no record. */
   constructor(
@@ -125,7 +125,7 @@ export class LiveStep extends Contender implements Step<unknown> {
     return this;
   }
 
-  undoOptions(options: StepOptions): this {
+  undoOptions(options: StepOptions = {}): this {
     this.#undoOptions = options;
     return this;
   }
