@@ -46,7 +46,12 @@ const LENIENT: Style = {
     .filter(([, member]) => member !== undefined && !(member instanceof Object)),
 };
 const EXACT: Style = {
-  membersOf: Object.entries,
+  membersOf(value) {
+    const symbol = Object.getOwnPropertySymbols(value)
+      .find((key) => Object.getOwnPropertyDescriptor(value, key)?.enumerable);
+    if (!symbol) return Object.entries(value);
+    throw new InvalidValue(`the key ${String(symbol)} cannot be stored; remove it`);
+  },
   propertiesOf(value) {
     const hasElements = Array.isArray(value) || value instanceof Uint8Array;
     const isBuiltIn = BUILT_IN.includes(Object.getPrototypeOf(value));

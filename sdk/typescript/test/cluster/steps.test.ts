@@ -65,6 +65,7 @@ test("an argument or result comes back equal, or is rejected", async (t) => {
     const echo = (value: unknown) => w.step("é".repeat(200), (same) => same, value);
     assert.deepEqual(await Promise.all(values.map(echo)), values);
     assert.throws(() => echo(new URL("a:b")), /arguments of é+\.0: this URL/);
+    assert.throws(() => echo({ [Symbol("id")]: 1 }), /the key Symbol\(id\)/);
     await assert.rejects(w.step("rows", () => new class Rows extends Array {}()).then(), /Rows/);
     return await echo(undefined).within(HOUR_MS) === null;
   }), true);
@@ -162,6 +163,19 @@ test("a stuck run cleans up only when it is cancelled, with the current variable
   await run.cancel();
   await assert.rejects(run.result(), { message: "the run was cancelled" });
   assert.deepEqual(notes, [true]);
+});
+
+test("a cancellation undoes a run that is stuck because its result is too large", async (t) => {
+  for (const size of [1_030_000, 2_000_000]) {
+    const { run, notes } = await simulate(t,
+      async (w, { note }) => "x".repeat(await w.step("a", () => size).undo(note, "undo")));
+    await assert.rejects(run.result(), /is stuck/);
+    await run.cancel();
+    // The node has rejected that whole append, and so does not know that the run can be undone.
+    if (size > 2 ** 20) await run.resume();
+    await assert.rejects(run.result(), { message: "the run was cancelled" });
+    assert.deepEqual(notes, ["undo"]);
+  }
 });
 
 test("a named race loses no signal, and a simulation fails if another race does", async (t) => {

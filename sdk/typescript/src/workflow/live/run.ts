@@ -28,7 +28,9 @@ const REPLAY_MS_PER_TURN = 2000;
 
 function endRecord({ kind, text }: Ending, repair?: Repair): string {
   if (kind === "restart") return `{"kind":"restart","input":${text}}`;
-  if (kind === "completed") return `{"kind":"end","phase":"completed","value":${text}}`;
+  // The node makes the run stuck if its result is too large.
+  const members = repair?.can_undo ? ',"can_undo":true' : "";
+  if (kind === "completed") return `{"kind":"end","phase":"completed","value":${text}${members}}`;
   return JSON.stringify({ kind: "end", phase: kind, error: shorten(text), ...repair });
 }
 
