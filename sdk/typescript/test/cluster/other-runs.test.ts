@@ -34,9 +34,12 @@ test("one request starts and signals, and a replay repeats no progress", async (
   for (const cents of [5, 10, 15]) {
     await cart.startAndSignal({ items: 3 }, "add", { cents: 5 });
     await sim.advance(20_000);
-    sim.killWorker();
+    sim.killWorker({ replace: false });
     assert.deepEqual((await cart.status()).progress, { cents });
+    if (cents < 15) await sim.startWorker();
   }
+  await assert.rejects(cart.startAndSignal({ items: 3 }, "add", { cents: 5 }),
+    { reason: "run_finished" });
   const seen = [];
   for await (const { value: { phase, progress } } of cart.watch({ cursor })) {
     if (phase === "completed") break;
@@ -75,6 +78,69 @@ test("an invalid start or signal is rejected, and takes no key", async (t) => {
   const cart = sim.client.workflow(Unchecked, "c");
   await sim.advance(1000);
   await assert.rejects(cart.start({ items: 0 }), { code: "invalid_argument" });
+  for (const [items, cents] of [[0, 1], [2, 0]] as const) {
+    await assert.rejects(cart.startAndSignal({ items }, "add", { cents }),
+      { code: "invalid_argument" });
+  }
   await cart.start({ items: 1 });
   await assert.rejects(cart.signal("add", { cents: 0 }), { code: "invalid_argument" });
+});
+
+test("w.call and w.send reach a run, and a step for a missing run fails", async (t) => {
+  const { flow } = await simulate(t, async (w) => {
+    const cart = w.workflow(Cart, "c");
+    const missing = await Promise.all([cart.signal("add", { cents: 1 }), cart.result()]
+      .map((step) => step.catch((error: Error) => error.name)));
+    await w.call(Cart, "c", "start", { items: 2 });
+    await w.call(Cart, "c", "add", { cents: 2 });
+    w.send(Cart, "c", "add", { cents: 3 });
+    return [missing, await cart.result(), (await cart.status()).progress];
+  });
+  await flow.start({});
+  assert.deepEqual(await flow.result(), [["StepFailed", "StepFailed"], 5, { cents: 5 }]);
+});
+
+test("retryExceptions repeats a command and a timer, with a growing pause", async (t) => {
+  const Job = actor("Job",
+    { state: z.object({ done: z.int() }), api: { plan: {} }, internal: { work: {} } });
+  const times: number[] = [];
+  const connect = (): void => {
+    if (times.push(Date.now()) % 7 !== 0) throw new Error("connection reset");
+  };
+  const sim = await Simulation.start(new App("jobs").actor(Job, {
+    plan: (c) => (c.setTimer("next", { afterMs: 10 }, "work"), connect()),
+    work: (c) => (c.state.done++, connect()),
+  }, { retryExceptions: true }), { nodes: 1 });
+  t.after(() => sim.close());
+  await sim.client.ref(Job, "j").call("plan", {}, { timeoutMs: 60_000 });
+  await sim.advance(60_000);
+  assert.deepEqual([times.length, await sim.state(Job, "j")], [14, { done: 1 }]);
+  for (const first of [0, 7]) {
+    const pause = (index: number) => times[first + index + 1]! - times[first + index]!;
+    assert.ok(pause(0) < 1000 && pause(5) >= 3000, times.join());
+  }
+});
+
+test("a version may rename an input's struct, and remove a type that has no runs", async (t) => {
+  const shipping = (id: string) => workflow("Ship", {
+    input: z.object({ to: z.object({ town: z.string() }).meta({ id }) }),
+    signals: { go: z.object({}) },
+    result: z.string(),
+  });
+  const appOf = (version: number, id: string) => new App("post", { version })
+    .workflow(shipping(id), async (w, { to }) =>
+      (await Promise.all([w.step("label", ({ town }) => town, to), w.signal("go")]))[0]);
+  const first = appOf(1, "Address").actor(Stock, { free: () => 7 }).workflow(Flow, async () => {});
+  const sim = await Simulation.start(first, { nodes: 1 });
+  t.after(() => sim.close());
+  const run = sim.client.workflow(shipping("Address"), "s");
+  await run.start({ to: { town: "Oslo" } });
+  await sim.advance(1000);
+  await sim.startWorker(appOf(2, "Destination"));
+  await sim.advance(20_000);
+  await assert.rejects(sim.client.workflow(Flow, "f").start({}), /Flow/);
+  const last = new App("post", { version: 3 }).actor(actor("Van", { api: { a: {} } }), { a() {} });
+  await assert.rejects(sim.startWorker(last), /Ship/);
+  await run.signal("go", {});
+  assert.equal(await run.result(), "Oslo");
 });

@@ -149,6 +149,16 @@ test("values on a node", async (t) => {
     });
   });
 
+  await t.test("an untyped field takes a whole number beyond 64 bits over HTTP", async () => {
+    const app = new App("large");
+    declare(app, "Note", z.unknown());
+    await serve(app, async () => {
+      const response = await fetch(`${endpoints[0]}/actors/v1/large/Note/n/put`,
+        { method: "POST", body: JSON.stringify({ value: 1e20 }) });
+      assert.equal(await response.json(), 1e20);
+    });
+  });
+
   await t.test("a response of openai comes back unchanged, and OpenAPI has its type", async (t) => {
     const mock = createServer((_, response) => response
       .setHeader("Content-Type", "application/json").end(JSON.stringify(COMPLETION)));

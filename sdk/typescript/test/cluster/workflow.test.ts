@@ -7,7 +7,7 @@ import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  actor, App, Cancelled, Reject, RunCancelled, StepFailed, StepUncertain, workflow,
+  actor, App, attempt, Cancelled, Reject, RunCancelled, StepFailed, StepUncertain, workflow,
   type WorkflowContext,
 } from "troupe";
 import { TestCluster } from "troupe/testing";
@@ -347,6 +347,25 @@ test("live runs", async (t) => {
     await run.resume();
     await assert.rejects(run.outcome(), { message: "no" });
     assert.equal(attempts, 2);
+  });
+
+  await t.test("a cancelled step that completes unread becomes a dead letter", async () => {
+    const attempts = new EventEmitter();
+    const begun = once(attempts, "begun");
+    const run = await start(async (w) => {
+      const step = w.step("book", async () => {
+        attempts.emit("begun");
+        await once(attempt().signal, "abort");
+      });
+      await w.signal("go");
+      step.cancel();
+      return w.race([step]);
+    });
+    await begun;
+    await run.signal("go", {});
+    assert.equal(await run.outcome(), 0);
+    const letters = await fetch(`${cluster.endpoints[0]}/admin/v1/apps/flows/dead-letters`);
+    assert.match(await letters.text(), /effect book\) was cancelled but has completed/);
   });
 
   await t.test("a watcher gets what an attempt publishes", async () => {
