@@ -11,7 +11,8 @@ LIMIT_KEYS = ["x", "y"]
 FLOWS = ["a", "b"]  # A client starts these. The other flows are children and restarts.
 
 # Each of these is also a feature, which a program may leave out.
-STEPS = ["call", "send", "sleep", "signal", "child", "query", "signal run", "await run"]
+STEPS = ["call", "send", "sleep", "signal", "child", "query", "signal run", "await run",
+         "cancel run"]
 BLOCKS = ["try", "parallel", "race", "shielded", "if version 2"]
 ENDINGS = ["fail", "bug", "restart"]
 OPTIONS = {"retries": [0, 1, 2], "retry_delay_min": [200], "retry_delay_max": [1000],
@@ -23,12 +24,13 @@ REAL_COMMANDS = ["restore", "reshard", "rescue", "pause node", "pin"]  # They ne
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
             "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
             "expiry", "earlier form", "rejects", "cleanup", "give up", "named race", "progress",
-            "undo uncertain"]
+            "undo uncertain", "start and signal", "retry exceptions", "remove type", "rename"]
 # Most rules need one of these, so more programs have them.
 FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace",
-            "undo uncertain", "await run"}
+            "undo uncertain", "await run", "give up", "cleanup"}
 # With these, a correct result depends on timing.
-TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry"}
+TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry",
+          "cancel run"}
 
 
 class Generator:
@@ -40,14 +42,16 @@ class Generator:
         self.features = allowed & {each for each in FEATURES
                                    if self.random.random() < (0.75 if each in FAVOURED else 0.5)}
         if "upgrade" not in self.features:
-            self.features -= {"go back", "if version 2", "pin"}
+            self.features -= {"go back", "if version 2", "pin", "remove type", "rename"}
         if self.features & {"delete", "expiry"}:  # The checker needs one run for each key.
             self.features -= {"start again"}
+        if "retry exceptions" in self.features:  # A handler's bug would block its actor.
+            self.features -= {"bad call"}
         # In C++, each set of options needs a type, so a program has only these.
         self.option_sets = [{}, self.options(), self.options(), self.options()]
         self.flows: dict[str, list[dict]] = {}
         self.count = 0
-        self.last_child = ""
+        self.last_child = self.other_run = ""
 
     def uses(self, feature: str, probability: float = 0.5) -> bool:
         return feature in self.features and self.random.random() < probability
@@ -56,11 +60,12 @@ class Generator:
         return [each for each in features if each in self.features]
 
     def program(self) -> dict:
-        for name in FLOWS:
-            self.last_child = ""
+        for name, other in zip(FLOWS, reversed(FLOWS)):
+            self.last_child, self.other_run = "", f"{other}1"
             self.add_flow(name, depth=2)
-        commands = ["start", "add", *self.among(["signal", *COMMANDS])]
-        script = ["upgrade a"] * self.uses("upgrade", 0.7) + ["add a", "start a", "start b"]
+        commands = ["start", "add", *self.among(["signal", "start and signal", *COMMANDS])]
+        script = ["upgrade a"] * self.uses("upgrade", 0.7) + ["add a", "start a"]
+        script += ["start and signal b" if self.uses("start and signal") else "start b"]
         if self.features & TIMING:
             script += [f"{self.pick([*commands, 'wait', 'wait'])} {self.pick(FLOWS)}"
                        for _ in range(self.random.randrange(8))]
@@ -71,6 +76,9 @@ class Generator:
                 "cancellation": self.pick(["stop", "stop", "stop", "interrupt"]),
                 "versions": [1, 2] if "upgrade" in self.features else [1],
                 "keep_runs": self.uses("upgrade", 0.2),
+                "retries_exceptions": "retry exceptions" in self.features,
+                "removes_type": "remove type" in self.features,
+                "renames": "rename" in self.features,
                 "lifetimes_ms": [SHORT_LIFE_MS if self.uses("expiry", share) else LONG_LIFE_MS
                                  for share in (0.7, 0.2)],
                 "limit": self.pick([1, 1, 2]), "timer_ms": TIMER_MS,
@@ -99,7 +107,7 @@ class Generator:
         if self.uses("progress", 0.15):
             return self.new("progress")
         made = self.step(depth)
-        if made["do"] == "effect" and "earlier" not in made and self.uses("give up", 0.3):
+        if made["do"] == "effect" and "earlier" not in made and self.uses("give up", 0.4):
             made |= self.giving_up()
         elif made["do"] in ("effect", "call", "child") and self.uses("no wait", 0.35):
             made["no_wait"] = True
@@ -136,14 +144,15 @@ class Generator:
         match made["do"]:
             case "effect":
                 made |= self.effect() | {"limited": self.uses("limit", 0.8)}
-                if self.uses("earlier form"):
+                if self.uses("earlier form", 0.4):
                     made["earlier"] = True
                 elif self.uses("rejects"):
                     made["rejects"] = True
                 if made["limited"] and self.uses("limit key", 0.8):
                     made["limit_key"] = self.pick(LIMIT_KEYS)
             case "call" | "send":
-                made["handler"] = self.pick(["ok", "ok", "reject", "throw"])
+                throws = ["flaky"] * 3 if "retry exceptions" in self.features else ["throw"]
+                made["handler"] = self.pick(["ok", "ok", "reject", *throws])
             case "sleep":
                 made["ms"] = self.pick([300, 2000, MINUTE_MS])
             case "child":
@@ -152,6 +161,8 @@ class Generator:
                 self.last_child = made["id"]
             case "await run":
                 made["child"] = self.last_child
+            case "cancel run":
+                made["run"] = self.other_run
         if made["do"] in ("effect", "call") and self.uses("undo", 0.7):
             is_of_step = made["do"] == "effect" and "earlier" not in made
             made["undo"] = self.undo(is_of_step)

@@ -132,6 +132,15 @@ def timers_fire(h: History) -> Violations:
                 yield Violation("a timer is dropped", cart, timer)
 
 
+def exceptions_are_retried(h: History) -> Violations:
+    """Only an operator can remove a message whose flaky handler has begun."""
+    for message, _ in h.handled:
+        run, _, step = message.partition(" ")
+        if h.statements.get(step, {}).get("handler") == "flaky" and not (
+                message in h.stored("ledger") or h.purged("ledger")):
+            yield Violation("a handler's exception is not retried", run, step)
+
+
 def letters_are_resolved(h: History) -> Violations:
     """The operator has sent a command for each letter that it has listed."""
     def message_of(letter: dict) -> str | None:
@@ -347,7 +356,8 @@ def signals_arrive(h: History) -> Violations:
         takers = {note.step for note in h.noted("receives", run) if note.value["id"] == unique}
         if len(takers) > 1 and not h.crashes:
             yield Violation("a signal is received twice", run, unique)
-        if not (takers or command.error or f'"{unique}"' in json.dumps(h.letters(run))) and (
+        is_accepted = not command.error or command.subject.get("starts") and h.phase(run)
+        if is_accepted and not (takers or f'"{unique}"' in json.dumps(h.letters(run))) and (
                 run in live_runs(h) and h.phase(run) not in ("running", "stuck")):
             yield Violation("a signal is dropped", run, unique)
 
@@ -436,7 +446,8 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          signals_arrive, cancellations_arrive, steps_take_effect, values_are_kept,
          steps_make_progress, time_follows_a_repair, limits_hold, repairs_are_announced,
          cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait, retries_end,
-         withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored]
+         withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored,
+         exceptions_are_retried]
 
 
 def summary_at_end(h: History, run: str) -> dict:

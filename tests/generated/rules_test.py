@@ -21,6 +21,7 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "lock", "do": "effect", "undo": {"cleanup": True}},
     {"id": "bid", "do": "effect", "give_up": "leave", "undo": {}},
     {"id": "ask", "do": "effect", "give_up": "leave"},
+    {"id": "tell", "do": "send", "handler": "flaky"},
     {"id": "half", "do": "progress"},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
     {"id": "nap", "do": "sleep"},
@@ -438,6 +439,15 @@ class Rules(unittest.TestCase):
         self.h.dead_letters.append({"actor": {"key": "a1"}})
         with self.breaks("a cancelled step is neither undone nor reported"):
             self.h.dead_letters.clear()
+
+    def test_a_flaky_handler_succeeds_in_the_end(self):
+        with self.breaks("a handler's exception is not retried"):
+            self.h.handled.append(("a1 tell", 0))
+
+    def test_a_run_has_the_signal_that_started_it(self):
+        signal = self.command("signal", error={"code": "outcome_unknown"}, id="m1")
+        with self.breaks("a signal is dropped"):
+            signal.subject = {"starts": True}
 
     def test_the_status_has_the_last_progress(self):
         self.status.update(result=["half progress"], progress="half")

@@ -28,11 +28,13 @@ STAGES = {
     "minified": (["node", HERE / "typescript/minified.mjs"], WORKERS),
     "plain-python": ([sys.executable, HERE / "python/stand_in.py"], PLAIN),
     "plain-javascript": (["node", HERE / "typescript/stand-in.mjs"], PLAIN),
-    "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches"}),
+    "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches",
+                                      "remove type", "rename"}),
     "processes": ([sys.executable, HERE / "python/processes.py"],
                   {*programs.REAL_COMMANDS, "upgrade", "go back", "call", "send", "undo",
                    "undo call", "limit", "try", "parallel", "branches", "fail", "restart",
-                   "cleanup", "earlier form"}),
+                   "cleanup", "earlier form", "give up", "progress", "query", "child", "await run",
+                   "cancel run", "start and signal", "retry exceptions", "remove type", "rename"}),
 }
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {

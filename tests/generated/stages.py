@@ -9,12 +9,13 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
-from history import Attempt, History, Note
+from history import Attempt, Command, History, Note
 from programs import FLOWS
 from users import Task, Unavailable, Users
 
 PLAN_ACTIONS_MAX = 16
 SERVICE_MS, SLOW_SERVICE_MS = 200, 4000
+FLAKY_MS = 250  # Long enough for two attempts of a handler.
 
 
 class Trial:
@@ -25,6 +26,8 @@ class Trial:
         self.users = Users(self.history)
         self.tasks: dict[str, Task] = {"opening": self.users.opening(),
                                        "ending": self.users.ending()}
+        self.first_attempts: dict[str, float] = {}
+        self.cancellations: dict[tuple[str, str], Command] = {}
 
     def order(self, task: str, command: str, key: str) -> bool:
         """Makes a task of a plan's call. Returns false for a repeat."""
@@ -51,11 +54,29 @@ class Trial:
             Attempt(run, step, key, reply, history.now, history.now + ms, undone_key))
         return {"reply": reply, "ms": ms}
 
+    def is_down(self, message: str, cluster_time: float = 0) -> bool:
+        """Whether a flaky handler throws. C++ gives its entry's time, so that replicas agree."""
+        now = cluster_time or self.history.now
+        return now < self.first_attempts.setdefault(message, now) + FLAKY_MS
+
     def note(self, run: str, step: str, what: str, value: object) -> None:
         if what == "handled":
             self.handled(step)
         else:
             self.history.notes.append(Note(run, step, what, value, self.history.now))
+        if self.history.statements.get(step, {}).get("do") == "cancel run":
+            self.cancels(run, step, what)
+
+    def cancels(self, run: str, step: str, what: str) -> None:
+        """A step that cancels a run counts as a command, so that the same rules apply to it."""
+        history = self.history
+        if what == "started":
+            self.cancellations[run, step] = Command("cancel", history.statements[step]["run"], {},
+                                                    history.now, error={"code": "outcome_unknown"})
+            history.commands.append(self.cancellations[run, step])
+        elif what == "ok":
+            command = self.cancellations[run, step]
+            command.error, command.replied = None, history.now
 
     def handled(self, message: str) -> None:
         """An undo call counts as an attempt, so that the rules on undoing apply to it."""

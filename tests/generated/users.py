@@ -67,16 +67,19 @@ class Users:
 
     def perform(self, name: str, flow: str, pause_ms: int = PAUSE_MS) -> Task:
         """Acts on the latest run of this flow, or on the cart with the same name."""
-        self.starts[flow] += name == "start"
+        self.starts[flow] += name in ("start", "start and signal")
         run = f"{flow}{self.starts[flow]}"
         number = len(self.history.commands)
+        given = {"flow": {"name": flow}} | self.payload()
         match name:
             case "start":
-                yield from self.send(name, call("job", run, name, flow=flow, **self.payload()))
+                yield from self.send(name, call("job", run, name, **given))
+            case "start and signal":
+                yield from self.start_and_signal(run, given)
             case "start again":
                 if any(not each.error and each.replied <= self.history.now
                        for each in self.history.sent("start", run=run)):
-                    yield from self.send(name, call("job", run, "start", flow=flow, id="other"))
+                    yield from self.start_again(run, given | {"id": "other"}, number % 2 == 1)
             case "timer":
                 yield from self.add(flow, handler="later")
             case "cancel timer":
@@ -152,6 +155,22 @@ class Users:
             history.actors[key] = yield from required(call(kind, key, "show"))
         history.dead_letters = (yield from required(admin("dead-letters", "GET")))["items"]
 
+    def start_and_signal(self, run: str, given: dict) -> Task:
+        """The history gets a start and a signal with the same outcome."""
+        start = Command("start", run, given, self.history.now)
+        self.history.commands.append(start)
+        action = call("job", run, "go", **self.payload()) | {"input": given}
+        signal = yield from self.send("signal", action, {"starts": True})
+        start.error, start.replied = signal.error, signal.replied
+
+    def start_again(self, run: str, other: dict, signals: bool) -> Task:
+        """Another input is rejected, unless it comes with a signal. It is then ignored."""
+        if signals:
+            action = call("job", run, "go", **self.payload()) | {"input": other}
+            yield from self.send("signal", action)
+        else:
+            yield from self.send("start again", call("job", run, "start", **other))
+
     def listed(self, route: str) -> Task:
         return (yield admin(route, "GET")).get("value", {"items": []})["items"]
 
@@ -212,6 +231,8 @@ class Users:
         yield from self.insist(admin("activate", version=version))
         if version == 1:
             yield {"do": "start worker", "version": 1}
+            if self.history.program["removes_type"]:  # Going back restores it.
+                yield from self.insist(call("spare", "spare", "show"))
         self.version, self.is_switching, command.replied = version, False, self.history.now
 
     def insist(self, action: dict) -> Task:
@@ -252,3 +273,4 @@ class Users:
         result = yield action
         command.error, command.value = result.get("error"), result.get("value")
         command.replied = self.history.now
+        return command

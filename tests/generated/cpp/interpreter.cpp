@@ -19,6 +19,11 @@ stage_link* current_link = nullptr;
 
 // ---- values ------------------------------------------------------------------------------------
 
+struct flow_name {
+  std::string name;
+  TROUPE_FIELDS(flow_name, name)
+};
+
 struct version_1 {
   struct item {
     std::string id;
@@ -26,7 +31,7 @@ struct version_1 {
     TROUPE_FIELDS(item, id, version)
   };
   struct input {
-    std::string flow;
+    flow_name flow;
     std::string id{};
     TROUPE_FIELDS(input, flow, id)
   };
@@ -44,7 +49,7 @@ struct version_2 {
     TROUPE_FIELDS(item, id, version, extra)
   };
   struct input {
-    std::string flow;
+    flow_name flow;
     std::string id{};
     std::string extra{};
     TROUPE_FIELDS(input, flow, id, extra)
@@ -76,15 +81,26 @@ struct show {
   TROUPE_FIELDS(show)
 };
 
-template <class Version, bool IsCart>
-struct item_list {
+bool is_down(const context& c, const add& m) {
+  return current_link->ask(
+      "is_down", {{"message", m.id}, {"cluster_time", c.now().time_since_epoch().count()}});
+}
+
+struct failing {};
+struct retrying {
+  TROUPE_RETRY_EXCEPTIONS()
+};
+
+template <class Version, bool IsCart, class OnException = failing>
+struct item_list : OnException {
   contents<Version> all;
   TROUPE_NAMED_FIELDS(item_list, IsCart ? "cart" : "ledger", "all", all)
   using api = list<add, show>;
 
   outcome<void> on(context& c, const add& m) {
     if (m.handler == "later") {
-      c.set_timer(m.id, milliseconds(current_program->value("timer_ms", 0)), add{m.id, "ok"});
+      c.set_timer(m.id, milliseconds(current_program->value("timer_ms", 0)),
+                  add{m.id, std::is_same_v<OnException, retrying> ? "flaky" : "ok"});
       return {};
     }
     current_link->note("", m.id, "handled", current_link->is_fixed);
@@ -96,6 +112,7 @@ struct item_list {
     if constexpr (has_extra<Version>) all.items.back().extra = c.version() == 2 ? m.id : "";
     if (m.handler == "reject") return reject("the handler rejects it");
     if (m.handler == "throw" && !current_link->is_fixed) throw std::logic_error("a handler's bug");
+    if (m.handler == "flaky" && is_down(c, m)) throw std::runtime_error("no response");
     return {};
   }
   [[nodiscard]] contents<Version> on(const context& /*c*/, const show& /*query*/) const {
@@ -156,7 +173,7 @@ class interpreter {
 
   trace run(const input& given) {
     if (!given.id.empty()) note_payload("input", given);
-    block(current_program->at("flows").at(given.flow));
+    block(current_program->at("flows").at(given.flow.name));
     current_link->note(w_.key(), "", "returns", trace_);
     return trace_;
   }
@@ -202,7 +219,7 @@ class interpreter {
       current_link->note(w_.key(), id, "reads the time", w_.now().time_since_epoch().count());
     } else if (kind == "restart") {
       current_link->note(w_.key(), id, "restarts");
-      w_.restart(input{id});
+      w_.restart(input{{id}});
     } else if (kind == "send") {
       w_.send<ledger>("ledger", add{w_.key() + ' ' + id, s.at("handler")});
       record(s, "started");
@@ -272,10 +289,11 @@ class interpreter {
     if (kind == "call") return w_.call<ledger>("ledger", add{w_.key() + ' ' + id, s.at("handler")});
     if (kind == "sleep") return w_.sleep(milliseconds(s.value("ms", 0)));
     if (kind == "signal") return w_.signal<go>();
-    if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{id});
+    if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{{id}});
     if (kind == "query") return w_.call<ledger>("ledger", show{});
     if (kind == "signal run") return w_.call<Job>(w_.key(), go{w_.key() + ' ' + id});
     if (kind == "await run") return w_.result_of<Job>(w_.key() + '.' + s.value("child", ""));
+    if (kind == "cancel run") return w_.call<Job>(s.value("run", ""), workflow::cancel{});
     const step_limit limit{"service", current_program->at("limit"), s.value("limit_key", "")};
     const auto effect = [&](const auto& sent) {
       return s.value("limited", false) ? w_.effect(sent, limit) : w_.effect(sent);
@@ -330,7 +348,12 @@ struct job {
 
 template <class Version>
 app with_types(app& made, bool stops) {
-  made.actors<item_list<Version, true>, item_list<Version, false>, step_limits>();
+  if (current_program->value("retries_exceptions", false)) {
+    made.actors<item_list<Version, true, retrying>, item_list<Version, false, retrying>>();
+  } else {
+    made.actors<item_list<Version, true>, item_list<Version, false>>();
+  }
+  made.actors<step_limits>();
   return stops ? made.workflows<job<Version, cancellation_rule::stop>>()
                : made.workflows<job<Version, cancellation_rule::interrupt>>();
 }

@@ -158,13 +158,21 @@ class stage final : public durable::simulation_hooks {
   void call(const json& action, const continuation& done) {
     const durable::actor_address to{action.at("type"), action.at("key")};
     const std::string name = action.at("name");
-    const auto& handler = schema_.actors.at(to.type).handlers.at(name);
-    const auto body = durable::value_from_json(schema_, handler.message, action.at("body").dump());
+    const auto& handlers = schema_.actors.at(to.type).handlers;
+    const auto encoded = [&](const std::string& of, const json& value) {
+      return durable::encoded_message{
+          of, durable::value_from_json(schema_, handlers.at(of).message, value.dump()).value()};
+    };
+    auto sent = encoded(name, action.at("body"));
+    if (action.contains("input")) {
+      sent = durable::encode_start_signal(encoded("start", action.at("input")), sent);
+    }
+    const auto& handler = handlers.at(name);
     const auto conclude = [this, &handler, done](const outcome<durable::encoded_reading>& r) {
       done(r ? json{{"value", decoded(handler.result, r->value)}} : result_of(r.error()));
     };
-    if (handler.is_query) return sim_.app_client()->query(to, {name, body.value()}, {}, conclude);
-    sim_.app_client()->call(to, {name, body.value()}, {}, conclude);
+    if (handler.is_query) return sim_.app_client()->query(to, sent, {}, conclude);
+    sim_.app_client()->call(to, sent, {}, conclude);
   }
 
   void control_actor(const std::string& route, const json& query, const continuation& done) {

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from dataclasses import dataclass
+from dataclasses import dataclass, make_dataclass
 from datetime import timedelta
 
 import troupe
@@ -52,6 +52,9 @@ class Version:
         lifetime = program["lifetimes_ms"][version - 1] * MS
         app = troupe.App("generated", version=version, shards=program["shards"],
                          workflow_retention=lifetime, cancellation=program["cancellation"])
+        retries = program["retries_exceptions"]
+        Flow = make_dataclass("Route" if version == 2 and program["renames"] else "Flow",
+                              [("name", str)])
 
         @dataclass
         class Go:
@@ -82,7 +85,8 @@ class Version:
                 @troupe.api
                 def add(self, c: troupe.Context, id: str, handler: str) -> None:
                     if handler == "later":
-                        return c.set_timer(id, program["timer_ms"] * MS, ItemList.add, id, "ok")
+                        return c.set_timer(id, program["timer_ms"] * MS, ItemList.add, id,
+                                           "flaky" if retries else "ok")
                     link.note("", id, "handled", link.is_fixed)
                     if handler == "replace" and self.items:
                         self.removed.append(self.items.pop(0).id)
@@ -91,6 +95,8 @@ class Version:
                         raise troupe.Reject("the handler rejects it")
                     if handler == "throw" and not link.is_fixed:
                         raise KeyError("a handler's bug")
+                    if handler == "flaky" and link.ask("is_down", message=id):
+                        raise ConnectionError("no response")
 
                 @troupe.query
                 def show(self, c: troupe.Context) -> Contents:
@@ -98,20 +104,28 @@ class Version:
 
             return ItemList
 
-        async def first(w: troupe.Workflow, flow: str, id: str = "") -> list[str]:
+        async def first(w: troupe.Workflow, flow: Flow, id: str = "") -> list[str]:
             return await second(w, flow, id)
 
-        async def second(w: troupe.Workflow, flow: str, id: str = "", extra: str = "") -> list[str]:
+        async def second(w: troupe.Workflow, flow: Flow, id: str = "",
+                         extra: str = "") -> list[str]:
             if id:
                 link.note(w.key, "input", "receives", {"id": id, "extra": extra})
-            return await Run(self, w).flow(program["flows"][flow])
+            return await Run(self, w).flow(program["flows"][flow.name])
 
         self.app, self.signal, self.limit = app, Go, program["limit"]
-        self.request = keyed_request
-        app.actor(name="cart", expiry=lifetime)(list_type())
-        self.ledger = app.actor(name="ledger")(list_type())
+        self.request, self.flow = keyed_request, Flow
+        app.actor(name="cart", expiry=lifetime, retry_exceptions=retries)(list_type())
+        self.ledger = app.actor(name="ledger", retry_exceptions=retries)(list_type())
+        if version == 1 and program["removes_type"]:
+            app.actor(name="spare")(list_type())
         self.job = app.workflow(name="job", signals=[Go], progress=str)(
             second if version == 2 else first)
+
+    async def start_and_signal(self, client: troupe.AsyncClient, action: dict) -> None:
+        given = action["input"] | {"flow": self.flow(**action["input"]["flow"])}
+        run = client.workflow(self.job, action["key"])
+        await run.start_and_signal(self.signal(**action["body"]), **given)
 
 
 class Run:
@@ -167,7 +181,7 @@ class Run:
                 link.note(w.key, s["id"], "reads the time", w.now.timestamp() * 1000)
             case "restart":
                 link.note(w.key, s["id"], "restarts")
-                w.restart(s["id"])
+                w.restart(self.code.flow(s["id"]))
             case _:
                 step = self.start(s)
                 if step is not None and not s.get("no_wait"):
@@ -206,13 +220,15 @@ class Run:
             case "signal":
                 step = w.signal(code.signal)
             case "child":
-                step = w.child(code.job, f"{w.key}.{name}", name)
+                step = w.child(code.job, f"{w.key}.{name}", code.flow(name))
             case "query":
                 step = w.call(code.ledger, "ledger", code.ledger.show)
             case "signal run":
                 step = w.workflow(code.job, w.key).signal(code.signal(f"{w.key} {name}"))
             case "await run":
                 step = w.workflow(code.job, f"{w.key}.{s['child']}").result()
+            case "cancel run":
+                step = w.workflow(code.job, s["run"]).cancel()
         if "undo" in s:
             self.add_undo(step, s["undo"], f"undo {name}")
         self.record(s, "started")

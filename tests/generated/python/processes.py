@@ -108,6 +108,8 @@ class Stage:
 
     async def perform(self, action: dict) -> object:
         match action["do"]:
+            case "call" if "input" in action:
+                await Version(self.program, self.version).start_and_signal(self.client, action)
             case "call":
                 actor = self.client.ref(f"generated/{action['type']}", action["key"])
                 return await actor.call(action["name"], **action["body"])

@@ -20,7 +20,8 @@ TIMEOUT = timedelta(seconds=10)
 class Stage:
     def __init__(self, job: dict) -> None:
         self.job, self.program = job, job["program"]
-        self.apps = {each: Version(self.program, each).app for each in self.program["versions"]}
+        self.codes = {each: Version(self.program, each) for each in self.program["versions"]}
+        self.apps = {each: code.app for each, code in self.codes.items()}
         self.desks = [self.add_desk(app) for app in self.apps.values()]
 
     def add_desk(self, app: troupe.App) -> type:
@@ -92,6 +93,9 @@ class Stage:
 
     async def perform(self, action: dict) -> object:
         match action["do"]:
+            case "call" if "input" in action:
+                code = self.codes[2 if "extra" in action["body"] else 1]
+                await code.start_and_signal(self.t.async_client, action)
             case "call":
                 if action.get("page"):
                     self.pages[action["body"]["id"]] = action["page"]

@@ -166,8 +166,8 @@ class Workflow:
     def signal(self, kind: type) -> Step:
         return Step(self, lambda _: self.signals.get(), is_signal=True)
 
-    def child(self, workflow: object, key: str, flow: str) -> Step:
-        return Step(self, lambda _: Workflow(self.world, key, flow).task)
+    def child(self, workflow: object, key: str, flow: Any) -> Step:
+        return Step(self, lambda _: Workflow(self.world, key, flow.name).task)
 
     def workflow(self, workflow: object, key: str) -> SimpleNamespace:
         async def reach(act: Callable[[Workflow], Awaitable], _: Step) -> object:
@@ -195,17 +195,19 @@ class Workflow:
     def set_progress(self, progress: str) -> None:
         self.status["progress"] = progress
 
-    def restart(self, flow: str) -> NoReturn:
-        raise Restart(flow)
+    def restart(self, flow: Any) -> NoReturn:
+        raise Restart(flow.name)
 
 
 async def perform(program: dict) -> None:
     others = asyncio.all_tasks()
     world = SimpleNamespace(program=program, code=Version(program, 1), runs={})
     world.code.request = request
-    for command, flow in map(str.split, program["script"]):
+    for command, *further, flow in map(str.split, program["script"]):
         if command == "start":
-            Workflow(world, f"{flow}1", flow)
+            w = Workflow(world, f"{flow}1", flow)
+            if "signal" in further:
+                w.signals.put_nowait(world.code.signal())
     await asyncio.sleep(QUIET_SECONDS)
     for key, w in world.runs.items():
         link.ask("status", run=key, status=w.status)

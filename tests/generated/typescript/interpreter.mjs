@@ -12,6 +12,8 @@ const isCaught = (error) =>
   [troupe.StepFailed, troupe.StepUncertain, Declined].some((type) => error instanceof type);
 const OUTCOMES = [[troupe.RunCancelled, "cancelled"], [troupe.Cancelled, "cancelled"],
   [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"], [Declined, "failed"]];
+/** An input's struct, before and after it is renamed. */
+const FLOWS = ["flow", "route"].map((id) => z.object({ name: z.string() }).meta({ id }));
 const OPTIONS = {
   retries: "retries", retry_delay_min: "retryDelayMinMs", retry_delay_max: "retryDelayMaxMs",
   retry_period: "retryPeriodMs", timeout: "timeoutMs", at_most_once: "atMostOnce",
@@ -38,6 +40,7 @@ function optionsOf({ options = {} }) {
 /** The app and its types. Version 2 adds the field `extra` to items, signals and inputs. */
 export function versionOf(program, version) {
   const lifetimeMs = program.lifetimes_ms[version - 1];
+  const retryExceptions = program.retries_exceptions;
   const text = z.string().default("");
   const payload = z.object({ id: text, ...version === 2 && { extra: text } });
   const items = z.array(payload.extend({ version: z.int() }));
@@ -50,7 +53,8 @@ export function versionOf(program, version) {
   const handlers = {
     add(c, { id, handler }) {
       if (handler === "later") {
-        return c.setTimer(id, { afterMs: program.timer_ms }, "add", { id, handler: "ok" });
+        const message = { id, handler: retryExceptions ? "flaky" : "ok" };
+        return c.setTimer(id, { afterMs: program.timer_ms }, "add", message);
       }
       link.note("", id, "handled", link.isFixed);
       const { items, removed } = c.state;
@@ -58,6 +62,7 @@ export function versionOf(program, version) {
       items.push({ id, version, ...version === 2 && { extra: id } });
       if (handler === "reject") throw new troupe.Reject("the handler rejects it");
       if (handler === "throw" && !link.isFixed) throw new Error("a handler's bug");
+      if (handler === "flaky" && link.ask("is_down", { message: id })) throw new Error("no reply");
     },
     show: (c) => c.state,
   };
@@ -71,17 +76,19 @@ export function versionOf(program, version) {
     }),
     cart: troupe.actor("cart", { ...list, expiryMs: lifetimeMs }),
     ledger: troupe.actor("ledger", list),
+    spare: troupe.actor("spare", list),
     job: troupe.workflow("job", {
-      input: payload.extend({ flow: z.string() }),
+      input: payload.extend({ flow: FLOWS[version === 2 && program.renames ? 1 : 0] }),
       signals: { go: payload },
       result: z.array(z.string()),
       progress: z.string(),
     }),
   };
-  code.app.actor(code.cart, handlers).actor(code.ledger, handlers);
+  for (const type of [code.cart, code.ledger]) code.app.actor(type, handlers, { retryExceptions });
+  if (version === 1 && program.removes_type) code.app.actor(code.spare, handlers);
   code.app.workflow(code.job, async (w, { flow, id, extra = "" }) => {
     if (id) link.note(w.key, "input", "receives", { id, extra });
-    return await interpret(code, w, program.flows[flow]);
+    return await interpret(code, w, program.flows[flow.name]);
   });
   return code;
 }
@@ -102,10 +109,11 @@ export async function interpret(code, w, flow) {
     send: (s) => w.send(...message(s)),
     sleep: (s) => w.sleep(s.ms),
     signal: () => w.signal("go"),
-    child: (s) => w.child(code.job, `${w.key}.${s.id}`, { flow: s.id }),
+    child: (s) => w.child(code.job, `${w.key}.${s.id}`, { flow: { name: s.id } }),
     query: () => w.call(code.ledger, "ledger", "show"),
     "signal run": (s) => w.workflow(code.job, w.key).signal("go", { id: `${w.key} ${s.id}` }),
     "await run": (s) => w.workflow(code.job, `${w.key}.${s.child}`).result(),
+    "cancel run": (s) => w.workflow(code.job, s.run).cancel(),
   };
   const others = {
     async try(s) {
@@ -141,7 +149,7 @@ export async function interpret(code, w, flow) {
     },
     restart(s) {
       link.note(w.key, s.id, "restarts");
-      return w.restart({ flow: s.id });
+      return w.restart({ flow: { name: s.id } });
     },
   };
 

@@ -79,10 +79,12 @@ class Stage {
 
   // The actions.
 
-  call({ type, key, name, body, page }) {
+  call({ type, key, name, body, page, input }) {
     if (page) this.pages.set(body.id, page);
     const code = this.codes.at(body.extra || name === "show" ? -1 : 0);
-    return this.sim.client.ref(code[type], key).call(name, body, { timeoutMs: 10_000 });
+    const [{ client }, options] = [this.sim, { timeoutMs: 10_000 }];
+    if (input) return client.workflow(code.job, key).startAndSignal(input, name, body, options);
+    return client.ref(code[type], key).call(name, body, options);
   }
 
   async admin({ method, route, query }) {

@@ -71,11 +71,12 @@ class Workflow {
   status = { phase: "running" };
   steps = 0;
   undos = [];
-  #signals = [];
+  #signals;
   /** The steps that a wait needs a signal for. */
   #takers = new Set();
 
-  constructor(world, key, flow) {
+  constructor(world, key, flow, signals = []) {
+    this.#signals = signals;
     Object.assign(this, { world, key });
     world.runs.set(key, this);
     this.result = this.#execute(flow);
@@ -159,7 +160,7 @@ class Workflow {
   }
 
   child(_type, key, { flow }) {
-    return new Step(this, () => new Workflow(this.world, key, flow).result);
+    return new Step(this, () => new Workflow(this.world, key, flow.name).result);
   }
 
   workflow(_type, key) {
@@ -189,15 +190,16 @@ class Workflow {
   }
 
   restart({ flow }) {
-    throw Object.assign(new Error(), { restart: flow });
+    throw Object.assign(new Error(), { restart: flow.name });
   }
 }
 
 for (let job; (job = link.read());) {
   const world = { program: job.program, runs: new Map() };
   link.begin(() => nowMs, sleep);
-  for (const [command, flow] of job.program.script.map((line) => line.split(" "))) {
-    if (command === "start") new Workflow(world, `${flow}1`, flow);
+  for (const words of job.program.script.map((line) => line.split(" "))) {
+    const [flow, signals] = [words.at(-1), words.includes("signal") ? [{}] : []];
+    if (words[0] === "start") new Workflow(world, `${flow}1`, flow, signals);
   }
   while (timers.length > 0) {
     const { dueMs, ring } = timers.sort((a, b) => a.dueMs - b.dueMs).shift();
