@@ -137,9 +137,11 @@ class Generator:
         return made
 
     def step(self, depth: int, is_awaited: bool = False) -> dict:
+        # Flow a never awaits flow b, because two runs that await each other do not end.
+        can_await = self.last_child or self.other_run == "a1"
         kinds = [each for each in self.among(STEPS)
                  if not (each == "child" and depth < 2 or each == "send" and is_awaited
-                         or each == "await run" and not self.last_child)]
+                         or each == "await run" and not can_await)]
         made = self.new(self.pick(["effect"] * 4 + kinds))
         match made["do"]:
             case "effect":
@@ -159,9 +161,9 @@ class Generator:
                 self.last_child = ""
                 self.add_flow(made["id"], depth=0)
                 self.last_child = made["id"]
-            case "await run":
+            case "await run" if self.last_child:
                 made["child"] = self.last_child
-            case "cancel run":
+            case "await run" | "cancel run":
                 made["run"] = self.other_run
         if made["do"] in ("effect", "call") and self.uses("undo", 0.7):
             is_of_step = made["do"] == "effect" and "earlier" not in made

@@ -396,6 +396,26 @@ def steps_take_effect(h: History) -> Violations:
                 yield Violation("a step is dropped", run, step)
 
 
+def queries_succeed(h: History) -> Violations:
+    for note in h.noted("failed"):
+        if h.statements[note.step]["do"] == "query" and not h.purged("ledger"):
+            yield Violation("a run's query fails", note.run, note.step)
+
+
+def awaits_give_the_outcome(h: History) -> Violations:
+    for start in h.noted("started"):
+        statement = h.statements[start.step]
+        if statement["do"] != "await run":
+            continue
+        other = statement.get("run") or f"{start.run}.{statement['child']}"
+        has_begun = any(note.run == other and note.time < start.time for note in h.notes)
+        if not has_begun or not h.phase(other) or h.purged(other) or h.sent("retry", run=other):
+            continue
+        wrong = "failed" if h.phase(other) == "completed" else "ok"
+        if Note(start.run, start.step, wrong) in h.notes:
+            yield Violation("an awaited run has another outcome", start.run, start.step)
+
+
 def values_are_kept(h: History) -> Violations:
     for command in h.sent("add", "start"):
         key, unique = command.key, command.body["id"]
@@ -447,7 +467,7 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          steps_make_progress, time_follows_a_repair, limits_hold, repairs_are_announced,
          cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait, retries_end,
          withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored,
-         exceptions_are_retried]
+         exceptions_are_retried, queries_succeed, awaits_give_the_outcome]
 
 
 def summary_at_end(h: History, run: str) -> dict:

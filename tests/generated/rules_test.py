@@ -22,6 +22,8 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "bid", "do": "effect", "give_up": "leave", "undo": {}},
     {"id": "ask", "do": "effect", "give_up": "leave"},
     {"id": "tell", "do": "send", "handler": "flaky"},
+    {"id": "peek", "do": "query"},
+    {"id": "join", "do": "await run", "run": "b1"},
     {"id": "half", "do": "progress"},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
     {"id": "nap", "do": "sleep"},
@@ -448,6 +450,21 @@ class Rules(unittest.TestCase):
         signal = self.command("signal", error={"code": "outcome_unknown"}, id="m1")
         with self.breaks("a signal is dropped"):
             signal.subject = {"starts": True}
+
+    def test_a_query_succeeds(self):
+        with self.breaks("a run's query fails"):
+            self.note("peek", "failed")
+
+    def test_an_await_gives_the_outcome_of_its_run(self):
+        self.h.statuses["b1"] = [dict(self.status)]
+        self.h.notes.append(Note("b1", "nap", "started", time=-1))
+        self.note("join", "started")
+        outcome = self.note("join", "ok")
+        with self.breaks("an awaited run has another outcome"):
+            outcome.what = "failed"
+        self.h.statuses["b1"][0]["phase"] = "failed"
+        with self.breaks("an awaited run has another outcome"):
+            outcome.what = "ok"
 
     def test_the_status_has_the_last_progress(self):
         self.status.update(result=["half progress"], progress="half")

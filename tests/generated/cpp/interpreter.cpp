@@ -292,7 +292,9 @@ class interpreter {
     if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{{id}});
     if (kind == "query") return w_.call<ledger>("ledger", show{});
     if (kind == "signal run") return w_.call<Job>(w_.key(), go{w_.key() + ' ' + id});
-    if (kind == "await run") return w_.result_of<Job>(w_.key() + '.' + s.value("child", ""));
+    if (kind == "await run") {
+      return w_.result_of<Job>(s.value("run", w_.key() + '.' + s.value("child", "")));
+    }
     if (kind == "cancel run") return w_.call<Job>(s.value("run", ""), workflow::cancel{});
     const step_limit limit{"service", current_program->at("limit"), s.value("limit_key", "")};
     const auto effect = [&](const auto& sent) {

@@ -227,8 +227,8 @@ class stage final : public durable::simulation_hooks {
     json value;
     if (!is_letter && one.name.starts_with("request")) {  // others are the engine's own
       value = decoded(schema_.effects.at(one.name).request, one.payload);
-    } else if (const auto handler =
-                   durable::find_public_handler(schema_, one.actor.type, one.name)) {
+    } else if (const auto handler = durable::find_public_handler(schema_, one.actor.type, one.name);
+               handler && one.kind != durable::work_kind::effect) {  // not a step's failure
       value = decoded((*handler)->message, one.payload);
     }
     return {{"id", is_letter ? one.dead_letter_id : one.id},

@@ -226,7 +226,7 @@ class Run:
             case "signal run":
                 step = w.workflow(code.job, w.key).signal(code.signal(f"{w.key} {name}"))
             case "await run":
-                step = w.workflow(code.job, f"{w.key}.{s['child']}").result()
+                step = w.workflow(code.job, s.get("run") or f"{w.key}.{s['child']}").result()
             case "cancel run":
                 step = w.workflow(code.job, s["run"]).cancel()
         if "undo" in s:

@@ -24,6 +24,7 @@ from link import link
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 TROUPECTL = Path(os.environ["TROUPED"]).with_name("troupectl")
+RUNS = "/actors/v1/generated/job"
 PAUSE_SECONDS = 3  # Longer than an election.
 SLEEP_MS_MAX = 60_000
 
@@ -106,6 +107,17 @@ class Stage:
         except troupe.Error:
             return False
 
+    def is_quiet(self) -> bool:
+        """Whether no run is running, apart from those that may be waiting for a stuck one."""
+        runs = self.request(f"{RUNS}?runs=list")["runs"]
+        has_stuck = any(run["phase"] == "stuck" for run in runs)
+        return all(has_stuck and self.awaits_a_run(run["key"])
+                   for run in runs if run["phase"] == "running")
+
+    def awaits_a_run(self, key: str) -> bool:
+        return any(step["kind"] == "child" or step["name"] == "troupe_run_result"
+                   for step in self.request(f"{RUNS}/{key}/status", "POST")["waiting_for"])
+
     async def perform(self, action: dict) -> object:
         match action["do"]:
             case "call" if "input" in action:
@@ -140,10 +152,8 @@ class Stage:
                 link.is_fixed = True
             case "wait" if action["ms"] <= SLEEP_MS_MAX:
                 await asyncio.sleep(action["ms"] / 1000)
-            case "wait":  # Real time cannot jump, so it waits until the runs have ended.
-                running = "/actors/v1/generated/job?runs=list&phase=running"
-                await asyncio.to_thread(wait_until, lambda: not self.request(running)["runs"],
-                                        timedelta(minutes=5))
+            case "wait":  # Real time cannot jump, so it waits for the runs.
+                await asyncio.to_thread(wait_until, self.is_quiet, timedelta(minutes=5))
 
 
 logging.getLogger("troupe").disabled = True  # The failing attempts would fill the log.

@@ -112,7 +112,7 @@ export async function interpret(code, w, flow) {
     child: (s) => w.child(code.job, `${w.key}.${s.id}`, { flow: { name: s.id } }),
     query: () => w.call(code.ledger, "ledger", "show"),
     "signal run": (s) => w.workflow(code.job, w.key).signal("go", { id: `${w.key} ${s.id}` }),
-    "await run": (s) => w.workflow(code.job, `${w.key}.${s.child}`).result(),
+    "await run": (s) => w.workflow(code.job, s.run ?? `${w.key}.${s.child}`).result(),
     "cancel run": (s) => w.workflow(code.job, s.run).cancel(),
   };
   const others = {
