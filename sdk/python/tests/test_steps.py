@@ -143,6 +143,18 @@ def test_a_stuck_run_shows_its_causes_and_a_cancellation_cleans_it_up(site: Site
     assert (site.after(site.run.cancel).phase, site.notes) == ("failed", ["fail", "unlock"])
 
 
+@pytest.mark.parametrize("cause", [None, OSError("no route\n\nDetails:\nnone")])
+def test_a_rejection_keeps_a_message_that_looks_like_its_details(
+        site: Site, cause: OSError | None) -> None:
+    def charge() -> None:
+        raise troupe.Reject("declined\n\nDetails:\nexpired") from cause
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.step("a", charge)
+
+    assert site.start(flow).error == "declined\n\nDetails:\nexpired"
+
+
 @pytest.mark.parametrize("size, needs_resume", [(1_030_000, False), (2_000_000, True)])
 def test_a_cancellation_undoes_a_run_whose_result_is_too_large(site: Site, size: int,
                                                                needs_resume: bool) -> None:

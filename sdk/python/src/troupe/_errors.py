@@ -20,6 +20,7 @@ parsing = ProcessLock()
 TEXT_BYTES_MAX = 4096
 # In a recorded error, the stack and the causes follow this. No workflow sees them.
 DETAILS = "\n\nDetails:\n"
+_MESSAGE_BYTES_MAX = 4000  # Leaves room for that.
 _CAUSES_MAX = _FRAMES_MAX = 8
 _PACKAGE = os.path.dirname(__file__) + os.sep
 _LIBRARIES = (_PACKAGE, "<", sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
@@ -189,6 +190,13 @@ def details(error: BaseException) -> str:
             lines += ["caused by the step's error:", each._details]
         errors += causes_of(each)[:_CAUSES_MAX - len(errors)]
     return DETAILS + "\n".join(lines) if len(lines) > 1 or len(errors) > 1 else ""
+
+
+def message_with_details(error: BaseException) -> str:
+    """The message ends at the last separator, even if it or a cause has one of its own."""
+    message = bounded(str(error)).encode()[:_MESSAGE_BYTES_MAX].decode(errors="ignore")
+    lines = [line for line in details(error).removeprefix(DETAILS).split("\n") if line]
+    return bounded(message + DETAILS + "\n".join(lines)) if lines or DETAILS in message else message
 
 
 def misdeclared(declared: Any, problem: object) -> DefinitionError:

@@ -38,9 +38,9 @@ export function writeNumber(value: number): string {
 }
 
 /** Cuts a message to 4,096 bytes of valid UTF-8. */
-export function shorten(message: string): string {
-  const bytes = new TextEncoder().encode(message.slice(0, 4096));
-  return new TextDecoder().decode(bytes.subarray(0, 4096), { stream: true });
+export function shorten(message: string, bytesMax = 4096): string {
+  const bytes = new TextEncoder().encode(message.slice(0, bytesMax));
+  return new TextDecoder().decode(bytes.subarray(0, bytesMax), { stream: true });
 }
 
 /** Adds a field or index to the path of an error that passes through a container. */

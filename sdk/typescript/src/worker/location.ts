@@ -55,6 +55,17 @@ export function detailsOf(error: unknown): string {
   return lines.length > 0 ? DETAILS + lines.join("\n") : "";
 }
 
+/** The message ends at the last separator, even if it or a cause has one of its own. */
+export function withDetails(message: string, error: unknown): string {
+  const lines = detailsOf(error).slice(DETAILS.length).split("\n").filter(Boolean);
+  const isNeeded = lines.length > 1 || causesOf(error).length > 1 || message.includes(DETAILS);
+  return isNeeded ? message + DETAILS + lines.join("\n") : message;
+}
+
+export function withoutDetails(text: string): string {
+  return text.includes(DETAILS) ? text.slice(0, text.lastIndexOf(DETAILS)) : text;
+}
+
 export function splitDetails(text = ""): [summary: string, details: string] {
   const at = text.indexOf(DETAILS);
   return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at)];

@@ -113,6 +113,16 @@ test("a stuck run shows the causes and the stack, which its function does not se
   assert.doesNotMatch(notes.join(), /\n/);
 });
 
+test("a rejected step shows its causes, and its run gets exactly its message", async (t) => {
+  for (const message of ["declined", "declined\n\nDetails:\nexpired"]) {
+    const { run } = await simulate(t, async (w) => await w.step("a", () => {
+      throw Object.assign(new Reject(message), { cause: new Error("no route\n\nDetails:\nnone") });
+    }));
+    await assert.rejects(run.result(), { message });
+    assert.match((await run.call("steps")).steps[0]!.error, /caused by: Error: no route/);
+  }
+});
+
 test("a cancelled step gives its real outcome, and is undone if nothing reads it", async (t) => {
   const { run, notes } = await simulate(t, async (w, { note }) => {
     const slow = () => once(attempt().signal, "abort").then(() => "done");

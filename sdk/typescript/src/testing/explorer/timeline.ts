@@ -5,7 +5,7 @@ import type { Actor } from "../../actor.js";
 import { messageOf, Reject, Retry } from "../../errors.js";
 import { parseJson, writeJson } from "../../values/json.js";
 import type { ItemContext } from "../../worker/context.js";
-import { describe } from "../../worker/location.js";
+import { describe, splitDetails } from "../../worker/location.js";
 import type { Execution } from "../../workflow/live/execution.js";
 import { describeRequest, type Delivery } from "../../workflow/live/journal.js";
 import type { LiveStep } from "../../workflow/live/step.js";
@@ -85,7 +85,9 @@ function describeDelivery({ run, steps }: Execution, delivery: Delivery): string
   if (!request || !outcome || isVoid || isPeek) return undefined;
   if (request.do === "signal") return `gets ${request.name} ${cut(outcome.text)}`;
   if (request.do === "sleep") return request.name ? "reaches its deadline" : "wakes";
-  if (outcome.state !== "completed") return `${request.name} is ${outcome.state}: ${outcome.text}`;
+  if (outcome.state !== "completed") {
+    return `${request.name} is ${outcome.state}: ${splitDetails(outcome.text)[0]}`;
+  }
   return request.do === "effect" ? undefined : `${request.name} gives ${cut(outcome.text)}`;
 }
 

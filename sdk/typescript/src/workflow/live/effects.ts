@@ -10,7 +10,7 @@ import { Reject, Retry } from "../../errors.js";
 import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
-import { describe, detailsOf } from "../../worker/location.js";
+import { describe, detailsOf, withDetails } from "../../worker/location.js";
 import type { FailureCause } from "../../worker/protocol.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
 import { hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, type StepEnd } from "../code.js";
@@ -30,6 +30,8 @@ interface Running {
 }
 
 const TIMEOUTS_MAX = 5;
+/** Of a rejection. It leaves room for the separator of its details. */
+const MESSAGE_BYTES_MAX = 4000;
 /** An aborted action with a permit has this long to return. One that hangs must not keep it. */
 const GRACE_MS = 600_000;
 const RETRY_PERIOD_MS = 12 * HOUR_MS;
@@ -356,12 +358,14 @@ export class Effects {
     const keepsFields = listed !== undefined || !step.plan.effect.isOrdinary;
     const rejection = keepsFields ? rejectionOf(error, listed) : undefined;
     if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
-    // Callers get the message, so the causes cannot be part of it.
     if (error.cause !== undefined) {
       this.#run.log.warn(
         `troupe: ${this.#labelOf(step)} has failed: ${describe(error)}${detailsOf(error)}`);
     }
-    this.#end(step, { state: "failed", text: shorten(String(error.message ?? "")) });
+    let text = String(error.message ?? "");
+    // An earlier SDK would give the details of a `w.run` step to the workflow.
+    if (step.entry.isOrdinary) text = withDetails(shorten(text, MESSAGE_BYTES_MAX), error);
+    this.#end(step, { state: "failed", text: shorten(text) });
   }
 
   #afterException(step: EffectStep, error: unknown): void {

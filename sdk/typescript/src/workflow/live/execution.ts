@@ -705,9 +705,11 @@ export class Execution {
     throw this.#failures.noteError(error, step);
   }
 
-  #errorOf({ entry, plan, label, isWithdrawn }: LiveStep): Error {
+  #errorOf({ entry, plan, label, isWithdrawn, failureMessage }: LiveStep): Error {
     const { state, text = "" } = entry?.outcome ?? {};
-    if (state === "failed") return errorOf(text, entry?.rejection, plan.effect?.options.rejects);
+    if (state === "failed") {
+      return errorOf(failureMessage, entry?.rejection, plan.effect?.options.rejects);
+    }
     if (state === "abandoned" && isWithdrawn) {
       return new StepFailed(`${label} was cancelled before it began`);
     }

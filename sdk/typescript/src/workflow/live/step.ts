@@ -1,6 +1,7 @@
 // A step, as one execution of a workflow's function holds it.
 
 import type { AsyncResource } from "node:async_hooks";
+import { withoutDetails } from "../../worker/location.js";
 import { RUN_RESULT } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
 import { Contender } from "./driver.js";
@@ -97,6 +98,12 @@ export class LiveStep extends Contender implements Step<unknown> {
   /** It has failed, and not because of a handler's bug. */
   get isRejected(): boolean {
     return this.entry?.outcome?.state === "failed" && !this.entry.outcome.threw;
+  }
+
+  /** Of a step that has failed, without what only operators see. */
+  get failureMessage(): string {
+    const text = this.entry?.outcome?.text ?? "";
+    return this.entry?.isOrdinary ? withoutDetails(text) : text;
   }
 
   get then(): <A, B>(resolved?: Settled<A>, rejected?: Settled<B>) => Promise<A | B> {

@@ -92,7 +92,8 @@ export class Undoing {
       this.#ending = { kind: "stuck", text: `${label} ${what}: ${text}`, repair };
     } else if (this.#isFailing) {
       const before = this.#ending?.kind === "failed" ? this.#ending.text : "the run was cancelled";
-      this.#ending = { kind: "failed", text: `${before}; ${label} failed: ${text}`, repair };
+      const both = `${before}; ${label} failed: ${step.failureMessage}`;
+      this.#ending = { kind: "failed", text: both, repair };
     }
   }
 }

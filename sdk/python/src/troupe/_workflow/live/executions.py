@@ -16,8 +16,8 @@ from pydantic_core import to_json
 from typing_extensions import TypeVar
 
 from ... import _tracing
-from ..._errors import (TEXT_BYTES_MAX, Retry, _place, bounded, causes_of, describe, details, log,
-                        warn_once)
+from ..._errors import (Retry, _place, bounded, causes_of, describe, details, log,
+                        message_with_details, warn_once)
 from ..._lazy import lazy
 from ..._values.codecs import (Codec, Mismatch, encode_untyped, from_time_ms, is_replaying,
                                milliseconds)
@@ -316,8 +316,8 @@ class Execution(Link, Generic[R]):
         log.log(logging.WARNING if causes_of(error) else logging.INFO, "%s was rejected", self,
                 exc_info=error)
         # An earlier SDK would give the details of a `w.run` step to the workflow.
-        if is_ordinary(self.entry.record) and len(message.encode()) < TEXT_BYTES_MAX // 2:
-            message = bounded(message + details(error))
+        if is_ordinary(self.entry.record):
+            message = message_with_details(error)
 
         def record(journal: Journal) -> None:
             if described:

@@ -180,7 +180,7 @@ class LiveStep(FunctionStep[T]):
             return None
         message, described = result["error"], self._entry.rejection or {}
         if is_ordinary(self._entry.record):
-            message = message.partition(DETAILS)[0]
+            message = message.rsplit(DETAILS, 1)[0]
         if "classes" in described:
             from ..frozen import rejections  # `w.run` has recorded it.
             return rejections.rebuild(message, described, self._function.frames)
