@@ -31,7 +31,7 @@ NOT_TIMED = {
     r"troupectl node can-stop": "timed as its route",
     r"troupectl app workers": "timed as troupectl app list",
     r"/(versions|activate)$|troupectl app (versions|activate)": "reads one bounded row of shard 0",
-    r"POST /actors/v1$": "timed as its calls",
+    r"POST /actors/v1$|/start\.": "timed as its calls",
     r"/end-user-tokens$": "reads no data",
     r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
