@@ -24,7 +24,8 @@ def generate_python(output: pathlib.Path, environment: pathlib.Path) -> None:
     subprocess.run([environment / "bin/pip", "install", "--quiet", "--disable-pip-version-check",
                     "--requirement", HERE / "requirements.txt", ROOT / "sdk/python"], check=True)
     subprocess.run([environment / "bin/python", "-W", "error::UserWarning", "-m", "pdoc",
-                    "--no-show-source", "--output-directory", output, "troupe", "troupe.testing"],
+                    "--no-show-source", "--template-directory", HERE / "pdoc",
+                    "--output-directory", output, "troupe", "troupe.testing"],
                    cwd=environment, check=True)
 
 
