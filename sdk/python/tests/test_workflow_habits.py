@@ -616,3 +616,18 @@ def test_a_parallel_step_between_retries_continues_after_resume(start, minutes_s
     code["typo"] = 0
     run.resume()
     assert run.result() == "3"
+
+
+def test_a_signal_in_the_wrong_form_is_rejected_with_the_right_form(start):
+    async def flow(w):
+        for kind in "go", Go(), Go | Order:
+            with pytest.raises(TypeError, match="expected the class of a signal of flow"):
+                w.signal(kind)
+        return await w.signal(Go)
+
+    _, run = start(flow)
+    for signal in "go", Go, {}:
+        with pytest.raises(TypeError, match=r"an instance of one of \['Go'\]"):
+            run.signal(signal)
+    run.signal(Go())
+    assert run.result() == "Go()"

@@ -197,12 +197,17 @@ class WorkflowType(Generic[P, R]):
         return self._start.message(args, kwargs)
 
     def _signal_name(self, kind: type) -> str:
+        if not hasattr(kind, "__name__"):
+            raise TypeError(f"expected the class of a signal of {self.name}, not {kind!r}")
         if kind not in self._signals:
             raise TypeError(f"{kind.__name__} is not a signal of {self.name}; list it in "
                             "@app.workflow(signals=[...])")
         return self._signals[kind]
 
     def _signal(self, signal: object) -> tuple[str, dict[str, Any]]:
+        if isinstance(signal, (str, dict, type)) and type(signal) not in self._signals:
+            raise TypeError(f"a signal of {self.name} is an instance of one of "
+                            f"{[kind.__name__ for kind in self._signals]}, not {signal!r:.80}")
         name = self._signal_name(type(signal))
         return name, self._app._known.signals.struct(type(signal)).encode(signal)
 
