@@ -175,8 +175,9 @@ void print_run(const json& run) {
   if (!run.value("progress", json()).is_null()) {
     std::cout << "progress: " << printable(run.at("progress").dump()) << '\n';
   }
-  if (run.at("error") != "")
+  if (run.at("error") != "") {
     std::cout << "error: " << indented_lines(cell(run.at("error"))) << '\n';
+  }
   for (const auto& step : run.at("waiting_for")) {
     if (run.at("phase") != "running") {
       std::cout << (run.at("phase") == "stuck" ? "resume" : "retry") << " repeats: step "
