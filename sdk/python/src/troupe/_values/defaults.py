@@ -51,7 +51,7 @@ def reads_changing_source(factory: Callable[[], Any]) -> bool:
 
     if sys.getprofile() is None:
         observe()
-    else:  # A profiler that is written in C could not be put back.
+    else:  # A profiler that is written in C could not be restored.
         with ThreadPoolExecutor(1) as thread:
             thread.submit(observe).result()
     return any(each in _SOURCES for each in called)
