@@ -14,6 +14,11 @@ std::string_view separator_of(const schema& described, std::string_view type) {
   return found == described.actors.end() ? std::string_view() : found->second.shard_separator;
 }
 
+std::string_view tenant_of(const schema& described, const actor_address& actor) {
+  const auto separator = separator_of(described, actor.type);
+  return std::string_view(actor.key).substr(0, actor.key.find(separator));
+}
+
 std::uint32_t shard_of(const schema& described, const actor_address& actor,
                        std::uint32_t shard_count) {
   if (shard_count == 1) return 0;

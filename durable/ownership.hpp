@@ -17,6 +17,10 @@ namespace troupe::durable {
 /// Empty if the type has none, or is not in the schema.
 std::string_view separator_of(const schema& described, std::string_view type);
 
+/// The part of the actor's key before its type's separator, by which waiting work takes turns. A
+/// type without a separator has only the empty tenant.
+std::string_view tenant_of(const schema& described, const actor_address& actor);
+
 std::uint32_t shard_of(const schema& described, const actor_address& actor,
                        std::uint32_t shard_count);
 

@@ -1,31 +1,37 @@
 // effect_queue: the order in which the waiting effects of one type start. Independent of what they
 // contain, and of clocks.
 //
-// First attempts start in rounds, with one effect of each actor per round, so an actor's backlog
-// delays another actor's effect by one attempt. Retries that are due take turns with them.
+// Actor types take turns, as do the tenants of a type and the actors of a tenant. So one tenant's
+// backlog delays another tenant's effect by one attempt. Retries that are due take turns in the
+// same way, and alternate with first attempts.
 //
-//   bound   the shard's limit on pending effects; under 200 bytes each
+//   bound   the shard's limit on pending effects; under 600 bytes each
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "durable/effects/round_robin.hpp"
+
 namespace troupe::durable {
+
+/// Hashes of an actor's type, tenant and key.
+using effect_owner = std::array<std::uint64_t, 3>;
 
 class effect_queue {
  public:
-  /// `actor` is a hash of its address. Both do nothing if the effect is already queued.
-  void add(std::uint64_t id, std::uint64_t actor);
-  void add_retry(std::uint64_t id, std::uint64_t due_ms);
+  /// Both do nothing if the effect is already queued.
+  void add(std::uint64_t id, const effect_owner& owner);
+  void add_retry(std::uint64_t id, std::uint64_t due_ms, const effect_owner& owner);
   /// The effect must be queued.
-  void remove(std::uint64_t id);
+  effect_owner remove(std::uint64_t id);
   /// Removes and returns the next effect. Needs ready() > 0.
-  std::uint64_t pop(std::uint64_t now_ms);
+  std::pair<std::uint64_t, effect_owner> pop(std::uint64_t now_ms);
 
   [[nodiscard]] std::size_t size() const { return places_.size(); }
   /// How many effects could start now, counted up to `at_most`.
@@ -39,17 +45,17 @@ class effect_queue {
 
  private:
   struct place {
-    std::uint64_t order = 0;  ///< the round, or when the retry is due
-    std::uint64_t actor = 0;
+    effect_owner owner{};
     bool is_retry = false;
+    std::uint64_t due_ms = 0;
+    round_robin<3>::position position{};  ///< unless it is in retries_
   };
-  using ordered_ids = std::set<std::pair<std::uint64_t, std::uint64_t>>;  ///< order and ID
 
   std::map<std::uint64_t, place> places_;  ///< by ID
-  ordered_ids first_attempts_;
-  ordered_ids retries_;
-  std::uint64_t round_ = 0;                                       ///< has started, and is closed
-  std::unordered_map<std::uint64_t, std::uint64_t> last_rounds_;  ///< by actor
+  // Each effect is in one of these three.
+  round_robin<3> first_attempts_;
+  round_robin<3> due_retries_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> retries_;  ///< due time and ID
   bool is_turn_of_retries_ = false;
 };
 

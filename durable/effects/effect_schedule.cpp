@@ -8,6 +8,7 @@
 #include "codec/checksum.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/effects/retry_stop.hpp"
+#include "durable/ownership.hpp"
 #include "durable/protocol_fields.hpp"
 
 namespace troupe::durable {
@@ -139,7 +140,9 @@ void effect_schedule::listed(std::uint64_t from, const result& outcome) {
     }
     auto& type = type_named(item.name);
     if (type.active.contains(item.id)) continue;
-    type.waiting.add(item.id, codec::checksum64(item.actor.type, item.actor.key));
+    type.waiting.add(item.id, {codec::checksum64(item.actor.type),
+                               codec::checksum64(tenant_of(app_->schema, item.actor)),
+                               codec::checksum64(item.actor.key)});
   }
 }
 
@@ -151,9 +154,7 @@ void effect_schedule::stop_retries(std::uint64_t id) {
     const bool is_active = active != type.active.end();
     if (is_waiting || is_active) histories_[id].is_stopped = true;
     if (is_active && active->second.stop_flag) *active->second.stop_flag = true;
-    if (!is_waiting) continue;
-    type.waiting.remove(id);
-    type.waiting.add_retry(id, 0);
+    if (is_waiting) type.waiting.add_retry(id, 0, type.waiting.remove(id));
   }
 }
 
@@ -169,10 +170,7 @@ void effect_schedule::stop_queued_effects() {
 void effect_schedule::was_read(effect_type& type, std::uint64_t id, const result& outcome) {
   auto page = accept_page(id, outcome);
   type.pause.completed(page.has_value());
-  if (!page) {
-    type.active.erase(id);
-    return type.waiting.add_retry(id, 0);
-  }
+  if (!page) return type.waiting.add_retry(id, 0, type.active.extract(id).mapped().owner);
   if (page->items.empty() || page->items.front().id != id) {
     type.active.erase(id);  // it was cancelled, or another leader has ended it
     histories_.erase(id);
@@ -250,7 +248,8 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
       send({&type, id}, false, encode(result_of(type, id, status)));
     }
     for (auto& slot : type.slots.take(type.waiting.ready(now_ms, type.free_places()))) {
-      const auto id = type.waiting.pop(now_ms);
+      const auto [id, owner] = type.waiting.pop(now_ms);
+      type.active[id].owner = owner;
       type.active[id].next.slot = std::move(slot);
       send({&type, id}, true, encode(effects_query{id, 1}));
     }
@@ -334,7 +333,7 @@ bool effect_schedule::settle_stop(effect_type& type, std::uint64_t id, active_ef
   stop.at = active_effect::stage::ending;
   const auto past = histories_.find(stopped_id_in(std::exchange(stop.next, {}).request));
   if (past == histories_.end() || !past->second.is_stopped) return true;
-  type.waiting.add_retry(id, now_ms + ms_in(type.options.retry_delay_min));
+  type.waiting.add_retry(id, now_ms + ms_in(type.options.retry_delay_min), stop.owner);
   return false;
 }
 
@@ -354,7 +353,7 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
     failure.message.insert(0, "no attempt succeeded; the last error: ");
     return true;
   }
-  type.waiting.add_retry(id, now_ms + retry_delay_ms(options, past.attempts));
+  type.waiting.add_retry(id, now_ms + retry_delay_ms(options, past.attempts), effect.owner);
   return false;
 }
 

@@ -72,6 +72,7 @@ class effect_schedule {
     void give_up(std::string why);
 
     stage at = stage::reading;
+    effect_owner owner{};
     effect_attempt next{};  ///< until it runs
     std::string key{};
     bool is_of_run = false;

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "durable/api/define_actor.hpp"
+#include "durable/ownership.hpp"
+#include "durable/workflow/permit_turns.hpp"
 
 namespace troupe::durable {
 
@@ -11,7 +13,7 @@ struct permit_request {
   std::string key{};
   run_note note{};
   bool is_granted = false;
-  std::uint64_t place = 0;  ///< in the queue, until then
+  std::uint64_t place = 0;  ///< in the queue of level 4, until then
   TROUPE_NAMED_FIELDS(permit_request, "troupe_permit", "type", type, "key", key, "note", note,
                       "is_granted", is_granted, "place", place)
 };
@@ -20,9 +22,11 @@ namespace {
 
 /// A permit_request for each holder.
 constexpr std::string_view requests_table = "requests";
-/// By place, the key of a request that waits.
+/// By place, the key of a request that has waited since level 4.
 constexpr std::string_view permit_queue_table = "queue";
-constexpr std::size_t permit_places_max = 1000;  ///< that one handler looks at
+// How many requests one handler looks at. With the longest keys, it must write less than 4 MiB.
+constexpr std::size_t level_4_permit_places_max = 1000;
+constexpr std::size_t permit_places_max = 256;
 
 /// Neither a type nor a tag has a slash.
 std::string holder_key(const actor_address& run, const run_note& note) {
@@ -35,20 +39,32 @@ std::optional<permit_request> find_request(const context_backend& backend, std::
   return decode_or_fail<permit_request>("the request for a permit", *row);
 }
 
+bool has_waiting_requests(const permit_state& state, context_backend& backend) {
+  return state.first < state.next || !permit_turns(backend).empty();
+}
+
+/// Nullopt for the place of a request that was withdrawn.
+std::optional<std::string> take_next_holder(permit_state& state, context_backend& backend) {
+  if (state.first == state.next) return permit_turns(backend).pop();
+  const auto place = std::to_string(state.first++);
+  auto key = backend.get_row(permit_queue_table, place);
+  if (key) backend.erase_row(permit_queue_table, place);
+  return key;
+}
+
 bool grant_permits(permit_state& state, context_backend& backend, const permit_sender& grant) {
-  for (auto left = permit_places_max; state.held < state.max && state.first < state.next; --left) {
+  auto left = backend.has_level_5() ? permit_places_max : level_4_permit_places_max;
+  for (; state.held < state.max && has_waiting_requests(state, backend); --left) {
     if (left == 0) return true;
-    const auto place = std::to_string(state.first++);
-    const auto key = backend.get_row(permit_queue_table, place);
+    const auto key = take_next_holder(state, backend);
     auto request = key ? find_request(backend, *key) : std::nullopt;
     if (!request) continue;
-    backend.erase_row(permit_queue_table, place);
     request->is_granted = true;
     ++state.held;
     backend.put_row(requests_table, *key, encode_value(*request));
     grant({request->type, request->key}, request->note);
   }
-  if (state.held == 0 && state.first == state.next) backend.destroy();
+  if (state.held == 0 && !has_waiting_requests(state, backend)) backend.destroy();
   return false;
 }
 
@@ -61,8 +77,16 @@ bool acquire_permit(permit_state& state, context_backend& backend, const run_not
   const auto key = holder_key(*run, note);
   auto request = find_request(backend, key);
   if (!request) {
-    request = {run->type, run->key, {}, false, state.next++};
-    backend.put_row(permit_queue_table, std::to_string(request->place), key);
+    request = permit_request{run->type, run->key};
+    if (!backend.has_level_5()) {
+      request->place = state.next++;
+      backend.put_row(permit_queue_table, std::to_string(request->place), key);
+    } else if (state.held < note.max && !has_waiting_requests(state, backend)) {
+      request->is_granted = true;
+      ++state.held;
+    } else {
+      permit_turns(backend).add(run->type, tenant_of(backend.active_schema(), *run), key);
+    }
   }
   request->note = note;
   backend.put_row(requests_table, key, encode_value(*request));
@@ -79,7 +103,7 @@ bool release_permit(permit_state& state, context_backend& backend, const run_not
     backend.erase_row(requests_table, key);
     if (request->is_granted) {
       --state.held;
-    } else {
+    } else if (!permit_turns(backend).remove(key)) {
       backend.erase_row(permit_queue_table, std::to_string(request->place));
     }
   }

@@ -1,5 +1,6 @@
-// permits: the actor that keeps the permits of one limit, and grants them in the order of the
-// requests. Independent of runs: a holder is a sender and a tag. Both messages are safe to repeat.
+// permits: the actor that keeps the permits of one limit, and grants them in the order of
+// permit_turns. Independent of runs: a holder is a sender and a tag. Both messages are safe to
+// repeat.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ inline constexpr std::uint32_t limit_max = 1'000'000;
 struct permit_state {
   std::uint32_t max = 0;
   std::uint32_t held = 0;
-  // The requests that wait have these numbers, but for those that were withdrawn.
+  // The places of the requests from below level 5, which come before those in permit_turns.
   std::uint64_t first = 0;
   std::uint64_t next = 0;
   TROUPE_NAMED_FIELDS(permit_state, "troupe_limit", "max", max, "held", held, "first", first,
