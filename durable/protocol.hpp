@@ -273,6 +273,8 @@ struct effect_done_command {
   /// The effect does not end, but only the sender may attempt it. Needs level 4. Error: refused, if
   /// it has ended or was claimed before.
   bool is_claim = false;
+  /// The effect does not end, but an attempt has begun, which its rate counts. Needs level 5.
+  bool has_begun = false;
 };
 /// Retries or drops a dead letter. Error: invalid_argument, if it is unknown or cannot be retried.
 struct resolve_command {

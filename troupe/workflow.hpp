@@ -70,10 +70,15 @@ class step_uncertain : public std::runtime_error {
 };
 
 /// At most `max` effects with this name and key are in progress at once, across the whole app.
+/// With `per`, it is a rate instead: at most `max` of them begin within any period of that length.
+///
+///     w.effect(send_mail{to}, {.name = "mail", .max = 100, .key = tenant, .per = 1min});
 struct step_limit {
   std::string name{};
   int max = 1;        ///< 1 to 1,000,000
   std::string key{};  ///< such as a tenant
+  /// Up to 31 days; 0 is no rate. Needs feature level 5.
+  std::chrono::milliseconds per{};
 };
 
 /// The actor type that keeps the permits of limits. Add it with app::actors() to use a step_limit.
@@ -268,7 +273,8 @@ class workflow {
     return {replay_, start_effect(durable::type_of<Request>(), std::addressof(request),
                                   durable::type_of<result_type>(), nullptr)};
   }
-  /// Likewise, but the effect waits for a permit, which it keeps until it has ended.
+  /// Likewise, but the effect waits for a permit. It keeps that until it has ended, unless the
+  /// limit is a rate.
   template <class Request>
   [[nodiscard]] step<typename durable::effect_result_of<Request>::type> effect(
       const Request& request, const step_limit& limit) {

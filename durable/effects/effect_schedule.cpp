@@ -10,6 +10,7 @@
 #include "durable/effects/retry_stop.hpp"
 #include "durable/ownership.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/rate_limit.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -182,6 +183,7 @@ void effect_schedule::was_read(effect_type& type, std::uint64_t id, const result
   effect.key = item.effect_key;
   const auto* const owner = app_->find_actor(item.actor.type);
   effect.is_of_run = owner != nullptr && owner->is_workflow;
+  effect.is_uncounted = rate_period_ms(item.sender.key) != 0;
   effect.created_ms = item.time_ms;
   effect.next = {.id = id,
                  .name = std::move(item.name),
@@ -229,6 +231,13 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
   };
   for (auto& [name, type] : types_) {
     advance_attempts(type, now_ms, out);
+    for (auto& [id, effect] : type.active) {
+      if (effect.at != active_effect::stage::running || !effect.is_uncounted) continue;
+      // Never repeated: if it is lost, the effect keeps its permit until it ends.
+      effect.is_uncounted = false;
+      const effect_done_command begun{.id = id, .key = effect.key, .has_begun = true};
+      out.requests.push_back({++last_request_id, false, encode(begun)});
+    }
     if (!type.pause.is_over(now_ms, out.wake_ms)) {
       static_cast<void>(type.slots.take(0));
       continue;

@@ -76,6 +76,7 @@ class effect_schedule {
     effect_attempt next{};  ///< until it runs
     std::string key{};
     bool is_of_run = false;
+    bool is_uncounted = false;  ///< it has a rate, to which this attempt must still be reported
     std::uint64_t created_ms = 0;
     std::uint64_t deadline_ms = 0;
     attempt_result outcome{};

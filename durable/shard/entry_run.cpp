@@ -147,6 +147,11 @@ reply entry_run::operator()(const effect_done_command& done) {
     return finish_with_status();
   }
   if (!is_pending) return finish_with_status();
+  if (done.has_begun) {
+    work_.count_attempt(*std::move(effect));
+    work_.deliver_own_messages();
+    return finish_with_status();
+  }
   if (!has_inbox_space(w_)) return failed_reply(error_code::overloaded, "the inboxes are full");
   remove_effect(w_, *effect);
   work_.end_effect(

@@ -8,6 +8,7 @@
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/rate_limit.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workers/member_writer.hpp"
 #include "durable/workflow/journal.hpp"
@@ -161,12 +162,12 @@ class record_reader {
   }
 
   void read_limit(const json_object& in, run_record& out) {
-    in.allow({"name", "key", "max"});
-    key_ = in.text("name");
-    if (key_.empty() || key_.find('/') != std::string::npos) {
+    in.allow({"name", "key", "max", "per_ms"});
+    const auto& name = in.text("name");
+    if (name.empty() || name.find('/') != std::string::npos) {
       in.fail("name", "must not be empty or have a slash");
     }
-    if (const auto key = text_in(in, "key"); !key.empty()) key_.append("/").append(key);
+    key_ = key_of_limit(name, text_in(in, "key"), in.number("per_ms", 1, rate_period_ms_max, 0));
     if (in.find("max") == nullptr) in.fail("max", "is missing");
     out.key = key_;
     out.number = in.number("max", 1, limit_max, 0);

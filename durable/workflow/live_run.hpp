@@ -15,7 +15,8 @@
 //   2. A step is in `running` only if it is ready, and the current owner has recorded an attempt.
 //   3. A step has a request at its limit's actor exactly if it is waiting or ready. A stuck run has
 //      requests only for its running steps, once review_steps() has finished. A paused run has
-//      none but for the steps that were ready while an attempt was running.
+//      none but for the steps that were ready while an attempt was running. At a rate, the request
+//      ends when an attempt begins.
 //   4. A step has a timer exactly if it is a pending sleep, or pausing.
 //   5. The run is in a queue exactly if a worker has something to do; see queue().
 //   6. A terminated run has an owner only while an attempt with `holds_permit` is running.

@@ -4,6 +4,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/rate_limit.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workflow/live_run.hpp"
 #include "durable/workflow/permits.hpp"
@@ -386,7 +387,11 @@ void live_run::record_attempt(run_record record) {
       static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
   live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);
   live_.running.insert(record.step);
-  if (step.limit != 0 && backend_.has_level_5()) {
+  if (rate_period_ms(step.request.key) != 0 && backend_.has_level_5()) {
+    shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
+                    .name = std::string(release_name),
+                    .payload = encode_value(note_of_attempt(tag_of(record.step)))});
+  } else if (step.limit != 0 && backend_.has_level_5()) {
     auto& flags = journal_.change_step(record.step).flags;
     flags = (flags & ~record_flag::holds_permit) | (record.flags & record_flag::holds_permit);
   }

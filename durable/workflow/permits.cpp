@@ -1,10 +1,13 @@
 #include "durable/workflow/permits.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "durable/api/define_actor.hpp"
 #include "durable/ownership.hpp"
+#include "durable/rate_limit.hpp"
 #include "durable/workflow/permit_turns.hpp"
+#include "durable/workflow/permit_uses.hpp"
 
 namespace troupe::durable {
 
@@ -52,7 +55,25 @@ std::optional<std::string> take_next_holder(permit_state& state, context_backend
   return key;
 }
 
+/// 0 unless the limit is a rate.
+std::uint32_t own_period_ms(const context_backend& backend) {
+  return backend.has_level_5() ? rate_period_ms(backend.key()) : 0;
+}
+
+/// While no request waits, a rate only needs to wake once, to delete itself. After `reset-time`,
+/// its first use may end last.
+void set_rate_timer(const permit_state& state, context_backend& backend) {
+  const permit_uses uses(backend);
+  if (uses.empty()) return;
+  auto due_ms = uses.first_end_ms();
+  if (!has_waiting_requests(state, backend)) due_ms = std::max(due_ms, uses.last_end_ms());
+  backend.set_timer(release_name, due_ms, {.name = std::string(release_name)},
+                    encode_value(run_note{}));
+}
+
 bool grant_permits(permit_state& state, context_backend& backend, const permit_sender& grant) {
+  const bool is_rate = own_period_ms(backend) != 0;
+  if (is_rate) state.held -= permit_uses(backend).remove_ended();
   auto left = backend.has_level_5() ? permit_places_max : level_4_permit_places_max;
   for (; state.held < state.max && has_waiting_requests(state, backend); --left) {
     if (left == 0) return true;
@@ -64,6 +85,7 @@ bool grant_permits(permit_state& state, context_backend& backend, const permit_s
     backend.put_row(requests_table, *key, encode_value(*request));
     grant({request->type, request->key}, request->note);
   }
+  if (is_rate) set_rate_timer(state, backend);
   if (state.held == 0 && !has_waiting_requests(state, backend)) backend.destroy();
   return false;
 }
@@ -106,6 +128,10 @@ bool release_permit(permit_state& state, context_backend& backend, const run_not
     } else if (!permit_turns(backend).remove(key)) {
       backend.erase_row(permit_queue_table, std::to_string(request->place));
     }
+  }
+  if (const auto period_ms = own_period_ms(backend); period_ms != 0 && note.number != 0) {
+    permit_uses(backend).add(backend.now_ms() + period_ms);
+    ++state.held;
   }
   return grant_permits(state, backend, grant);
 }

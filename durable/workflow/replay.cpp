@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "durable/encoding/schema_builder.hpp"
+#include "durable/rate_limit.hpp"
 #include "durable/workflow/escape.hpp"
 #include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_progress.hpp"
@@ -401,7 +402,16 @@ void replay::add_limit(step_request& request, const step_limit& limit) {
   if (limit.name.empty() || limit.name.find('/') != std::string::npos) {
     misuse("a limit needs a name without /");
   }
-  request.key = journal_.keep(limit.key.empty() ? limit.name : limit.name + '/' + limit.key);
+  const auto period_ms = static_cast<std::uint64_t>(limit.per.count());
+  if (period_ms > rate_period_ms_max) {
+    misuse("a limit's period must be from 1 ms to 31 days, not " +
+           std::to_string(limit.per.count()) + " ms");
+  }
+  if (period_ms != 0 && limit.name.size() + limit.key.size() > rate_name_bytes_max) {
+    misuse("a rate's name and key may have 240 bytes together");
+  }
+  if (period_ms != 0 && !store_.backend.has_level_5()) misuse(level_5_message("a rate"));
+  request.key = journal_.keep(key_of_limit(limit.name, limit.key, period_ms));
   request.limit = static_cast<std::uint32_t>(limit.max);
   require_key("a limit's name with its key", request.key);
 }

@@ -6,6 +6,7 @@
 #include "codec/checksum.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/encoding/start_signal.hpp"
+#include "durable/rate_limit.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -14,6 +15,7 @@
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_handlers.hpp"
 
 namespace troupe::durable {
@@ -535,15 +537,28 @@ std::optional<work_item> work_run::response_to(const effect_result& result) cons
                    .trace = effect.trace};
 }
 
+/// A rate counts it as an attempt even at the effect's end, because a report may have been lost.
+void work_run::return_permit(work_item& effect) {
+  const auto tag = std::exchange(effect.tag, {});
+  const bool is_rate = rate_period_ms(effect.sender.key) != 0;
+  messages_.push({.time_ms = w_.now_ms(),
+                  .actor = effect.sender,
+                  .sender = effect.actor,
+                  .name = std::string(release_name),
+                  .payload = encode_value(is_rate ? note_of_attempt(tag) : run_note{tag})});
+}
+
+void work_run::count_attempt(work_item effect) {
+  if (rate_period_ms(effect.sender.key) == 0) return;
+  remove_effect(w_, effect);
+  return_permit(effect);
+  put_effect(w_, effect);
+}
+
 void work_run::end_effect(effect_result result) {
   const auto& status = w_.record.status;
-  if (auto& effect = result.effect; !effect.tag.empty()) {
-    messages_.push({.time_ms = w_.now_ms(),
-                    .actor = std::exchange(effect.sender, {}),
-                    .sender = effect.actor,
-                    .name = std::string(release_name),
-                    .payload = encode_value(run_note{std::exchange(effect.tag, {})})});
-  }
+  if (!result.effect.tag.empty()) return_permit(result.effect);
+  result.effect.sender = {};
   auto response = response_to(result);
   const bool is_answered = response.has_value();
   if (!is_answered && w_.has_level_3() && status.schema_version < status.version) {

@@ -34,6 +34,8 @@ class work_run {
   void deliver_waiting_work();
   void fire_timers();
   void expire_actors();
+  /// Reports an attempt of a pending effect to its rate, if it has one.
+  void count_attempt(work_item effect);
   /// The caller has removed the effect.
   void end_effect(effect_result result);
   void cancel_effect(work_item effect);
@@ -92,6 +94,8 @@ class work_run {
   pause_reason try_first_in_inbox(const work_item& first);
   void run_turn(const actor_address& actor);
   void discard(const work_item& item, bool is_deleted);
+  /// Clears the tag of the effect's permit.
+  void return_permit(work_item& effect);
   /// Nullopt if the actor has no handler for it.
   [[nodiscard]] std::optional<work_item> response_to(const effect_result& result) const;
 

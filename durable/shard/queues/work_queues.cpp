@@ -65,11 +65,15 @@ effect_result take_undeclared_result(shard_write& w) {
   return result;
 }
 
-void add_effect(shard_write& w, const work_item& effect) {
+void put_effect(shard_write& w, const work_item& effect) {
   charge(w, effect);
-  expect_result(w, effect.actor);
   w.batch.put(row_key(row_kind::effect, effect.id), encode_fields(effect));
   add_to(w.record.status.effects, size_of(effect));
+}
+
+void add_effect(shard_write& w, const work_item& effect) {
+  put_effect(w, effect);
+  expect_result(w, effect.actor);
   w.record.status.last_effect_id = effect.id;
 }
 

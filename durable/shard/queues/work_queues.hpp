@@ -65,6 +65,8 @@ void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_re
 /// `kind` is row_kind::effect or row_kind::dead_letter.
 std::optional<work_item> find_work(const state_view& view, row_kind kind, std::uint64_t id);
 void claim_effect(shard_write& w, work_item effect);
+/// Stores a changed effect again, after remove_effect().
+void put_effect(shard_write& w, const work_item& effect);
 void remove_effect(shard_write& w, const work_item& effect);
 void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried);
 
