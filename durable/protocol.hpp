@@ -569,6 +569,13 @@ struct workflow_runs {
 /// Adds that version if it is missing, and keeps `all` sorted.
 workflow_runs& runs_of_version(std::vector<workflow_runs>& all, std::uint32_t version);
 
+/// Requests that wait for a permit.
+struct waiting_requests {
+  std::uint64_t count = 0;
+  std::uint64_t oldest_ms = 0;  ///< since when one has waited; 0 if there is none
+  friend bool operator==(const waiting_requests&, const waiting_requests&) = default;
+};
+
 struct shard_status {
   std::uint64_t position = 1;  ///< rises with every entry that writes
   std::uint64_t now_ms = 0;    ///< the highest stamp
@@ -606,6 +613,9 @@ struct shard_status {
   backlog_totals backlogs{};
   std::uint32_t options_version = 0;  ///< of the schema whose options the shard applies
   std::vector<workflow_runs> runs{};  ///< by version
+
+  // From level 5.
+  waiting_requests permit_waits{};  ///< at the limits that this shard owns
 
   restore_mark restore{};  ///< from a row of its own
 

@@ -178,6 +178,11 @@ void fields(auto& f, codec::is<workflow_runs> auto& m) {
   f("stuck", m.stuck);
 }
 
+void fields(auto& f, codec::is<waiting_requests> auto& m) {
+  f("waiting requests", m.count);
+  f("oldest_ms", m.oldest_ms);
+}
+
 void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followed) {
   f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
   f("backlogs", m.backlogs);
@@ -185,6 +190,8 @@ void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followe
   f("runs", m.runs, codec::as::list{UINT32_MAX, "run counts", codec::as::tuple{3}});
   f.require(m.has_level_3() || final_part(f, is_followed),
             "level: must be left out if it is below 3");
+  if (m.level < codec::group_level::level_5) return;
+  f("permit_waits", m.permit_waits);
 }
 
 /// `is_followed`: more is written after it, so no part is left out.

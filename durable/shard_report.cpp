@@ -53,6 +53,8 @@ void add_status(shard_status& total, const shard_status& one) {
     sum = {runs.version, sum.running + runs.running, sum.stuck + runs.stuck};
   }
   total.restore.is_unfinished = total.restore.is_unfinished || one.restore.is_unfinished;
+  total.permit_waits = {total.permit_waits.count + one.permit_waits.count,
+                        earlier_of(total.permit_waits.oldest_ms, one.permit_waits.oldest_ms)};
   total.now_ms = std::max(total.now_ms, one.now_ms);
   total.next_tick_ms = std::min(total.next_tick_ms, one.next_tick_ms);
   total.oldest_message_ms = earlier_of(total.oldest_message_ms, one.oldest_message_ms);

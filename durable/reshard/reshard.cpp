@@ -13,6 +13,7 @@
 #include "durable/shard/handlers/table_types.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/permit_waits.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/queues/work_queues.hpp"
 #include "durable/shard/storage/item_keys.hpp"
@@ -203,6 +204,10 @@ class resharding {
       case row_kind::queued_run:
         put_row(decode_row<actor_address>(value), key, value);
         return;
+      case row_kind::permit_waits: {
+        const auto row = decode_row<waiting_limit>(value);
+        return change_permit_waits(shard_for(row.limit), row.limit, {}, row.waits);
+      }
       case row_kind::effect:
         return move_effect(key, value);
       case row_kind::undeclared_result:

@@ -1,24 +1,27 @@
 #include "durable/workflow/permit_turns.hpp"
 
 #include "durable/api/define_actor.hpp"
+#include "durable/protocol_fields.hpp"
 
 namespace troupe::durable {
 
-/// Each field is the key of a node.
+/// Each text is the key of a node.
 struct permit_turn {
   std::string parent{};
   std::string previous{};
   std::string next{};
   std::string first{};  ///< the child whose turn it is; empty in a request
+  std::int64_t since_ms = 0;
   TROUPE_NAMED_FIELDS(permit_turn, "troupe_permit_turn", "parent", parent, "previous", previous,
-                      "next", next, "first", first)
+                      "next", next, "first", first, "since_ms", since_ms)
 };
 
 namespace {
 
-constexpr std::string_view permit_turns_table = "turns";
 /// A key starts with the depth of its node: 1 for a type, 2 for a tenant, and 3 for a request.
 constexpr const char* root_turn = "0";
+/// The keys of its children start with it.
+constexpr const char* root_arrival = "a";
 
 }  // namespace
 
@@ -33,10 +36,27 @@ void permit_turns::add(const std::string& type, std::string_view tenant,
     if (!limit_.get_row(permit_turns_table, node)) append(parent, node);
     parent = node;
   }
+  append(root_arrival, root_arrival + holder);
+  count(true);
 }
 
 bool permit_turns::remove(const std::string& holder) {
-  auto node = '3' + holder;
+  if (!unlink('3' + holder)) return false;
+  unlink(root_arrival + holder);
+  count(false);
+  return true;
+}
+
+void permit_turns::count(bool is_added) {
+  if (empty()) return limit_.erase_row(permit_turns_table, permit_waits_key);
+  const auto row = limit_.get_row(permit_turns_table, permit_waits_key);
+  auto waits = row ? decode_fields<waiting_requests>(*row).value() : waiting_requests{};
+  is_added ? ++waits.count : --waits.count;
+  waits.oldest_ms = static_cast<std::uint64_t>(load(load(root_arrival).first).since_ms);
+  limit_.put_row(permit_turns_table, permit_waits_key, encode_fields(waits));
+}
+
+bool permit_turns::unlink(std::string node) {
   auto links = load(node);
   if (links.parent.empty()) return false;
   limit_.erase_row(permit_turns_table, node);
@@ -45,7 +65,7 @@ bool permit_turns::remove(const std::string& holder) {
     links = load(node);
     limit_.erase_row(permit_turns_table, node);
   }
-  if (node == root_turn) return true;
+  if (links.parent.empty()) return true;
   set(links.previous, &permit_turn::next, links.next);
   set(links.next, &permit_turn::previous, links.previous);
   if (load(links.parent).first == node) set(links.parent, &permit_turn::first, links.next);
@@ -85,6 +105,7 @@ void permit_turns::append(const std::string& parent, const std::string& node) {
     set(links.previous, &permit_turn::next, node);
     set(links.next, &permit_turn::previous, node);
   }
+  links.since_ms = limit_.now_ms();
   limit_.put_row(permit_turns_table, node, encode_value(links));
 }
 

@@ -3,7 +3,8 @@
 // Independent of how many permits there are. Needs level 5.
 //
 // It is a tree in one table of the limit's actor, in which each node's children form a circular
-// list. So every operation reads a few rows, scans none, and leaves nothing behind.
+// list. So every operation reads a few rows, scans none, and leaves nothing behind. A second tree
+// has the requests in the order of their arrival, to find the oldest.
 #pragma once
 
 #include <string>
@@ -14,6 +15,10 @@
 namespace troupe::durable {
 
 struct permit_turn;
+
+inline constexpr std::string_view permit_turns_table = "turns";
+/// The row with the table's waiting_requests. It exists while a request waits.
+inline constexpr std::string_view permit_waits_key = "waits";
 
 class permit_turns {
  public:
@@ -30,6 +35,8 @@ class permit_turns {
   [[nodiscard]] permit_turn load(const std::string& node) const;
   void set(const std::string& node, std::string permit_turn::* link, const std::string& to);
   void append(const std::string& parent, const std::string& node);
+  bool unlink(std::string node);
+  void count(bool is_added);
 
   context_backend& limit_;
 };

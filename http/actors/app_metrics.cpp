@@ -205,6 +205,19 @@ void add_pauses(const named_reports& reports, std::vector<metrics::MetricFamily>
   all.push_back(std::move(ages));
 }
 
+void add_permit_waits(const named_reports& reports, std::vector<metrics::MetricFamily>& all) {
+  auto counts = metrics::gauges("troupe_app_permit_waits", "Steps that wait for a permit.");
+  auto ages = metrics::gauges("troupe_app_longest_permit_wait_seconds",
+                              "Age of the oldest wait for a permit.");
+  for (const auto& [app, report] : reports) {
+    const auto& waits = report.status.permit_waits;
+    metrics::add(counts, {{"app", app}}, number(waits.count));
+    metrics::add(ages, {{"app", app}}, age_of(waits.oldest_ms, report));
+  }
+  all.push_back(std::move(counts));
+  all.push_back(std::move(ages));
+}
+
 void add_overdue_attempts(const named_reports& reports, std::vector<metrics::MetricFamily>& all) {
   auto running = metrics::gauges("troupe_app_overdue_attempts",
                                  "Attempts on this node that still run after their deadline.");
@@ -275,6 +288,7 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
   all.push_back(queue_family(reports, "troupe_app_queue_bytes", "Bytes in an app's queue.",
                              &durable::queue_size::bytes));
   add_pauses(reports, all);
+  add_permit_waits(reports, all);
   add_overdue_attempts(reports, all);
   add_runs(reports, all);
 

@@ -9,12 +9,14 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/event_log.hpp"
+#include "durable/shard/queues/permit_waits.hpp"
 #include "durable/shard/queues/schedule.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/decoded_actors.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "durable/workflow/permit_turns.hpp"
 #include "persistence/shortage.hpp"
 
 namespace troupe::durable {
@@ -166,6 +168,7 @@ void handler_run::commit_destruction(shard_write& w) {
   w.record.last_orphan_event = std::max(w.record.last_orphan_event, record_.last_event);
   if (record_.revision == 0) return;
   if (record_.timers > 0) remove_timers_of(w, actor_);
+  if (is_limit_at_level_5()) count_permit_waits(w, true);
   if (record_.tables_id != 0) discard_tables(w, record_.tables_id);  // a new actor gets another ID
   update_derived(w, scope_.active, load_options(w.batch, w.record, actor_.type), actor_, record_,
                  record_.state, {});
@@ -174,7 +177,22 @@ void handler_run::commit_destruction(shard_write& w) {
   record_.revision = 0;
 }
 
+bool handler_run::is_limit_at_level_5() const {
+  return has_level_5() && actor_.type == limit_type;
+}
+
+void handler_run::count_permit_waits(shard_write& w, bool is_deleted) {
+  const auto waits_in = [](actor_tables& rows) {
+    const auto row = rows.get(permit_turns_table, permit_waits_key);
+    return row ? decode_row<waiting_requests>(*row) : waiting_requests{};
+  };
+  actor_tables stored(scope_.view, record_.tables_id, true);
+  change_permit_waits(w, actor_, waits_in(stored),
+                      is_deleted ? waiting_requests{} : waits_in(rows_));
+}
+
 void handler_run::commit_rows_and_timers(shard_write& w) {
+  if (is_limit_at_level_5()) count_permit_waits(w, false);
   if (rows_.has_changes() && record_.tables_id == 0) record_.tables_id = w.take_id();
   if (is_of_worker_ && rows_.has_changes()) stamp_tables(w);
   tables_.commit(w, record_.tables_id);

@@ -160,6 +160,9 @@ class handler_run final : public live_backend {
   template <class Command>
   run_result run_engine(const Command& command);
   void commit_run_change(shard_write& w);
+  [[nodiscard]] bool is_limit_at_level_5() const;
+  /// Before the tables of such a limit are written or discarded.
+  void count_permit_waits(shard_write& w, bool is_deleted);
   void post(work_item message);
   void start_timer(std::string_view name, std::uint64_t due_ms, std::string schedule,
                    const handler_definition& handler, std::string message);

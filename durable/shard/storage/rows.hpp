@@ -27,6 +27,7 @@ enum class row_kind : char {
   start = 'S',
   table_type = 'T',
   versions = 'V',
+  permit_waits = 'W',
   idle_index = 'X',
   actor = 'a',
   backlog = 'b',
