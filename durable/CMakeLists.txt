@@ -1,4 +1,5 @@
-troupe_unit(durable_shard protocol ownership call_lanes trace_link turns shard/* shard/*/* effects/*)
+troupe_unit(durable_shard protocol ownership call_lanes trace_link turns type_pauses shard/*
+            shard/*/* effects/*)
 troupe_unit(durable_reshard COLD reshard/*)
 troupe_unit(durable_workers workers/*)
 troupe_unit(durable_host host/*)

@@ -119,7 +119,7 @@ void fields(auto& f, codec::is<row_type_command> auto& m) {
 }
 
 void fields(auto& f, codec::is<control_command> auto& m) {
-  f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::retry_run)});
+  f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::resume_type)});
   f("actor", m.actor);
   f("timer", m.timer);
 }
@@ -377,6 +377,9 @@ codec::group_level level_of(const shard_command& command) {
   const auto* const declare = std::get_if<declare_command>(&command);
   if (declare != nullptr && declare->by) return codec::group_level::level_4;
   const auto* const control = std::get_if<control_command>(&command);
+  if (control != nullptr && control->action >= actor_action::pause_type) {
+    return codec::group_level::level_5;
+  }
   if (control != nullptr && control->action >= actor_action::terminate_run) {
     return codec::group_level::level_4;
   }

@@ -91,6 +91,9 @@ struct actor_address {
   friend auto operator<=>(const actor_address&, const actor_address&) = default;
 };
 
+/// The built-in actor type that keeps permits; see workflow/permits.hpp.
+inline constexpr std::string_view limit_type = "troupe_limit";
+
 inline constexpr std::uint32_t shard_count_max = 256;
 
 constexpr bool is_valid_shard_count(std::uint32_t count) {
@@ -304,7 +307,9 @@ enum class actor_action : std::uint8_t {
   /// Calls get `overloaded`, and other work waits in the inbox. Queries still run.
   pause = 0,
   /// Ends any pause. An actor that was paused for its own sends may send as much again. Without an
-  /// actor: every actor that the shard paused tries its next handler again.
+  /// actor: every actor that the shard paused tries its next handler again, and a pause of the
+  /// whole
+  /// app ends.
   resume = 1,
   /// Removes what is in the inbox now. A requester gets an error for each request or response.
   purge = 2,
@@ -315,6 +320,10 @@ enum class actor_action : std::uint8_t {
   // These are for a workflow's run, and need level 4. Error: refused, with the reason.
   terminate_run = 5,  ///< ends it as failed, with its steps and children
   retry_run = 6,      ///< continues a failed one
+  // These take an actor without a key, or without a type for the whole app; see type_pauses.hpp.
+  // They need level 5.
+  pause_type = 7,
+  resume_type = 8,
 };
 
 /// Error: invalid_argument, for an unknown type or timer, or an actor of another shard.
@@ -576,6 +585,18 @@ struct waiting_requests {
   friend bool operator==(const waiting_requests&, const waiting_requests&) = default;
 };
 
+/// The current or the last pause of a type; see type_pauses.hpp.
+struct type_pause {
+  std::string type{};  ///< empty for the whole app
+  std::uint64_t since_ms = 0;
+  std::uint64_t until_ms = never_ms;
+  /// The key of the next row whose actor must follow the last change; nullopt once all have.
+  std::optional<std::string> review_from{};
+
+  [[nodiscard]] bool is_active() const { return until_ms == never_ms; }
+  friend bool operator==(const type_pause&, const type_pause&) = default;
+};
+
 struct shard_status {
   std::uint64_t position = 1;  ///< rises with every entry that writes
   std::uint64_t now_ms = 0;    ///< the highest stamp
@@ -616,6 +637,7 @@ struct shard_status {
 
   // From level 5.
   waiting_requests permit_waits{};  ///< at the limits that this shard owns
+  std::vector<type_pause> type_pauses{};
 
   restore_mark restore{};  ///< from a row of its own
 

@@ -183,6 +183,13 @@ void fields(auto& f, codec::is<waiting_requests> auto& m) {
   f("oldest_ms", m.oldest_ms);
 }
 
+void fields(auto& f, codec::is<type_pause> auto& m) {
+  f("type", m.type);
+  f("since_ms", m.since_ms);
+  f("until_ms", m.until_ms);
+  f("review_from", m.review_from, codec::as::optional{codec::as::binary{}});
+}
+
 void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followed) {
   f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
   f("backlogs", m.backlogs);
@@ -192,6 +199,7 @@ void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followe
             "level: must be left out if it is below 3");
   if (m.level < codec::group_level::level_5) return;
   f("permit_waits", m.permit_waits);
+  f("type_pauses", m.type_pauses, codec::as::list{UINT32_MAX, "pause", codec::as::tuple{4}});
 }
 
 /// `is_followed`: more is written after it, so no part is left out.

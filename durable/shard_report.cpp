@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/fields.hpp"
+#include "durable/type_pauses.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -55,6 +56,7 @@ void add_status(shard_status& total, const shard_status& one) {
   total.restore.is_unfinished = total.restore.is_unfinished || one.restore.is_unfinished;
   total.permit_waits = {total.permit_waits.count + one.permit_waits.count,
                         earlier_of(total.permit_waits.oldest_ms, one.permit_waits.oldest_ms)};
+  merge_type_pauses(total.type_pauses, one.type_pauses);
   total.now_ms = std::max(total.now_ms, one.now_ms);
   total.next_tick_ms = std::min(total.next_tick_ms, one.next_tick_ms);
   total.oldest_message_ms = earlier_of(total.oldest_message_ms, one.oldest_message_ms);

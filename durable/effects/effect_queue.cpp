@@ -15,6 +15,13 @@ void effect_queue::add_retry(std::uint64_t id, std::uint64_t due_ms, const effec
   if (places_.try_emplace(id, place{owner, true, due_ms}).second) retries_.emplace(due_ms, id);
 }
 
+void effect_queue::release_held() {
+  while (!retries_.empty() && retries_.rbegin()->first == never_ms) {
+    const auto id = retries_.rbegin()->second;
+    add_retry(id, 0, remove(id));
+  }
+}
+
 effect_owner effect_queue::remove(std::uint64_t id) {
   const auto removed = places_.extract(id).mapped();
   if (retries_.erase({removed.due_ms, id}) == 0) {
@@ -51,7 +58,7 @@ std::uint64_t effect_queue::next_retry_ms(std::uint64_t now_ms) const {
 
 std::uint64_t effect_queue::retry_ms(std::uint64_t id) const {
   const auto found = places_.find(id);
-  return found == places_.end() ? 0 : found->second.due_ms;
+  return found == places_.end() || found->second.due_ms == never_ms ? 0 : found->second.due_ms;
 }
 
 std::vector<std::uint64_t> effect_queue::ids_in(std::uint64_t from, std::uint64_t to) const {

@@ -28,6 +28,8 @@ class effect_queue {
   /// Both do nothing if the effect is already queued.
   void add(std::uint64_t id, const effect_owner& owner);
   void add_retry(std::uint64_t id, std::uint64_t due_ms, const effect_owner& owner);
+  /// Makes the retries due that were added with never_ms.
+  void release_held();
   /// The effect must be queued.
   effect_owner remove(std::uint64_t id);
   /// Removes and returns the next effect. Needs ready() > 0.

@@ -11,6 +11,7 @@
 #include "durable/ownership.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/rate_limit.hpp"
+#include "durable/type_pauses.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -225,12 +226,13 @@ void effect_schedule::attempt_finished(std::uint64_t effect_id, attempt_result o
 void effect_schedule::take_output(const shard_status& status, std::uint64_t now_ms,
                                   std::uint64_t& last_request_id, driver_output& out) {
   if (first_own_id_ == 0) first_own_id_ = status.next_id;
+  note_pauses(status);
   const auto send = [&](in_flight what, bool is_query, std::string bytes) {
     requests_.emplace(++last_request_id, what);
     out.requests.push_back({last_request_id, is_query, std::move(bytes)});
   };
   for (auto& [name, type] : types_) {
-    advance_attempts(type, now_ms, out);
+    advance_attempts(type, status, now_ms, out);
     for (auto& [id, effect] : type.active) {
       if (effect.at != active_effect::stage::running || !effect.is_uncounted) continue;
       // Never repeated: if it is lost, the effect keeps its permit until it ends.
@@ -295,8 +297,25 @@ effect_done_command effect_schedule::result_of(const effect_type& type, std::uin
   return done;
 }
 
-void effect_schedule::advance_attempts(effect_type& type, std::uint64_t now_ms,
-                                       driver_output& out) {
+bool effect_schedule::is_paused(const effect_attempt& next, const shard_status& status) const {
+  if (!is_type_paused(status, next.actor.type)) return false;
+  const auto past = histories_.find(next.id);
+  return past == histories_.end() || !past->second.is_stopped;
+}
+
+/// After a change, each held effect is read again, and held again if its type is still paused.
+void effect_schedule::note_pauses(const shard_status& status) {
+  std::vector<std::string> paused;
+  for (const auto& pause : status.type_pauses) {
+    if (pause.is_active()) paused.push_back(pause.type);
+  }
+  if (paused == paused_types_) return;
+  paused_types_ = std::move(paused);
+  for (auto& [name, type] : types_) type.waiting.release_held();
+}
+
+void effect_schedule::advance_attempts(effect_type& type, const shard_status& status,
+                                       std::uint64_t now_ms, driver_output& out) {
   for (auto at = type.active.begin(); at != type.active.end();) {
     auto& [id, effect] = *at;
     bool stays = true;
@@ -304,6 +323,9 @@ void effect_schedule::advance_attempts(effect_type& type, std::uint64_t now_ms,
       stays = settle(type, id, effect, now_ms);
     } else if (effect.at == active_effect::stage::read && effect.next.name == retry_stop_name) {
       stays = settle_stop(type, id, effect, now_ms);
+    } else if (effect.at == active_effect::stage::read && is_paused(effect.next, status)) {
+      type.waiting.add_retry(id, never_ms, effect.owner);
+      stays = false;
     } else if (effect.at == active_effect::stage::read) {
       start(type.options, effect, now_ms, out);
     }

@@ -121,7 +121,11 @@ class effect_schedule {
                                  std::uint64_t now_ms);
   [[nodiscard]] bool settle(effect_type& type, std::uint64_t id, active_effect& effect,
                             std::uint64_t now_ms);
-  void advance_attempts(effect_type& type, std::uint64_t now_ms, driver_output& out);
+  /// An effect that its run has stopped ends all the same, because that runs no code.
+  [[nodiscard]] bool is_paused(const effect_attempt& next, const shard_status& status) const;
+  void note_pauses(const shard_status& status);
+  void advance_attempts(effect_type& type, const shard_status& status, std::uint64_t now_ms,
+                        driver_output& out);
   [[nodiscard]] effect_done_command result_of(const effect_type& type, std::uint64_t id,
                                               const shard_status& status);
   [[nodiscard]] bool needs_listing(const shard_status& status);
@@ -133,6 +137,7 @@ class effect_schedule {
   std::map<std::uint64_t, history> histories_;  ///< after an attempt, a claim or a stop
   std::map<std::uint64_t, in_flight> requests_;
   std::vector<std::uint64_t> stopped_if_queued_;  ///< from a page until the next take_output()
+  std::vector<std::string> paused_types_;
 
   std::uint64_t first_own_id_ = 0;  ///< an earlier leader may have attempted the effects below it
   std::uint64_t unlisted_id_ = 1;   ///< every pending effect below it is queued or active

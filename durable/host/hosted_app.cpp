@@ -49,7 +49,7 @@ constexpr std::string_view effects_part = "#effects ";
 const actor_address* actor_in(const shard_command& command) {
   if (const auto* const call = std::get_if<call_command>(&command)) return &call->actor;
   const auto* const control = std::get_if<control_command>(&command);
-  return control == nullptr || control->actor.type.empty() ? nullptr : &control->actor;
+  return control == nullptr || control->actor.key.empty() ? nullptr : &control->actor;
 }
 
 const actor_address* actor_in(const shard_query& query) {
@@ -320,10 +320,11 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
   // An older replica would reject it with another text, which looks like a faulty processor.
   const auto needs = level_of(command);
   if (needs > codec::group_level::level_2 && needs > node_.facts->nodes->agreed()) {
-    return done(raft::unexpected(error{error_code::refused,
-                                       "this operation needs feature level 3. Upgrade every node, "
-                                       "then run troupectl finish-upgrade",
-                                       {}}));
+    return done(raft::unexpected(
+        error{error_code::refused,
+              "this operation needs feature level " + std::to_string(static_cast<int>(needs)) +
+                  ". Upgrade every node, then run troupectl finish-upgrade",
+              {}}));
   }
   const auto* const call = std::get_if<call_command>(&command);
   if (call != nullptr && !signal_after_start(call->name).empty() &&

@@ -18,6 +18,7 @@
 #include "durable/shard/queues/work_queues.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
+#include "durable/type_pauses.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "persistence/big_endian.hpp"
 
@@ -108,6 +109,7 @@ shard_record first_record(const std::vector<old_shard>& from) {
     raise(first.cursor.epoch, old.cursor.epoch + 1);
     raise(first.cursor.event, old.cursor.event);
     raise(first.has_options, old.has_options);
+    merge_type_pauses(status.type_pauses, old.status.type_pauses);
     status.options_version = std::min(status.options_version, old.status.options_version);
   }
   // A lane does not name its actor, so all are forgotten, and their delayed attempts are stale.
@@ -201,6 +203,7 @@ class resharding {
       case row_kind::idle_index:
         return lower(put_row(decode_row<actor_address>(value), key, value).record.next_idle_ms,
                      number_in(key));
+      case row_kind::paused_run:
       case row_kind::queued_run:
         put_row(decode_row<actor_address>(value), key, value);
         return;

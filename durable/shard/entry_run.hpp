@@ -55,6 +55,7 @@ class entry_run {
   void finish_writing();
   reply finish_with_status();
   reply finish_with(const control_reply& done);
+  reply control_type(const std::string& type, bool pauses);
   void erase_actor(const actor_address& actor);
   [[nodiscard]] error resolve_letter(work_item letter, bool retry);
 

@@ -8,6 +8,7 @@
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
+#include "durable/type_pauses.hpp"
 #include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
@@ -25,11 +26,28 @@ void entry_run::erase_actor(const actor_address& actor) {
   work_.delete_actor(actor);
 }
 
+reply entry_run::control_type(const std::string& type, bool pauses) {
+  // A type that has been removed since can still be resumed.
+  const bool is_known =
+      type.empty() || (type != limit_type && active_.actors.contains(type)) ||
+      std::ranges::count(w_.record.status.type_pauses, type, &type_pause::type) > 0;
+  if (!is_known) {
+    return failed_reply(error_code::invalid_argument, "type: is no actor or workflow of the app");
+  }
+  begin_writing();
+  set_type_paused(w_.record.status, type, pauses);
+  return finish_with({});
+}
+
 reply entry_run::operator()(const control_command& control) {
   const auto& actor = control.actor;
+  if (control.action >= actor_action::pause_type) {
+    return control_type(actor.type, control.action == actor_action::pause_type);
+  }
   if (control.action == actor_action::resume && actor == actor_address{}) {
     begin_writing();
     w_.record.status.backlogs.retry_position = w_.record.status.position;
+    set_type_paused(w_.record.status, {}, false);
     return finish_with({});
   }
   auto problem = check_own_address(scope_, active_, actor);
@@ -47,7 +65,10 @@ reply entry_run::operator()(const control_command& control) {
       actors::allow_queries(actor.type, actor.key);
       forgive(w_, actor);
       end_pause(w_, actor);
-      if (is_paused_run) static_cast<void>(work_.order_run(actor, run_order::unpause));
+      work_.pause_with_type(actor);
+      if (is_paused_run && !is_paused_with_type(w_.batch, w_.record.status, actor)) {
+        static_cast<void>(work_.order_run(actor, run_order::unpause));
+      }
       // A paused run gets no turns.
       if (w_.mode.has_live_runs && actor.type != limit_type && is_live_type(active_, actor.type)) {
         static_cast<void>(work_.order_run(actor, {}));
@@ -79,6 +100,9 @@ reply entry_run::operator()(const control_command& control) {
       try_again(w_, actor);
       break;
     }
+    case actor_action::pause_type:
+    case actor_action::resume_type:
+      break;
   }
   return finish_with(done);
 }

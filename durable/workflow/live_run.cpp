@@ -53,6 +53,8 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("has named steps", m.has_named_steps);
   f("are steps caught", m.are_steps_caught);
   f("named steps", m.named_steps);
+  if (!final_part(f, m.has_last_append)) return;
+  f("has last append", m.has_last_append);
 }
 
 namespace {
@@ -146,6 +148,7 @@ bool live_run::has_attempts_to_report() const {
 
 void live_run::set_paused(bool is_paused) {
   live_.is_paused = is_paused;
+  live_.has_last_append = false;
   if (!is_paused) return review_steps();
   // An append with an attempt may be on its way, and must not commit without its permit.
   if (live_.running.empty() && has_permits()) remove_owner();
@@ -153,6 +156,16 @@ void live_run::set_paused(bool is_paused) {
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
     if (journal_.step(number).limit != 0) review_step(number);
   }
+}
+
+/// A worker is not told that an attempt was ignored, and keeps its place for a while. The runs of a
+/// whole type would take all places from other types. So the append that may be on its way can
+/// still begin attempts, and an owner is asked at once to begin no others.
+void live_run::pause_with_type() {
+  if (live_.is_paused) return;
+  set_paused(true);
+  live_.has_last_append = true;
+  if (!live_.running.empty() && state_.phase == run_phase::running) replay_again();
 }
 
 void live_run::tell(run_record record) {

@@ -74,6 +74,7 @@ struct live_header {
   std::uint32_t oldest_reader = 0;  ///< older versions lack a field that the journal has
   bool is_held = false;             ///< see held_runs.hpp
   bool is_paused = false;
+  bool has_last_append = false;     ///< see live_run::pause_with_type()
   std::uint64_t resumed_error = 0;  ///< a hash; see live_run::repeat_caught_steps()
   // The rest is from the worker's last `end`.
   bool can_undo = false;
@@ -110,6 +111,7 @@ class live_run final : public run_engine {
   [[nodiscard]] journal_form new_form() const override { return journal_form::indexed; }
   void proceed(record_kind arrived, std::string_view signal_name) override;
   void set_paused(bool is_paused) override;
+  void pause_with_type() override;
   [[nodiscard]] bool outlasts_termination(step_number number) override;
   [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
   void do_timed_work() override;

@@ -20,7 +20,6 @@ inline constexpr std::string_view live_terminate_name = "troupe_run_terminate";
 inline constexpr std::string_view live_permit_name = "troupe_run_permit";
 inline constexpr std::string_view live_wake_name = "troupe_run_wake";
 
-inline constexpr std::string_view limit_type = "troupe_limit";
 inline constexpr std::string_view acquire_name = "acquire";
 inline constexpr std::string_view release_name = "release";
 

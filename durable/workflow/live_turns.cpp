@@ -159,6 +159,7 @@ encoded_outcome live_run::finish_turn(const finished_turn& done) {
   }
   const bool had_attempts = !live_.running.empty();
   if (basis.revision == 0) {
+    if (had_attempts) live_.has_last_append = false;  // a pause also holds back lost attempts
     live_.running.clear();  // their steps keep their permits, as the new owner has read
     remove_owner();
     live_.owner = done.lease;
@@ -171,6 +172,7 @@ encoded_outcome live_run::finish_turn(const finished_turn& done) {
     live_.seen = *position;
     append(*sent, basis.version);
   }
+  live_.has_last_append = false;
   if (!has_position || sent->releases) {
     live_.has_news = true;
     remove_owner();
@@ -378,15 +380,15 @@ void live_run::record_attempt(run_record record) {
                "an attempt has begun for a step that is not ready");
   require_room();
   // A paused run loses its owner as soon as that loses no attempt. The next owner replays the rest.
-  if (live_.is_paused && live_.running.empty()) {
+  if (live_.is_paused && live_.running.empty() && !live_.has_last_append) {
     live_.has_news = true;
     return remove_owner();
   }
+  live_.running.insert(record.step);
   if (live_.is_paused && live_.last_resume <= live_.records_before_owner) replay_again();
   const auto until_ms =
       static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
   live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);
-  live_.running.insert(record.step);
   if (rate_period_ms(step.request.key) != 0 && backend_.has_level_5()) {
     shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
                     .name = std::string(release_name),

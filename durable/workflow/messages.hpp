@@ -32,6 +32,7 @@ inline constexpr std::string_view retry = "retry";
 inline constexpr std::string_view erase = "erase";
 // From level 5.
 inline constexpr std::string_view pause = "pause";
+inline constexpr std::string_view pause_with_type = "pause with type";
 inline constexpr std::string_view unpause = "unpause";
 }  // namespace run_order
 

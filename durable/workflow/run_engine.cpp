@@ -149,6 +149,10 @@ encoded_outcome run_engine::wake(std::string_view message) {
   if (message == run_order::retry) return retry();
   if (state_.phase.empty()) return unchanged();
   if (message == run_order::erase) return erase();
+  if (message == run_order::pause_with_type) {
+    pause_with_type();
+    return save();
+  }
   if (message == run_order::pause || message == run_order::unpause) {
     set_paused(message == run_order::pause);
     return save();

@@ -78,6 +78,7 @@ class run_engine {
   [[nodiscard]] virtual std::vector<step_number> steps_to_repair() = 0;
   /// A paused run could not use a permit, so it withdraws its requests, and later asks again.
   virtual void set_paused(bool is_paused) = 0;
+  virtual void pause_with_type() { set_paused(true); }
   /// Whether a step stays pending in a terminated run, because its code still uses a permit.
   [[nodiscard]] virtual bool outlasts_termination(step_number /*number*/) { return false; }
   /// Repeats the steps whose failure has ended the run. Returns false if there are none.

@@ -291,13 +291,14 @@ void add_app_routes(router& routes, const app_source& apps) {
           activate_app_version(call, app, is_preview);
         });
   }
-  add("POST", "resume", resume_app);
   add("POST", "cancel-effect", cancel_effect);
 
   const auto post = [&](const char* path, auto operate, const auto& how) {
     add("POST", path,
         [operate, how](const exchange_ptr& call, const app_ptr& app) { operate(call, app, how); });
   };
+  post("pause", set_app_paused, true);
+  post("resume", set_app_paused, false);
   post("pause-actor", control_actor, durable::actor_action::pause);
   post("resume-actor", control_actor, durable::actor_action::resume);
   post("purge-actor", control_actor, durable::actor_action::purge);

@@ -158,10 +158,13 @@ void control_actor(const exchange_ptr& call, const app_ptr& app, durable::actor_
                options_within(call, query->timeout), respond_with_count(call));
 }
 
-void resume_app(const exchange_ptr& call, const app_ptr& app) {
-  const auto query = read_required(call->request(), {});
+void set_app_paused(const exchange_ptr& call, const app_ptr& app, bool is_paused) {
+  using action = durable::actor_action;
+  const auto query = read_only_these(call->request(), {"type"});
   if (!query) return call->respond(query.error());
-  control_all_shards(*app, {.action = durable::actor_action::resume},
+  const auto type = text_in(*query, "type");
+  const auto resume = type.empty() ? action::resume : action::resume_type;
+  control_all_shards(*app, {is_paused ? action::pause_type : resume, {type}},
                      options_within(call, query->timeout), respond_with_count(call));
 }
 

@@ -10,8 +10,9 @@ namespace troupe::http {
 // Each is a POST below /admin/v1/apps/{app}/.
 
 void control_actor(const exchange_ptr& call, const app_ptr& app, durable::actor_action action);
-/// Makes every actor that a shard has paused try again.
-void resume_app(const exchange_ptr& call, const app_ptr& app);
+/// For the app, or for its `type`. Resuming the app also makes every actor that a shard has paused
+/// try again.
+void set_app_paused(const exchange_ptr& call, const app_ptr& app, bool is_paused);
 void cancel_effect(const exchange_ptr& call, const app_ptr& app);
 /// One by its ID, those that match a filter, or all.
 void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool retry);

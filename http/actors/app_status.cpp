@@ -46,6 +46,12 @@ void add_report(nlohmann::ordered_json& out, const durable::shard_report& report
     out["paused"][std::string(name_of(reason))] = {{"count", paused.count},
                                                    {"since_ms", time_or_null(paused.since_ms)}};
   }
+  out["paused_types"] = nlohmann::ordered_json::array();
+  for (const auto& pause : status.type_pauses) {
+    if (!pause.is_active()) continue;
+    out["paused_types"].push_back(
+        {{"type", text_or_null(pause.type)}, {"since_ms", pause.since_ms}});
+  }
   out["overdue_effects"] = nlohmann::ordered_json::array();
   for (const auto& overdue : report.overdue_effects) {
     out["overdue_effects"].push_back({{"name", overdue.name},

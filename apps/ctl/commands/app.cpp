@@ -15,6 +15,7 @@ using nlohmann::json;
 
 struct app_arguments {
   std::string app;
+  std::string type;
   std::uint64_t id = 0;
   std::uint32_t limit = 100;
   std::uint32_t version = 0;
@@ -50,6 +51,9 @@ std::string warnings_of_app(const json& app) {
     for (const auto& part : app.value(name, json())) total += part.at("count").get<std::uint64_t>();
     return total;
   };
+  for (const auto& pause : app.value("paused_types", json())) {
+    text += "; paused: " + (pause.at("type").is_null() ? "all types" : cell(pause.at("type")));
+  }
   add("paused actors", sum("paused"));
   add("actors with held work", app.value("held_actors", std::uint64_t{0}));
   add("overdue attempts", sum("overdue_effects"));
@@ -329,9 +333,20 @@ outcome cancel_pending_effect(session& s, const app_arguments& given) {
   return operate_app(s, given.target("cancel-effect?id=" + id), "cancelled effect " + id);
 }
 
+outcome operate_type(session& s, const app_arguments& given, const std::string& verb) {
+  return operate_app(s, given.target(verb + "?type=" + http::percent_encode(given.type)),
+                     verb + "d type " + given.type + " of " + given.app);
+}
+
+outcome pause_app(session& s, const app_arguments& given) {
+  if (!given.type.empty()) return operate_type(s, given, "pause");
+  return operate_app(s, given.target("pause"), "paused " + given.app);
+}
+
 outcome resume_app(session& s, const app_arguments& given) {
+  if (!given.type.empty()) return operate_type(s, given, "resume");
   return operate_app(s, given.target("resume"),
-                     "the actors that the shards of " + given.app + " paused will try again");
+                     "resumed " + given.app + "; the actors that its shards paused will try again");
 }
 
 outcome start_app(session& s, const app_arguments& given) {
@@ -378,7 +393,15 @@ void add_app_commands(CLI::App& app, command& selected) {
   const auto [paused, shown] = add("paused", "list paused actors", list_paused);
   paused->add_option("--limit", shown->limit, "maximum number for each reason (default 100)")
       ->check(CLI::Range(1, 1'000));
-  add("resume", "let the actors that a shard paused try again", resume_app);
+  for (const auto& [added, given] :
+       {add("pause", "make the work of an app or a type wait", pause_app),
+        add("resume", "end that pause, and let actors that a shard paused try again",
+            resume_app)}) {
+    // An unset shell variable must not select the whole app.
+    added->add_option("type", given->type, "an actor or workflow type (default: the whole app)")
+        ->check(
+            [](const std::string& type) { return std::string(type.empty() ? "is empty" : ""); });
+  }
   add("start", "start an app after a restore", start_app);
   add("reset-time", "set an app's time back to cluster time", reset_app_time);
   add_app_removal(*parent, selected);

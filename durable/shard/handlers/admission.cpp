@@ -98,6 +98,9 @@ error check_shard(const shard_write& w) {
 }  // namespace
 
 error check_not_paused(shard_write& w, const actor_address& actor) {
+  if (!w.mode.has_workers && is_paused_with_type(w.batch, w.record.status, actor)) {
+    return {error_code::overloaded, "an operator has paused the app or its type " + actor.type, {}};
+  }
   if (w.record.status.backlogs.paused(pause_reason::by_operator).count == 0 ||
       backlog_of(w, actor).pause != pause_reason::by_operator) {
     return {};

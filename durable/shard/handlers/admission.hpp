@@ -11,7 +11,8 @@
 
 namespace troupe::durable {
 
-/// Before a call's handler runs. Error: overloaded, if an operator has paused the actor.
+/// Before a call's handler runs. Error: overloaded, if an operator has paused the actor, or
+/// its type in a C++ app.
 [[nodiscard]] error check_not_paused(shard_write& w, const actor_address& actor);
 /// After a call's handler has returned. Error: overloaded.
 [[nodiscard]] error admit_call(shard_write& w, const handler_run& run);

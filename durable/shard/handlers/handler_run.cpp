@@ -169,6 +169,9 @@ void handler_run::commit_destruction(shard_write& w) {
   if (record_.revision == 0) return;
   if (record_.timers > 0) remove_timers_of(w, actor_);
   if (is_limit_at_level_5()) count_permit_waits(w, true);
+  if (is_paused_with_type(w.batch, w.record.status, actor_)) {
+    w.batch.erase(row_key(row_kind::paused_run, actor_));
+  }
   if (record_.tables_id != 0) discard_tables(w, record_.tables_id);  // a new actor gets another ID
   update_derived(w, scope_.active, load_options(w.batch, w.record, actor_.type), actor_, record_,
                  record_.state, {});

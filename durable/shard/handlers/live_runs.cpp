@@ -233,8 +233,8 @@ found_turns read_run_turns(const run_scope& scope, const turn_search& search) {
   const std::string no_caller;
   for (std::size_t bytes = 0; out.searched < search.runs.size() && bytes < found_run_bytes_max;) {
     const auto& wanted = search.runs[out.searched++];
-    bool is_paused = false;
-    if (scope.shard.status.backlogs.paused(pause_reason::by_operator).count > 0) {
+    bool is_paused = is_paused_with_type(scope.view, scope.shard.status, wanted.run);
+    if (!is_paused && scope.shard.status.backlogs.paused(pause_reason::by_operator).count > 0) {
       const auto own = find_backlog(scope.view, wanted.run);
       is_paused = own && own->pause == pause_reason::by_operator;
     }

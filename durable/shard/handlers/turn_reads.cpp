@@ -62,6 +62,7 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
                               std::size_t payload_bytes_max, std::vector<held_work>& held) {
   const auto own = find_backlog(scope.view, wanted.actor);
   if (!own || !may_have_turn(*own)) return std::nullopt;
+  if (is_paused_with_type(scope.view, scope.shard.status, wanted.actor)) return std::nullopt;
   if (is_removed_type(scope.mode, scope.active, wanted.actor.type)) return std::nullopt;
   auto out = turn_without_items(scope, wanted.actor);
   if (own->turn != 0 && scope.mode.has_live_runs &&

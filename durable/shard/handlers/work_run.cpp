@@ -173,6 +173,7 @@ void work_run::conclude(handler_run& run, const run_result& result, handler_repo
     report.exception = result.failure.message;
   }
   w_.summary.handlers.push_back(std::move(report));
+  if (run.revision() != 0) pause_with_type(run.actor());
 }
 
 raft::expected<call_reply, error> work_run::run_call(const call_command& call,
@@ -349,6 +350,7 @@ void work_run::deliver_waiting_work() {
     end_effect(std::move(result));
   }
   end_pauses(w_);
+  review_type_pauses();
   while (has_turns(status) && has_budget()) {
     ++rows_;
     if (const auto actor = take_turn(w_)) run_turn(*actor);
@@ -360,9 +362,11 @@ void work_run::deliver_waiting_work() {
 void work_run::run_turn(const actor_address& actor) {
   if (w_.mode.has_workers) return skip_to_work({actor});
   const auto& own = backlog_of(w_, actor);
+  const bool is_paused = own.pause == pause_reason::by_operator ||
+                         is_paused_with_type(w_.batch, w_.record.status, actor);
   for (std::uint64_t items = 0; own.inbox.count > 0; ++items) {
     const bool is_purged = own.first < own.purged_to;
-    if (!is_purged && own.pause == pause_reason::by_operator) return;
+    if (!is_purged && is_paused) return pause_with_type(actor);
     if (items == w_.limits.turn_items_max || (items > 0 && !has_budget())) {
       return add_turn(w_, actor);
     }

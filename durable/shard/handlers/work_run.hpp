@@ -54,6 +54,10 @@ class work_run {
   /// Gives the engine an operator's run_order, in any app. The type must exist.
   [[nodiscard]] error order_run(const actor_address& actor, std::string_view order);
 
+  // In paused_types.cpp.
+  /// Pauses the actor if it is a run of a paused type, and has not been paused with it yet.
+  void pause_with_type(const actor_address& actor);
+
   /// Writes the work that is left. Call it once, at the end of the entry.
   void store();
 
@@ -73,6 +77,12 @@ class work_run {
   /// Discards the first items if they are purged or obsolete, and reports what is left.
   void skip_to_work(ended_turn end);
   void finish_call(const work_item& call, run_result result);
+
+  // In paused_types.cpp.
+  void review_type_pauses();
+  /// Returns the key at which the entry's budget has ended; nullopt if no row is left.
+  std::optional<std::string> review_rows(const type_pause& pause, row_kind kind);
+  void resume_with_type(const actor_address& actor);
 
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   [[nodiscard]] std::string link_after(const std::string& link, std::uint64_t span) const;

@@ -7,6 +7,7 @@
 #include "durable/shard/queues/channels.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
+#include "durable/type_pauses.hpp"
 #include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
@@ -126,7 +127,7 @@ bool has_work_for_deliver(const shard_write& w) {
     const auto& paused = status.backlogs.paused(reason);
     return paused.count > 0 && is_pause_over(w, reason, paused.position);
   };
-  return has_turns(status) || messages_of_level_2(status) > 0 ||
+  return has_turns(status) || messages_of_level_2(status) > 0 || has_pause_reviews(status) ||
          (status.backlogs.undeclared_results > 0 && status.schema_version >= status.version) ||
          std::ranges::any_of(pauses_by_shard, has_pause_to_end);
 }
@@ -169,6 +170,8 @@ void store_backlogs(shard_write& w) {
 // ---- inboxes -----------------------------------------------------------------------------------
 
 bool must_wait(shard_write& w, const actor_address& actor) {
+  // The shard of a worker app runs none of the app's code.
+  if (!w.mode.has_workers && is_paused_with_type(w.batch, w.record.status, actor)) return true;
   const auto& all = w.record.status.backlogs;
   if (all.inboxes.count == 0 && all.paused(pause_reason::by_operator).count == 0) return false;
   const auto& b = backlog_of(w, actor);
@@ -336,6 +339,12 @@ void forgive(shard_write& w, const actor_address& actor) {
 }
 
 // ---- pauses ------------------------------------------------------------------------------------
+
+bool is_paused_with_type(const state_view& view, const shard_status& status,
+                         const actor_address& actor) {
+  return is_type_paused(status, actor.type) ||
+         (has_pause_reviews(status) && view.get(row_key(row_kind::paused_run, actor)));
+}
 
 void set_pause(shard_write& w, const actor_address& actor, pause_reason reason) {
   if (backlog_of(w, actor).pause == reason) return;

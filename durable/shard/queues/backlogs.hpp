@@ -80,6 +80,9 @@ void forgive(shard_write& w, const actor_address& actor);
 
 // Pauses.
 
+/// Whether an operator has paused its type. A run also waits after that, until it has been told.
+bool is_paused_with_type(const state_view& view, const shard_status& status,
+                         const actor_address& actor);
 /// An actor that is already paused for this reason keeps the start of its pause.
 void set_pause(shard_write& w, const actor_address& actor, pause_reason reason);
 void end_pause(shard_write& w, const actor_address& actor);

@@ -23,6 +23,7 @@ enum class row_kind : char {
   index = 'I',
   period_key = 'K',
   type_options = 'O',
+  paused_run = 'P',
   queued_run = 'R',
   start = 'S',
   table_type = 'T',

@@ -11,6 +11,7 @@
 #include "durable/shard/storage/garbage.hpp"
 #include "durable/shard/types/indexed_fields.hpp"
 #include "durable/shard/types/stored_run.hpp"
+#include "durable/type_pauses.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_handlers.hpp"
 
@@ -291,10 +292,13 @@ std::vector<actor_address> take_idle_actors(shard_write& w) {
     auto record = get_row<actor_record>(w.batch, row);
     bytes += record.state.size();
     const auto expiry_ms = load_options(w.batch, w.record, actor.type).expiry_ms;
-    auto due_ms = record.active_ms + expiry_ms;
+    // Clients cannot keep an actor alive while its type is paused.
+    const auto paused_ms = paused_ms_since(w.record.status, actor.type, record.active_ms);
+    auto due_ms = record.active_ms + expiry_ms + paused_ms;
     if (expiry_ms == 0) {
       due_ms = record.active_ms = 0;
-    } else if (due_ms <= w.now_ms() && has_work(w, actor, record)) {
+    } else if (is_type_paused(w.record.status, actor.type) ||
+               (due_ms <= w.now_ms() && has_work(w, actor, record))) {
       due_ms = w.now_ms() + std::max(expiry_ms, busy_recheck_ms);
     } else if (due_ms <= w.now_ms()) {
       idle.push_back(actor);
