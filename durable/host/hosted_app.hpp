@@ -15,6 +15,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/effects/effect_report.hpp"
+#include "durable/host/caller_gate.hpp"
 #include "durable/ownership.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard_report.hpp"
@@ -121,6 +122,12 @@ class hosted_app {
   }
   /// For a graceful shutdown: completes the waiting polls, and lets no more wait.
   virtual void release_polls() = 0;
+
+  /// Pass clients' requests through it, so that no caller can starve another.
+  [[nodiscard]] const std::shared_ptr<caller_gate>& callers() const { return callers_; }
+
+ private:
+  const std::shared_ptr<caller_gate> callers_ = std::make_shared<caller_gate>();
 };
 
 inline constexpr std::uint32_t poll_wait_ms_max = 60'000;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "durable/host/caller_gate.hpp"
 #include "durable/protocol.hpp"
 #include "troupe/group.hpp"
 #include "troupe/processor.hpp"
@@ -56,6 +57,12 @@ class hosted_store {
   virtual std::function<void()> watch(const poll_query& query, const query_options& options,
                                       completion done) = 0;
   virtual void release_polls() = 0;
+
+  /// Pass clients' requests through it, so that no caller can starve another.
+  [[nodiscard]] const std::shared_ptr<caller_gate>& callers() const { return callers_; }
+
+ private:
+  const std::shared_ptr<caller_gate> callers_ = std::make_shared<caller_gate>();
 };
 
 using store_maker = std::function<std::unique_ptr<processor>(store_listener&)>;

@@ -109,6 +109,22 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
   };
 }
 
+/// Calls `send(options, done)` unless the caller holds too much. Only end users take turns, because
+/// an account's batches need many calls in one commit. Workers' queues take turns by themselves.
+template <class Options, class Send>
+void send_for_caller(const exchange_ptr& call, const app_ptr& app, Options options, Send send,
+                     completion done) {
+  done = app->callers()->admit_call(call->user(), std::move(done));
+  if (!done) return;
+  if (!call->end_user() || app->definition().has_workers) return send(options, std::move(done));
+  auto in_turn = [options, send = std::move(send)](std::chrono::milliseconds left,
+                                                   completion then) mutable {
+    options.timeout = left;
+    send(options, std::move(then));
+  };
+  app->callers()->send_in_turn(call->user(), options.timeout, std::move(in_turn), std::move(done));
+}
+
 void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                       called_handler called, std::string message, const guard& door) {
   const auto given = parameters_of_read(call->request());
@@ -124,8 +140,13 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
     called.wait = *wait;
   }
   if (!called.wait) {
-    return app->query(app->shard_of(path.actor), query, given->options,
-                      respond_to_call(call, called, given->form));
+    auto send = [app, query = std::move(query)](const query_options& options,
+                                                completion done) mutable {
+      const auto shard = app->shard_of(query.actor);
+      app->query(shard, std::move(query), options, std::move(done));
+    };
+    return send_for_caller(call, app, given->options, std::move(send),
+                           respond_to_call(call, called, given->form));
   }
   wait_for_run(call, app, std::move(query), given->options, *called.wait, door,
                respond_by_newest_schema(call, app, path, called, given->form));
@@ -165,9 +186,13 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
       options.trace == nullptr || has_workers
           ? traceparent_of(call->request())
           : codec::encode_traceparent(options.trace->context()));
-  check_and_propose(app, *called.active, shard, std::move(command), options,
-                    has_workers ? respond_by_newest_schema(call, app, path, called, *form)
-                                : respond_to_call(call, called, *form));
+  auto send = [app, active = called.active, shard, command = std::move(command)](
+                  const propose_options& given, completion done) mutable {
+    check_and_propose(app, *active, shard, std::move(command), given, std::move(done));
+  };
+  send_for_caller(call, app, options, std::move(send),
+                  has_workers ? respond_by_newest_schema(call, app, path, called, *form)
+                              : respond_to_call(call, called, *form));
 }
 
 durable::encoded_outcome message_in(const request& r, const durable::hosted_app& app,

@@ -29,7 +29,8 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
                 .poll = poll,
                 .to_json = to_json,
                 .recovery = "query the actor, and watch from the cursor of that response",
-                .need = actor_need_of(call->request(), path, app.get())},
+                .need = actor_need_of(call->request(), path, app.get()),
+                .callers = app->callers()},
                door);
 }
 

@@ -32,10 +32,14 @@ struct event_poll {
 
   /// Returns a function that ends the wait. It is empty if the poll does not wait.
   // NOLINTNEXTLINE(modernize-use-nodiscard): a caller need not be able to end the wait.
-  std::function<void()> send(completion done) const {
-    return feed.poll(query,
-                     {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
-                     std::move(done));
+  std::function<void()> send(const std::string& caller, completion done) const {
+    const auto poll = [this](completion then) {
+      return feed.poll(
+          query, {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
+          std::move(then));
+    };
+    if (query.wait_ms == 0) return poll(std::move(done));
+    return feed.callers->watch(caller, poll, std::move(done));
   }
   [[nodiscard]] response cursor_expired() const {
     return answer_of(
@@ -107,7 +111,8 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   }
 
   void poll() {
-    cancel_poll_ = poll_.send([self = shared_from_this()](const result& r) { self->polled(r); });
+    cancel_poll_ = poll_.send(call_->user(),
+                              [self = shared_from_this()](const result& r) { self->polled(r); });
     if (is_gone_ && cancel_poll_) cancel_poll_();
   }
 
@@ -231,7 +236,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   /// Of a long poll.
   const clock::time_point wait_end_ = clock::now() + std::chrono::milliseconds(poll_.query.wait_ms);
   clock::time_point last_write_;
-  bool is_rejected_ = false;  ///< a new long poll beyond the limit on watches
+  bool is_rejected_ = false;  ///< a new long poll for which no other watch makes room
   bool is_gone_ = false;
   std::function<void()> cancel_poll_;
   std::optional<turn_queue::ticket> ticket_;
@@ -259,10 +264,11 @@ void serve_events(const exchange_ptr& call, event_feed feed, const guard& door) 
     return std::make_shared<event_watcher>(call, *paced, stream, *std::move(poll), door)->start();
   }
   // Without a connection there is nothing to wait for.
-  poll->send(respond_to_read<durable::poll_reply>(call, [sent = *poll](const auto& reply) {
-    if (reply.is_expired) return sent.cursor_expired();
-    return as_long_poll(event_page_of(sent.feed, reply, durable::json_output_bytes_max));
-  }));
+  poll->send(call->user(),
+             respond_to_read<durable::poll_reply>(call, [sent = *poll](const auto& reply) {
+               if (reply.is_expired) return sent.cursor_expired();
+               return as_long_poll(event_page_of(sent.feed, reply, durable::json_output_bytes_max));
+             }));
 }
 
 }  // namespace troupe::http

@@ -24,6 +24,7 @@ struct event_feed {
       to_json;
   std::string_view recovery;  ///< what to do after cursor_expired; a literal
   access_need need;           ///< a watch passes the guard again before it sends events
+  std::shared_ptr<durable::caller_gate> callers;
 };
 
 /// Reads `cursor`, `wait_ms`, `limit`, `timeout_ms` and Last-Event-ID, and responds.

@@ -75,15 +75,21 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
   void poll(const durable::event_cursor& after) {
     const auto left = std::max(time_left(), std::chrono::milliseconds{1});
     has_waited_ = true;
-    cancel_poll_ = app_->poll({.actor = status_.actor,
-                               .after = after,
-                               .wait_ms = static_cast<std::uint32_t>(left.count())},
-                              {.timeout = left + run_poll_margin + options_.timeout},
-                              continue_with(&run_waiter::polled));
+    const auto send = [&](completion then) {
+      return app_->poll({.actor = status_.actor,
+                         .after = after,
+                         .wait_ms = static_cast<std::uint32_t>(left.count())},
+                        {.timeout = left + run_poll_margin + options_.timeout}, std::move(then));
+    };
+    cancel_poll_ = app_->callers()->watch(call_->user(), send, continue_with(&run_waiter::polled));
   }
 
   void polled(const result& r) {
-    cancel_poll_ = {};
+    const bool may_have_room = std::exchange(cancel_poll_, {}) != nullptr;
+    if (!r && durable::is_shared_limit(r.error()) && may_have_room &&
+        !std::exchange(has_retried_, true)) {
+      return query();
+    }
     if (!r) return done_(r);
     const auto reply = reply_in<durable::poll_reply>(*r);
     has_existed_ = has_existed_ || !reply.events.empty();
@@ -112,6 +118,7 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
   std::function<void()> cancel_poll_;
   bool has_existed_ = false;
   bool has_waited_ = false;
+  bool has_retried_ = false;
 };
 
 }  // namespace

@@ -161,7 +161,8 @@ void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string
                 .poll = poll,
                 .to_json = json_of_event,
                 .recovery = "get a new cursor, read the keys again, and watch from that cursor",
-                .need = need_of(call->request())},
+                .need = need_of(call->request()),
+                .callers = store->callers()},
                door);
 }
 

@@ -1,0 +1,78 @@
+// caller_gate: applies caller_shares to the watches and calls that a node receives for one app or
+// store. Independent of what the requests are. Thread-safe and non-blocking.
+//
+// Requests without a caller pass untouched: without authentication there is only one.
+//
+//   bound   one entry for each request in progress; queued_max calls wait for their turn
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "durable/host/caller_shares.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe::durable {
+
+/// Whether the requests of other callers may be the cause, unlike with the limits of one actor.
+[[nodiscard]] bool is_shared_limit(const error& why);
+
+/// Create it with std::make_shared.
+class caller_gate : public std::enable_shared_from_this<caller_gate> {
+ public:
+  static constexpr std::size_t turn_calls_max = 32;
+  static constexpr std::size_t queued_max = 65'536;
+
+  using canceller = std::function<void()>;
+  /// Sends a call with this timeout, from any thread.
+  using call_sender = std::function<void(std::chrono::milliseconds, completion)>;
+
+  /// For a poll that waits; `send` and the result are like hosted_app::poll(). To make room for
+  /// others, it may be cancelled. If it fails with `overloaded` although the result is not empty,
+  /// it is worth repeating.
+  canceller watch(const std::string& caller, const std::function<canceller(completion)>& send,
+                  completion done);
+
+  /// Returns the completion with which to send the call. If that is empty, `done` has an error.
+  [[nodiscard]] completion admit_call(const std::string& caller, completion done);
+  /// For an admitted call to a shard that runs its handlers itself, one after another. A caller has
+  /// only turn_calls_max there, so others wait for no more than that. The rest wait here.
+  void send_in_turn(const std::string& caller, std::chrono::milliseconds timeout, call_sender send,
+                    completion done);
+
+ private:
+  /// The caller, and a number that rises.
+  using watch_id = std::pair<std::string, std::uint64_t>;
+  struct queued_call {
+    std::chrono::steady_clock::time_point deadline;
+    call_sender send;
+    completion done;
+  };
+  struct call_queue {
+    std::list<queued_call> waiting;
+    std::size_t in_flight = 0;
+    bool is_sending = false;
+  };
+
+  /// Returns whether another caller has had to make room.
+  bool end_watch(const watch_id& id, const result& outcome);
+  void send_queued(const std::string& caller, std::unique_lock<std::mutex> lock);
+
+  std::mutex mutex_;
+  caller_shares watches_;
+  std::map<watch_id, canceller> cancellers_;
+  std::uint64_t last_watch_ = 0;
+  caller_shares calls_;
+  std::map<std::string, call_queue> queues_;
+  std::size_t queued_ = 0;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,51 @@
+// caller_shares: decides whose requests are rejected once a limit that callers share is reached:
+// those of the caller that holds the most. Independent of which limit it is, of its size and of the
+// node that enforces it, so one rule covers them all. Reads no clock. Not thread-safe.
+//
+// A limit rejects whichever request comes next. If that request's caller holds less than another,
+// a *ceiling* just below the largest share follows. The largest caller then cannot take back the
+// places that become free, and the retry finds one. A lone caller never meets a ceiling.
+//
+//   bound   one entry for each caller that holds something
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace troupe::durable {
+
+class caller_shares {
+ public:
+  /// How long a ceiling lasts; longer than the pause between two retries.
+  static constexpr std::uint64_t ceiling_ms = 3'000;
+  /// How far one rejection lowers the largest share.
+  static constexpr std::size_t step_max = 64;
+
+  struct excess {
+    std::string caller{};
+    std::size_t count = 0;  ///< of its requests above the ceiling
+  };
+
+  /// False if the caller is at the ceiling.
+  [[nodiscard]] bool try_add(const std::string& caller, std::uint64_t now_ms);
+  void remove(const std::string& caller);
+  /// After remove(), if a shared limit has rejected that request. The count is 0 if no other caller
+  /// must give way.
+  excess make_room_for(const std::string& caller, std::uint64_t now_ms);
+  [[nodiscard]] std::size_t held_by(const std::string& caller) const;
+
+ private:
+  void set_held(const std::string& caller, std::size_t count);
+
+  std::map<std::string, std::size_t> held_;
+  std::set<std::pair<std::size_t, std::string_view>> by_size_;  ///< points into held_
+  std::size_t ceiling_ = 0;
+  std::uint64_t ceiling_end_ms_ = 0;
+};
+
+}  // namespace troupe::durable
