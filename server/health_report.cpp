@@ -46,6 +46,10 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
       out.pauses[std::string(name_of(reason))] = {paused.count, paused.since_ms};
     }
   }
+  for (const auto& pause : status.type_pauses) {
+    if (!pause.is_active()) continue;
+    out.pauses[std::string(health::paused_type_prefix) + pause.type] = {1, pause.since_ms};
+  }
   return out;
 }
 

@@ -313,6 +313,19 @@ class app_check {
     }
   }
 
+  void note_paused_type(const std::string& type, std::uint64_t paused_ms) const {
+    remedy fix;
+    if (type.empty()) {
+      fix.ctl("when its work may continue: ", {"app", "resume", name_});
+    } else {
+      fix.ctl("when its work may continue: ", {"app", "resume", name_, type});
+    }
+    note(kind_named("paused"),
+         "an operator has paused " + (type.empty() ? "it" : "its type " + type) + " (for " +
+             seconds_text(paused_ms) + ")",
+         fix);
+  }
+
   void check_pauses() const {
     struct pauses {
       std::uint64_t count = 0;
@@ -330,6 +343,10 @@ class app_check {
       }
     }
     for (const auto& [reason, all] : by_reason) {
+      if (reason.starts_with(paused_type_prefix)) {
+        note_paused_type(reason.substr(paused_type_prefix.size()), all.longest_ms);
+        continue;
+      }
       const auto detail = " (" + std::to_string(all.count) + " in all; " + all.actor +
                           (all.actor.empty() ? "for " : " for ") + seconds_text(all.longest_ms) +
                           ")";

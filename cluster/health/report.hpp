@@ -75,6 +75,8 @@ struct pause_report {
   std::uint64_t since_ms = 0;  ///< of the longest pause
   std::string actor{};         ///< TYPE/KEY of the longest pause; may be empty
 };
+/// Starts the reason for a paused type, whose name follows. Alone, it stands for the whole app.
+inline constexpr std::string_view paused_type_prefix = "type ";
 
 /// Times are cluster times, and 0 means none.
 struct shard_report {
@@ -95,7 +97,7 @@ struct shard_report {
   std::uint64_t undeclared_results = 0;
   std::uint64_t last_gap_ms = 0;
   std::uint32_t last_gap_from = 0;
-  std::map<std::string, pause_report> pauses{};  ///< by reason
+  std::map<std::string, pause_report> pauses{};  ///< by reason; see paused_type_prefix
   std::uint64_t stuck_runs = 0;                  ///< of workflows
   std::uint32_t oldest_run_version = 0;          ///< of the unfinished runs; 0 if there is none
   std::uint32_t version = 0;                     ///< of the schema

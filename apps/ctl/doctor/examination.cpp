@@ -234,6 +234,10 @@ health::shard_report shard_in(const json& shard) {
   for (auto at = paused.begin(); at != paused.end(); ++at) {
     out.pauses[at.key()] = {number_in(*at, "count"), number_in(*at, "since_ms")};
   }
+  for (const auto& pause : shard.value("paused_types", json())) {
+    const auto reason = std::string(health::paused_type_prefix) + string_in(pause, "type");
+    out.pauses[reason] = {1, number_in(pause, "since_ms")};
+  }
   return out;
 }
 

@@ -97,6 +97,7 @@ std::vector<fault> faults_of_apps() {
       in_shard([](auto& s) { s.retried_actor = "t/k"; }),
       in_shard([](auto& s) { s.pauses = {{"operator", {1, 1}}, {"shard_full", {1, 1}}}; }),
       in_shard([](auto& s) { s.pauses = {{"operator", {1, 1, "t/k"}}}; }),
+      in_shard([](auto& s) { s.pauses = {{"type ", {1, 1}}, {"type t", {1, 1}}}; }),
       in_shard([](auto& s) { s.pauses = {{"own_sends", {1, 1, "t/k"}}}; })};
 }
 
