@@ -73,6 +73,25 @@ def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour,
     assert continued(flow, [effect(1, "a", limit=True)], hour * HOUR_MS) == []
 
 
+def test_a_rate_is_recorded_with_its_period_and_needs_level_5():
+    async def flow(w: troupe.Workflow) -> None:
+        await w.step("a", int, limit=troupe.Limit("a", 9, per=datetime.timedelta(minutes=1)))
+
+    step, = (each for each in continued(flow, [], level=5) if each["kind"] == "step")
+    assert step["limit"] == {"name": "a", "key": "", "max": 9, "per_ms": 60_000}
+    attempt = continued(flow, [{**step, "limit": True}, about(1, "ready")], level=5)[0]
+    assert attempt["kind"] == "attempt" and "holds_permit" not in attempt
+    *others, end = continued(flow, [], level=4)
+    assert end["phase"] == "stuck" and "level 5" in end["error"]
+    assert "step" not in [each["kind"] for each in others]
+
+
+@pytest.mark.parametrize("per", [60, datetime.timedelta(0), datetime.timedelta(days=32)])
+def test_a_rate_needs_a_valid_period(per):
+    with pytest.raises(ValueError, match="per must be"):
+        troupe.Limit("a", 1, per=per)
+
+
 @pytest.mark.parametrize("rule, alerts, names, phase", [
     ("stop", False, [], "stuck"), ("stop", True, ["alert", "undo book"], "failed"),
     ("interrupt", False, ["undo book"], "failed")])

@@ -111,6 +111,11 @@ export interface Limit {
   max: number;
   /** Such as a tenant. */
   key?: string;
+  /**
+   * Makes it a rate: at most `max` attempts begin within any period of this length, which is up
+   * to 31 days. For example, `{ name: "mail", max: 100, key: tenant, perMs: 60_000 }`.
+   */
+  perMs?: number;
 }
 
 export interface RunOptions extends RetryOptions {

@@ -415,6 +415,18 @@ test("the owner of a terminated run keeps a permit until its action returns", as
   assert.equal((await owner.turn(3))?.release, true);
 });
 
+test("a rate is recorded with its period, and needs level 5", async () => {
+  const rated = (perMs: number): Body =>
+    async (w) => w.run("a", () => 1, { limit: { name: "a", max: 9, perMs } });
+  const append = await new Owner(rated(60_000)).turn(0, [{ ...START, level: 5 }]);
+  assert.deepEqual(append?.records?.[1]?.limit, { name: "a", max: 9, per_ms: 60_000 });
+  const history = [{ ...effect(1, "a"), limit: true }, { kind: "ready", step: 1 }];
+  const [begun] = await new Owner(rated(60_000)).toEnd(history, 5);
+  assert.deepEqual([begun?.kind, begun?.holds_permit], ["attempt", undefined]);
+  assert.match(String((await endOf(rated(60_000))).error), /needs feature level 5/);
+  assert.match(String((await endOf(rated(0))).error), /perMs must be/);
+});
+
 const keyOf = (...names: string[]): string => `${attempt().key}${names.length}`;
 
 test("a key follows a step's name and arguments, and not its position", async () => {

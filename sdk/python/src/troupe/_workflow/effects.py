@@ -19,22 +19,32 @@ from .rejects import Classes
 LATENESS_MAX = timedelta(hours=11)
 _DELAY_MIN, _DELAY_MAX = timedelta(milliseconds=1), timedelta(hours=6)
 _TIMEOUT_MIN, _TIMEOUT_MAX = timedelta(milliseconds=100), timedelta(hours=24)
+_PERIOD_MAX = timedelta(days=31)
 
 
 @dataclass(frozen=True)
 class Limit:
-    """At most `max` steps with this name and key run at once, across all workers of the app."""
+    """At most `max` steps with this name and key run at once, across all workers of the app.
+
+    With `per`, it is a rate instead: at most `max` attempts begin within any period of that
+    length, as in `Limit("mail", 100, key=tenant, per=timedelta(minutes=1))`.
+    """
 
     name: str
     max: int
     key: str = ""
+    per: timedelta | None = None
 
     def __post_init__(self) -> None:
         if type(self.max) is not int or not 1 <= self.max <= 1_000_000:
             raise ValueError(f"a limit's max must be from 1 to 1,000,000, not {self.max!r}")
         size = len((text(self.name) + text(self.key)).encode())
-        if not self.name or "/" in self.name or size > 255:
-            raise ValueError("a limit needs a name without /, of up to 255 bytes with its key")
+        most = 255 if self.per is None else 240
+        if not self.name or "/" in self.name or size > most:
+            raise ValueError(f"a limit needs a name without /, of up to {most} bytes with its key")
+        is_period = isinstance(self.per, timedelta) and _DELAY_MIN <= self.per <= _PERIOD_MAX
+        if self.per is not None and not is_period:
+            raise ValueError(f"per must be a timedelta from 1 ms to 31 days, not {self.per!r}")
 
 
 class RetryOptions(TypedDict, total=False):
@@ -107,6 +117,10 @@ class Effect:
 
     def hash_of_arguments(self) -> str:
         return arguments.digest(arguments.canonical([self.args, self.kwargs]))
+
+    @property
+    def has_rate(self) -> bool:
+        return self.limit is not None and self.limit.per is not None
 
     def copied(self) -> Self:
         """With its own copy of the arguments."""

@@ -47,6 +47,11 @@ function hasNoAttemptLeft({ entry, plan: { effect } }: EffectStep): boolean {
   return effect.isOrdinary && entry.attempts > (effect.options.retries ?? Infinity);
 }
 
+/** The permit of a rate is spent when the attempt begins. */
+function holdsPermit({ entry, plan }: EffectStep): boolean {
+  return entry.isLimited && plan.effect.options.limit?.perMs === undefined;
+}
+
 export function callAction(effect: Effect, attempt: UndoAttempt<unknown>): unknown {
   const { action, isOrdinary } = effect;
   return isOrdinary ? action(...argumentsOf(effect)) : action(attempt);
@@ -128,9 +133,9 @@ export class Effects {
       this.#granted.push(step);
       this.#attempts.set(step, {});
       this.#count(1);
-      const { number, isLimited } = step.entry;
-      const timeoutMs = this.#timeoutOf(step) + (isLimited ? GRACE_MS : 0);
-      const holds = isLimited && this.#run.journal.hasLevel5 ? ',"holds_permit":true' : "";
+      const { number } = step.entry;
+      const timeoutMs = this.#timeoutOf(step) + (holdsPermit(step) ? GRACE_MS : 0);
+      const holds = holdsPermit(step) && this.#run.journal.hasLevel5 ? ',"holds_permit":true' : "";
       records.push(`{"kind":"attempt","step":${number},"timeout_ms":${timeoutMs}${holds}}`);
     }
   }
@@ -183,7 +188,7 @@ export class Effects {
       record();
       this.#run.wake();
     };
-    if (!step.entry.isLimited || !running.cancelTimer) return finish();
+    if (!holdsPermit(step) || !running.cancelTimer) return finish();
     running.overdue = finish;
     running.cancelTimer();
     running.cancelTimer = this.#clock.after(GRACE_MS, () => {

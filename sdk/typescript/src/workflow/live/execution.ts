@@ -350,6 +350,11 @@ export class Execution {
     const { request, effect } = plan;
     let entry = journal.steps[this.steps.length];
     if (!entry && !this.#finder) {
+      if (effect?.options.limit?.perMs && !journal.hasLevel5) {
+        this.stick(
+          "a rate needs feature level 5; upgrade every node, then run troupectl finish-upgrade");
+        return new LiveStep(this, plan, isShielded);
+      }
       const members = isShielded ? `${plan.members},"shielded":true` : plan.members;
       entry = journal.start(request, members, this.run.clockMs(), !!effect?.options.limit);
     }

@@ -27,17 +27,21 @@ const nothing = (): null => null;
 const untyped = (text: string): unknown => readUntyped(parseJson(text));
 
 function limitMember(limit: Limit): string {
-  checkOptions(limit, ["name", "max", "key"], "limit");
-  const { name, max, key } = limit;
+  checkOptions(limit, ["name", "max", "key", "perMs"], "limit");
+  const { name, max, key, perMs } = limit;
   checkKey(name, "a limit's name");
   if (key !== undefined) checkKey(key, "a limit's key");
-  if (name.includes("/") || Buffer.byteLength(name + (key ?? "")) > 255) {
-    throw new TypeError("a limit's name has no /, and at most 255 bytes together with its key");
+  const most = perMs === undefined ? 255 : 240;
+  if (name.includes("/") || Buffer.byteLength(name + (key ?? "")) > most) {
+    throw new TypeError(`a limit's name has no /, and at most ${most} bytes together with its key`);
   }
   if (!Number.isInteger(max) || max < 1 || max > 1_000_000) {
     throw new RangeError(`a limit's max must be from 1 to 1,000,000, not ${max}`);
   }
-  return `,"limit":${JSON.stringify({ name, key, max })}`;
+  if (perMs !== undefined && !(milliseconds(perMs, "perMs") >= 1 && perMs <= 31 * 24 * HOUR_MS)) {
+    throw new RangeError(`perMs must be from 1 ms to 31 days, not ${perMs}`);
+  }
+  return `,"limit":${JSON.stringify({ name, key, max, per_ms: perMs && Math.ceil(perMs) })}`;
 }
 
 function recordedName(name: string): string {

@@ -112,7 +112,8 @@ class Execution(Link, Generic[R]):
         self.is_async = iscoroutinefunction(plan.effect.function)
         self.is_over = False  # Its outcome no longer counts.
         self.has_run_code = False
-        self.has_permit = bool(entry.record.get("limit"))
+        # The permit of a rate is spent when the attempt begins.
+        self.has_permit = bool(entry.record.get("limit")) and not plan.effect.has_rate
         self.is_overdue = False  # It is over, but keeps its permit until its code returns.
         self._is_in_code = False
         self._held: Callable[[Journal], None] | None = None  # Its outcome, until then.

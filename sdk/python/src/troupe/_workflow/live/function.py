@@ -750,6 +750,8 @@ class Function:
         if mismatch := effect.mismatch():
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
+        if effect.has_rate and not self._journal.has_level_5:
+            self.end_stuck(str(needs_level_5("a rate")))
         return Plan(effect.copied(), result, variables_for_attempts(), self._now_ms())
 
     def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],

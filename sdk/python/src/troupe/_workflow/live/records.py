@@ -64,6 +64,8 @@ def effect(name: str, given: Effect) -> Record:
         record |= {"truncated": True} if text is None else {"shown": text}
     if limit := given.limit:
         record["limit"] = {"name": limit.name, "key": limit.key, "max": limit.max}
+        if limit.per:
+            record["limit"]["per_ms"] = milliseconds(limit.per)
     return record
 
 
