@@ -241,6 +241,8 @@ TEST_CASE("an operation with an empty, unknown, repeated or missing parameter ch
       {"drop", "all=true&name=ring"},
       {"retry", "id=7&name=ring"},
       {"resume", "type=bell&key=north"},
+      {"pause", "type="},
+      {"pause", "type=bell&key=north"},
       {"resume-actor", ""},
       {"purge-actor", "type=bell&key=north&timer=t"},
       {"cancel-timer", "type=bell&key=north"},

@@ -64,6 +64,19 @@ class ActorOperationsTest(unittest.TestCase):
                    "the end of the loop")
         self.assertEqual(self.app("paused")["items"], [])
 
+    def test_a_paused_type_or_app_is_reported_and_continues_when_it_is_resumed(self):
+        wait_until(lambda: all(group["level"] >= 5 for node in self.cluster.nodes
+                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
+        self.assertNotEqual(self.cluster.try_ctl("app", "pause", APP, "wroker").returncode, 0)
+        for chosen, listed in ((["worker"], "worker"), ([], "all types")):
+            self.addCleanup(self.app, "resume", *chosen)
+            self.app("pause", *chosen)
+            self.wait_listed(f"paused: {listed}")
+            self.assertIn(" ".join(["troupectl app resume", APP, *chosen]), self.doctor())
+            self.app("resume", *chosen)
+            self.call("resumed", "ping")
+            self.assertEqual(self.cluster.ctl_json("app", "list")["apps"][0]["paused_types"], [])
+
     def test_each_requester_gets_one_error_after_a_purge(self):
         askers = [f"asker{number}" for number in range(6)]
         self.actor("pause", "silent")

@@ -171,6 +171,19 @@ TEST_CASE("an actor expires after its last handler, unless it has work") {
   CHECK(s.status().next_tick_ms == never_ms);
 }
 
+TEST_CASE("the pause of a type does not count towards the expiry of its actors") {
+  ticket_shard s({.expiry_ms = 100'000});
+  s.set_phase("a", "open");
+  s.control(actor_action::pause_type, "");
+  s.pass(100'000);
+  s.pass(99'000);
+  s.control(actor_action::resume_type, "");
+  s.pass(90'000);
+  CHECK(s.status().actors == 1);
+  s.pass(12'000);
+  CHECK(s.status().actors == 0);
+}
+
 TEST_CASE("an actor does not expire before a message that it has sent itself for later") {
   ticket_shard s({.expiry_ms = 10'000});
   s.run("a", [](context& c, ticket& t) {

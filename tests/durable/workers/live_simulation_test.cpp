@@ -2,6 +2,7 @@
 #include <array>
 #include <catch2/catch.hpp>
 
+#include "durable/type_pauses.hpp"
 #include "tests/durable/workers/live_shard.hpp"
 #include "tests/durable/workers/model_run.hpp"
 #include "tests/durable/workers/simulated_cluster.hpp"
@@ -13,8 +14,8 @@ class simulated_runs : simulated_cluster {
  public:
   static constexpr int run_count = 16;
 
-  simulated_runs(unsigned seed, bool rolls_back)
-      : simulated_cluster(seed, live_app, false), rolls_back_(rolls_back) {
+  simulated_runs(unsigned seed, bool rolls_back, bool pauses = false)
+      : simulated_cluster(seed, live_app, false), rolls_back_(rolls_back), pauses_(pauses) {
     for (auto& one : workers_) start_worker(one);
   }
 
@@ -249,7 +250,16 @@ class simulated_runs : simulated_cluster {
     after(1000, [this, key, plan] { watch(key, plan); });
   }
 
+  /// Each shard on its own, as when an operator's command reaches only some.
+  void pause_or_resume(std::uint32_t index) {
+    const bool is_paused = is_type_paused(shards_[index]->main.status(), "Flow");
+    if (is_paused ? below(5) != 0 : !is_faulty(20)) return;
+    const control_command sent{is_paused ? actor_action::resume : actor_action::pause_type};
+    send({0, index, false, encode(sent)}, [](const result& /*outcome*/) {});
+  }
+
   void drive_shards() {
+    for (std::uint32_t i = 0; pauses_ && i < shard_count; ++i) pause_or_resume(i);
     for (std::uint32_t i = 0; i < shard_count; ++i) drive(i);
     after(100, [this] { drive_shards(); });
   }
@@ -315,6 +325,7 @@ class simulated_runs : simulated_cluster {
   }
 
   const bool rolls_back_;
+  const bool pauses_;
   std::vector<worker> workers_{3};  ///< the last is never upgraded, and keeps its runs
   std::uint64_t next_check_ms_ = 0;
   std::set<std::string> keys_;
@@ -330,6 +341,12 @@ TEST_CASE("live runs end with killed, duplicated, slow and stale workers") {
   const auto seed = GENERATE(range(1U, 7U));
   CAPTURE(seed);
   CHECK(simulated_runs(seed, false).run() == broken_rules{});
+}
+
+TEST_CASE("live runs end although their app is paused again and again") {
+  const auto seed = GENERATE(range(1U, 5U));
+  CAPTURE(seed);
+  CHECK(simulated_runs(seed, false, true).run() == broken_rules{});
 }
 
 TEST_CASE("live runs end when restores discard what their workers have seen") {

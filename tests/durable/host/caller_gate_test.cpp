@@ -1,0 +1,111 @@
+#include "durable/host/caller_gate.hpp"
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <deque>
+#include <random>
+#include <vector>
+
+#include "durable/host/waiting_polls.hpp"
+
+namespace caller_gate_test {
+
+using namespace troupe;
+using namespace troupe::durable;
+using namespace std::chrono_literals;
+
+TEST_CASE("callers that keep trying end up with equal shares, and a lone one with everything") {
+  constexpr std::size_t places = 300;
+  std::mt19937 random(GENERATE(1U, 2U, 3U));
+  caller_shares shares;
+  std::vector<std::string> holders;
+  std::uint64_t now_ms = 0;
+  const auto run = [&](const std::vector<std::string>& callers) {
+    for (int round = 0; round < 10'000; ++round, ++now_ms) {
+      if (!holders.empty() && round % 2 == 0) {
+        std::swap(holders[random() % holders.size()], holders.back());
+        shares.remove(holders.back());
+        holders.pop_back();
+      }
+      for (const auto& caller : callers) {
+        if (!shares.try_add(caller, now_ms)) continue;
+        if (holders.size() < places) {
+          holders.push_back(caller);
+        } else {
+          shares.remove(caller);
+          shares.make_room_for(caller, now_ms);
+        }
+      }
+    }
+  };
+  run({"ann"});
+  CHECK(shares.held_by("ann") == places);
+  run({"ann", "bo", "cy"});  // ann is always the first to see a free place
+  for (const auto* const caller : {"ann", "bo", "cy"}) CHECK(shares.held_by(caller) >= 90);
+  run({"bo"});
+  CHECK(shares.held_by("bo") == places);
+}
+
+TEST_CASE("at the limit on watches, those of the caller with the most make room") {
+  const auto gate = std::make_shared<caller_gate>();
+  const auto polls = std::make_shared<waiting_polls>(
+      std::make_shared<poll_places>(6),
+      [](const raft::bytes&, const query_options&, const completion& done) {
+        done(response{raft::bytes(encode_reply(poll_reply{})), {}, {}});
+      },
+      [] {});
+  std::string ended;
+  int count = 0;
+  const auto watch = [&](const std::string& caller) {
+    const auto send = [&](completion done) {
+      return polls->add({.actor = {"t", std::to_string(++count)}, .wait_ms = 5'000}, 100'000, 1,
+                        std::move(done));
+    };
+    const auto note = [&ended, caller](const result& r) { ended += caller + (r ? " " : "! "); };
+    return gate->watch(caller, send, note) != nullptr;
+  };
+  for (const auto* const caller : {"cy", "ann", "ann", "ann", "ann", "ann"}) REQUIRE(watch(caller));
+  CHECK_FALSE(watch("ann"));
+  CHECK(watch("bo"));
+  CHECK(ended == "ann! ann ann bo! ");
+  CHECK(watch("bo"));
+  CHECK(polls->size() == 5);
+  polls->release();
+}
+
+TEST_CASE("the limit of one actor makes no other caller give way") {
+  const auto gate = std::make_shared<caller_gate>();
+  const completion ignore = [](const result&) {};
+  for (int i = 0; i < 4; ++i) REQUIRE(gate->admit_call("ann", ignore));
+  gate->admit_call("bo", ignore)(
+      raft::unexpected(error{error_code::overloaded, "actor t/k has more than 8 bytes", {}}));
+  CHECK(gate->admit_call("ann", ignore));
+}
+
+TEST_CASE("a call waits behind one turn of another caller's calls, which keep their order") {
+  const auto gate = std::make_shared<caller_gate>();
+  std::deque<completion> shard;
+  std::vector<std::size_t> order;
+  const auto call = [&](const std::string& caller, std::size_t number) {
+    gate->send_in_turn(
+        caller, 1h, [&](auto /*left*/, completion done) { shard.push_back(std::move(done)); },
+        [&order, number](const result&) { order.push_back(number); });
+  };
+  for (std::size_t number = 1; number <= 5'000; ++number) call("ann", number);
+  call("bo", 0);
+  for (; !shard.empty(); shard.pop_front()) shard.front()(response{});
+  REQUIRE(order.size() == 5'001);
+  CHECK(order[caller_gate::turn_calls_max] == 0);
+  std::erase(order, 0U);
+  CHECK(std::ranges::is_sorted(order));
+}
+
+TEST_CASE("a call whose time is over before its turn is not sent") {
+  auto code = error_code::ok;
+  std::make_shared<caller_gate>()->send_in_turn(
+      "ann", 0ms, [](auto /*left*/, const completion&) { FAIL("it was sent"); },
+      [&](const result& r) { code = r.error().code; });
+  CHECK(code == error_code::overloaded);
+}
+
+}  // namespace caller_gate_test
