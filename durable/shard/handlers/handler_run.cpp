@@ -1,6 +1,7 @@
 #include "durable/shard/handlers/handler_run.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "actors/applying/handler_call.hpp"
 #include "codec/checksum.hpp"
@@ -169,6 +170,10 @@ void handler_run::commit_destruction(shard_write& w) {
   if (record_.revision == 0) return;
   if (record_.timers > 0) remove_timers_of(w, actor_);
   if (is_limit_at_level_5()) count_permit_waits(w, true);
+  // A limit destroys itself after most steps, and has erased its rows. Garbage would cost an entry.
+  if (is_limit_at_level_5() && is_destroyed_ && record_.tables_id != 0) {
+    rows_.commit_emptied(w, std::exchange(record_.tables_id, 0));
+  }
   if (is_paused_with_type(w.batch, w.record.status, actor_)) {
     w.batch.erase(row_key(row_kind::paused_run, actor_));
   }

@@ -186,6 +186,15 @@ std::optional<replaced_rows> actor_tables::replaced(std::size_t bytes_max) const
   return old;
 }
 
+void actor_tables::commit_emptied(shard_write& w, std::uint64_t tables_id) {
+  commit(w, tables_id);
+  const auto records = row_key(row_kind::table_type, tables_id);
+  w.batch.scan(records, records, [&](std::string_view key, auto /*value*/) {
+    w.batch.erase(key);
+    return true;
+  });
+}
+
 void actor_tables::commit(shard_write& w, std::uint64_t tables_id) {
   for (auto& [table, t] : tables_) {
     auto& record = t.record;

@@ -64,6 +64,8 @@ class actor_tables {
   /// Before commit(). Needs level 3. Nullopt if the values have more than `bytes_max`.
   [[nodiscard]] std::optional<replaced_rows> replaced(std::size_t bytes_max) const;
   void commit(shard_write& w, std::uint64_t tables_id);
+  /// Instead of commit(), if no table has a row left. Also erases the tables' counts.
+  void commit_emptied(shard_write& w, std::uint64_t tables_id);
 
  private:
   struct row_change {

@@ -50,6 +50,14 @@ TEST_CASE("tenants take turns for permits, after the requests from level 4") {
   CHECK(count_rows(s, row_kind::table) + count_rows(s, row_kind::permit_waits) == 0);
 }
 
+TEST_CASE("a limit without holders is deleted at once, and needs no tick") {
+  live_shard s;
+  for (const auto* const key : {"a", "b"}) s.start(key, limited_step(1));
+  order_of_permits(s, {"a", "b"});
+  CHECK(s.status().next_tick_ms > s.stamp.time_ms);
+  CHECK(count_rows(s, row_kind::table) + count_rows(s, row_kind::table_type) == 0);
+}
+
 TEST_CASE("a shard knows how many steps wait for permits, and since when") {
   live_shard s;
   const auto start_ms = s.stamp.time_ms;
