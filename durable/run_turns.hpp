@@ -68,6 +68,7 @@ struct run_change {
   run_queue queue = no_queue;
   std::string owner{};
   bool has_news = false;      ///< records that the function needs
+  bool has_offers = false;    ///< attempts that the entry must still accept or decline
   std::uint64_t lease = 0;    ///< if the command was an append, that of its turn
   bool is_stale = false;      ///< that append has changed nothing, and the rest is unknown
   bool has_progress = false;  ///< an attempt has ended, or the phase has changed

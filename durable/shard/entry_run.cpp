@@ -193,6 +193,7 @@ reply entry_run::operator()(const turn_done_command& done) {
     is_of_run ? work_.finish_run_turn(one) : work_.finish_turn(one);
   }
   if (w_.mode.has_live_runs) work_.deliver_own_messages();
+  work_.decline_offers();
   finish_writing();
   return reply::ok();
 }

@@ -71,7 +71,8 @@ class record_reader {
         out.value = in.text("text");
         break;
       case record_kind::attempt:
-        in.allow({"kind", "step", "timeout_ms", "holds_permit"});
+        in.allow({"kind", "step", "timeout_ms", "holds_permit", "offered"});
+        if (in.flag("offered")) out.flags |= record_flag::offered;
         if (in.flag("holds_permit")) out.flags |= record_flag::holds_permit;
         out.ms = time_in(in, "timeout_ms");
         break;

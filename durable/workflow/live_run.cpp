@@ -42,8 +42,10 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("running", m.running);
   f("undelivered", m.undelivered);
   f("unanswered", m.unanswered);
+  const bool has_last_part = m.has_last_append || !m.offered.empty() || m.has_declined;
   const bool uses_level_5 = m.oldest_reader != 0 || m.is_held || m.is_paused ||
-                            m.resumed_error != 0 || m.can_undo || m.has_named_steps;
+                            m.resumed_error != 0 || m.can_undo || m.has_named_steps ||
+                            has_last_part;
   if (!final_part(f, uses_level_5)) return;
   f("oldest reader", m.oldest_reader);
   f("is held", m.is_held);
@@ -53,8 +55,11 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("has named steps", m.has_named_steps);
   f("are steps caught", m.are_steps_caught);
   f("named steps", m.named_steps);
-  if (!final_part(f, m.has_last_append)) return;
+  if (!final_part(f, has_last_part)) return;
   f("has last append", m.has_last_append);
+  f("offered", m.offered);
+  f("offered timeout", m.offered_timeout_ms);
+  f("has declined", m.has_declined);
 }
 
 namespace {
@@ -89,7 +94,8 @@ run_queue live_run::queue() const {
     return live_.needs_own_version ? queue_of_version(state_.version, true) : no_queue;
   }
   if (live_.is_held) return queue_of_version(needed_version(), false) | held_queue_bit;
-  const bool has_work = live_.ready > 0 || (live_.has_news && state_.phase == run_phase::running);
+  const bool has_work = live_.ready > 0 || live_.has_declined ||
+                        (live_.has_news && state_.phase == run_phase::running);
   return has_work ? queue_of_version(needed_version(), false) : no_queue;
 }
 
@@ -106,6 +112,8 @@ void live_run::remove_owner() {
   live_.owner = live_.owned_until_ms = live_.appends = 0;
   live_.worker.clear();
   live_.seen = {};
+  live_.offered.clear();
+  live_.has_declined = false;
   const bool had_attempts = !live_.running.empty();
   live_.running.clear();
   const bool is_terminated = journal_.totals().is_terminated && backend_.has_level_5();
@@ -143,7 +151,7 @@ bool live_run::has_permits() {
 }
 
 bool live_run::has_attempts_to_report() const {
-  return live_.is_paused && !live_.running.empty();
+  return live_.is_paused && (!live_.running.empty() || live_.has_declined);
 }
 
 void live_run::set_paused(bool is_paused) {
@@ -198,6 +206,7 @@ void live_run::before_saving() {
   if (totals.is_terminated && live_.owner != 0 && change_.lease == 0) change_.has_news = true;
   journal_.set_owner_state(encode_fields(live_));
   change_.queue = queue();
+  change_.has_offers = !live_.offered.empty();
   if (is_owned()) change_.owner = live_.worker;
   change_.is_failing = live_.failing > 0 && !is_stuck && !totals.is_terminated;
   shard_.report(std::move(change_));
@@ -274,6 +283,7 @@ encoded_outcome live_run::report_again(const work_item& request) {
 }
 
 encoded_outcome live_run::handle_note(const work_item& item) {
+  if (!live_.offered.empty() && item.payload == run_order::decline_offers) return decline_offers();
   if (item.name == live_wake_name && !item.timer_name.starts_with(tag_of(0))) {
     const bool is_of_step = item.timer_name.size() > live_prefix.size();
     return is_of_step ? unchanged() : wake(item.payload);
@@ -302,7 +312,7 @@ encoded_outcome live_run::handle_note(const work_item& item) {
         journal_.step(number).permit_requests != note.number) {
       return unchanged();
     }
-    make_ready(number);
+    live_.offered.erase(number) ? accept_offer(number) : make_ready(number);
     return save();
   }
   const auto& parent = journal_.header().parent;

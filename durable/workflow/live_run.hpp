@@ -20,6 +20,8 @@
 //   4. A step has a timer exactly if it is a pending sleep, or pausing.
 //   5. The run is in a queue exactly if a worker has something to do; see queue().
 //   6. A terminated run has an owner only while an attempt with `holds_permit` is running.
+//   7. After each entry, `offered` is empty: each offer has become an attempt, or has had a `wait`.
+//      So a worker may take a turn without that `wait` as the confirmation of its attempt.
 #pragma once
 
 #include <optional>
@@ -75,6 +77,9 @@ struct live_header {
   bool is_held = false;             ///< see held_runs.hpp
   bool is_paused = false;
   bool has_last_append = false;     ///< see live_run::pause_with_type()
+  step_set offered{};
+  std::uint64_t offered_timeout_ms = 0;  ///< the longest
+  bool has_declined = false;  ///< the owner keeps a place for an offer until it has learned that
   std::uint64_t resumed_error = 0;  ///< a hash; see live_run::repeat_caught_steps()
   // The rest is from the worker's last `end`.
   bool can_undo = false;
@@ -178,6 +183,9 @@ class live_run final : public run_engine {
   [[nodiscard]] std::string reason_to_fail(const run_record& step);
   void record_progress(std::string_view value);
   void record_attempt(run_record record);
+  void begin_attempt(run_record record);
+  void accept_offer(step_number number);
+  encoded_outcome decline_offers();
   void record_failure(run_record record);
   void record_result(const run_record& record);
   void deliver(run_record record);

@@ -200,6 +200,7 @@ void live_run::append(const run_append& sent, std::uint32_t worker_version) {
   const bool has_whole_journal = live_.seen.records >= live_.records_before_owner;
   live_.head = backend_.random();
   live_.has_news = sent.has_more || !has_whole_journal || live_.seen.records < live_.last_news;
+  if (live_.seen.records >= live_.last_news) live_.has_declined = false;
   if (sent.keeps_version && live_.earlier_version != 0) state_.version = live_.earlier_version;
   const bool has_replayed = live_.records_before_owner >= live_.last_resume &&
                             (!sent.records.empty() || (!live_.has_news && !sent.releases));
@@ -376,7 +377,9 @@ void live_run::record_progress(std::string_view value) {
 
 void live_run::record_attempt(run_record record) {
   const auto& step = journal_.step(record.step);
-  require_rule(step.request.kind == step_kind::effect && step.stage == effect_stage::ready,
+  const bool is_ready = step.stage == effect_stage::ready;
+  const bool is_offer = record.has(record_flag::offered) && backend_.has_level_5();
+  require_rule(step.request.kind == step_kind::effect && (is_ready || is_offer),
                "an attempt has begun for a step that is not ready");
   require_room();
   // A paused run loses its owner as soon as that loses no attempt. The next owner replays the rest.
@@ -384,6 +387,40 @@ void live_run::record_attempt(run_record record) {
     live_.has_news = true;
     return remove_owner();
   }
+  if (is_ready) return begin_attempt(record);
+  live_.offered.insert(record.step);
+  live_.offered_timeout_ms =
+      std::max(live_.offered_timeout_ms, static_cast<std::uint64_t>(record.ms));
+}
+
+/// The journal gets the records that it would have without an offer, so any worker can replay it.
+/// They count as the owner's: a turn with records would need an append, which costs a commit.
+void live_run::accept_offer(step_number number) {
+  journal_.change_step(number).stage = effect_stage::ready;
+  ++live_.ready;
+  journal_.append({.kind = record_kind::ready,
+                   .flags = record_flag::by_worker,
+                   .time_ms = backend_.now_ms(),
+                   .step = number});
+  begin_attempt({.kind = record_kind::attempt,
+                 .flags = record_flag::by_worker | record_flag::holds_permit,
+                 .time_ms = backend_.now_ms(),
+                 .step = number,
+                 .ms = static_cast<std::int64_t>(live_.offered_timeout_ms)});
+}
+
+/// Their requests stay, so the steps keep their places.
+encoded_outcome live_run::decline_offers() {
+  for (const auto number : std::exchange(live_.offered, {}).first(SIZE_MAX)) {
+    if (!journal_.totals().pending.contains(number)) continue;
+    tell({.kind = record_kind::wait, .step = number});
+    live_.has_declined = true;
+  }
+  return save();
+}
+
+void live_run::begin_attempt(run_record record) {
+  const auto& step = journal_.step(record.step);
   live_.running.insert(record.step);
   if (live_.is_paused && live_.last_resume <= live_.records_before_owner) replay_again();
   const auto until_ms =

@@ -34,6 +34,8 @@ inline constexpr std::string_view erase = "erase";
 inline constexpr std::string_view pause = "pause";
 inline constexpr std::string_view pause_with_type = "pause with type";
 inline constexpr std::string_view unpause = "unpause";
+/// From the shard itself, to a live run.
+inline constexpr std::string_view decline_offers = "decline offers";
 }  // namespace run_order
 
 /// A request that a run responds to when it has ended. It is in no schema. From level 5.

@@ -65,6 +65,8 @@ inline constexpr std::uint32_t undoes = 2048;
 inline constexpr std::uint32_t level_5 = 4096;
 /// Of an `end`: the function has caught the errors of its steps, and then thrown another.
 inline constexpr std::uint32_t caught = 8192;
+/// Of an attempt: it begins only if its step gets a permit in the same entry.
+inline constexpr std::uint32_t offered = 16384;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

@@ -1,6 +1,8 @@
 #include "durable/shard/handlers/live_runs.hpp"
 
 #include <algorithm>
+#include <set>
+#include <stdexcept>
 #include <utility>
 
 #include "codec/checksum.hpp"
@@ -201,7 +203,24 @@ void work_run::finish_run_turn(const finished_turn& done) {
   }
 }
 
-error work_run::order_run(const actor_address& actor, std::string_view order) {
+void work_run::decline_offers() {
+  std::set<actor_address> runs;
+  for (const auto& change : w_.summary.turns.runs) {
+    if (change.has_offers) {
+      runs.insert(change.run);
+    } else if (!change.is_stale) {
+      runs.erase(change.run);
+    }
+  }
+  for (const auto& run : runs) {
+    // An exception undoes the entry, without which the worker would begin without a permit.
+    const auto why = order_run(run, run_order::decline_offers, live_prefix);
+    if (why.code != error_code::ok) throw std::runtime_error(why.message);
+  }
+}
+
+error work_run::order_run(const actor_address& actor, std::string_view order,
+                          std::string_view name) {
   const bool is_live = w_.mode.has_workers && is_live_type(active_, actor.type);
   const auto* const type = scope_.app.find_actor(actor.type);
   const auto* const wake = type == nullptr ? nullptr : type->find_handler(wake_name);
@@ -221,7 +240,7 @@ error work_run::order_run(const actor_address& actor, std::string_view order) {
   const auto result =
       is_live ? run.invoke_engine(item) : run.invoke(*type, *wake, {.message = order});
   if (result.how != handler_report::result::returned) return result.failure;
-  conclude(run, result, {.actor = actor, .name = "(operator)"});
+  conclude(run, result, {.actor = actor, .name = std::string(name)});
   return {};
 }
 

@@ -51,8 +51,12 @@ class work_run {
 
   // In live_runs.cpp.
   void finish_run_turn(const finished_turn& done);
-  /// Gives the engine an operator's run_order, in any app. The type must exist.
-  [[nodiscard]] error order_run(const actor_address& actor, std::string_view order);
+  /// After the messages of an entry with appends, for the offered attempts that have no permit.
+  void decline_offers();
+  /// Gives the engine an operator's run_order, in any app. The type must exist. `name` takes the
+  /// place of a handler's in the report.
+  [[nodiscard]] error order_run(const actor_address& actor, std::string_view order,
+                                std::string_view name = "(operator)");
 
   // In paused_types.cpp.
   /// Pauses the actor if it is a run of a paused type, and has not been paused with it yet.

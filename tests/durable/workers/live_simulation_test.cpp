@@ -176,7 +176,10 @@ class simulated_runs : simulated_cluster {
     const auto& given = turn["run"];
     const auto appends = given["appends"].get<int>();
     auto& run = w.runs[key];
-    if (appends == 0) run = std::make_shared<owned_run>(owned_run{model_run(key), given["owner"]});
+    if (appends == 0) {
+      const bool offers = &w != &workers_.back();
+      run = std::make_shared<owned_run>(owned_run{model_run(key, offers), given["owner"]});
+    }
     if (!run || given["owner"] != run->owner || appends > run->sent || appends < run->sent - 1) {
       w.runs.erase(key);
       return {{"release", true}};

@@ -6,6 +6,7 @@ namespace troupe::durable::worker_test {
 
 std::vector<model_run::attempt> model_run::take(const json& records) {
   for (const auto& record : records) take_record(record);
+  for (const auto& one : unconfirmed_) steps_[one.step].is_offer = false;
   return std::exchange(unconfirmed_, {});
 }
 
@@ -22,6 +23,10 @@ void model_run::take_record(const json& record) {
   if (kind == "attempt") ++step.attempts;
   if (kind == "attempt" || kind == "failure") step.is_lost = kind == "attempt";
   if (kind == "ready" || kind == "failure" || kind == "wait") step.is_ready = kind == "ready";
+  if (kind != "wait" || !std::exchange(step.is_offer, false)) return;
+  step.is_running = false;
+  --step.attempts;
+  std::erase_if(unconfirmed_, [&](const attempt& one) { return record["step"] == one.step; });
 }
 
 void model_run::end_step(int number, const std::string& state) {
@@ -55,7 +60,8 @@ void model_run::start_step(char kind) {
     return;
   }
   step.check = check;
-  step.is_ready = kind != 'l';
+  step.is_offer = kind == 'l' && offers_;
+  step.is_ready = kind != 'l' || offers_;
   json record{{"kind", "step"}, {"step", number}, {"do", "effect"}, {"name", "go"}};
   record["check"] = check;
   if (kind == 'l') record["limit"] = {{"name", "db"}, {"max", permits}};
@@ -139,6 +145,7 @@ json model_run::take_unsent() {
     step.is_running = true;
     unconfirmed_.push_back({number, ++step.attempts, step.kind == 'o'});
     unsent_.push_back({{"kind", "attempt"}, {"step", number}, {"timeout_ms", 3000}});
+    if (step.is_offer) unsent_.back()["offered"] = true;
   }
   return std::exchange(unsent_, json::array());
 }

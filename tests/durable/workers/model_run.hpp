@@ -26,7 +26,8 @@ class model_run {
     bool is_at_most_once = false;
   };
 
-  explicit model_run(std::string key) : key_(std::move(key)) {}
+  explicit model_run(std::string key, bool offers = false)
+      : key_(std::move(key)), offers_(offers) {}
 
   /// Takes the records of a turn, and returns the attempts that it confirms.
   std::vector<attempt> take(const json& records);
@@ -45,6 +46,7 @@ class model_run {
     bool is_ready = false;
     bool is_lost = false;
     bool is_running = false;
+    bool is_offer = false;  ///< its first attempt, until that is confirmed or declined
   };
 
   void take_record(const json& record);
@@ -56,6 +58,7 @@ class model_run {
   void run_function();
 
   std::string key_;
+  bool offers_;
   std::string plan_;  ///< what is left of it
   std::map<int, model_step> steps_;
   int started_ = 0;

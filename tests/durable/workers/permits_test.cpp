@@ -12,6 +12,11 @@ std::string limited_step(std::uint32_t number, const std::string& size = R"("max
   return step_record(number, "effect", R"(,"limit":{"name":"db",)" + size + '}');
 }
 
+std::string offered_step(std::uint32_t number) {
+  return limited_step(number) + R"(,{"kind":"attempt","offered":true,"timeout_ms":60000,"step":)" +
+         std::to_string(number) + '}';
+}
+
 registration_ptr app_of_tenants() {
   auto described = live_app();
   described["actors"]["Flow"]["shard_separator"] = "/";
@@ -56,6 +61,39 @@ TEST_CASE("a limit without holders is deleted at once, and needs no tick") {
   order_of_permits(s, {"a", "b"});
   CHECK(s.status().next_tick_ms > s.stamp.time_ms);
   CHECK(count_rows(s, row_kind::table) + count_rows(s, row_kind::table_type) == 0);
+}
+
+TEST_CASE("a step with a free permit begins in the entry that has started it") {
+  live_shard s;
+  s.start("a", offered_step(1));
+  s.append("a", result_record(1) + ',' + offered_step(2));
+  CHECK(s.summary.turns.runs.back().queue == attempts_queue);
+  CHECK(s.news("a").empty());
+  CHECK_FALSE(s.status().has_deliveries());
+  const auto replayed = flow_turn(s, "a", "w");
+  std::string kinds;
+  for (const auto& record : replayed["run"]["records"])
+    kinds += record["kind"].get<std::string>() + ' ';
+  CHECK(kinds == "start step ready attempt result step ready attempt ");
+}
+
+TEST_CASE("an offer without a permit is declined, even in a finished run, and keeps its place") {
+  live_shard s;
+  s.start("a", offered_step(1));
+  s.start("b", offered_step(1) + (GENERATE(false, true) ? ',' + end_record("completed") : ""));
+  CHECK(s.news("b") == "wait");
+  s.append("b", "");
+  CHECK(s.news("b") == "(no turn)");
+  s.append("a", result_record(1) + ',' + offered_step(2));
+  CHECK(s.news("a") == "wait");
+  CHECK(s.news("b") == "ready");
+}
+
+TEST_CASE("an offer is declined if its permit comes only in a later entry") {
+  live_shard s(registered(live_app()), 0, {.entry_handlers_max = 2});
+  s.start("a", offered_step(1));
+  s.advance(0);
+  CHECK(s.news("a") == "wait ready");
 }
 
 TEST_CASE("a shard knows how many steps wait for permits, and since when") {
