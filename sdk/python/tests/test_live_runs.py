@@ -17,8 +17,9 @@ from troupe._workflow.live.run import LiveRun, RunTurn
 
 
 def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None, given=None,
-              **options):
-    """Confirms each append and runs its attempts. Returns the appended records."""
+              pages=(), **options):
+    """Confirms each append and runs its attempts. Returns the appended records. `pages` has
+    members for the turns after the first."""
     app = troupe.App("a")
     workflow = app.workflow(flow, **options)
     app.schema()
@@ -27,9 +28,10 @@ def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None, g
     journal = [{"number": number, "time_ms": 1, **record}
                for number, record in enumerate([start, *history], 1)]
     run, appends = None, [] if appends is None else appends
-    while not appends or appends[-1].records or "more" in appends[-1].members:
+    pages = list(pages)
+    while pages or not appends or appends[-1].records or "more" in appends[-1].members:
         page = {"owner": "o", "appends": len(appends), "position": "p", "seed": "s", "version": 1,
-                "records": [] if run else journal}
+                "records": [] if run else journal} | (pages.pop(0) if run and pages else {})
         turn = RunTurn({"id": "t", "type": "flow", "key": "k", "now_ms": now_ms, "run": page}, 0, 0)
         run = run or LiveRun(host, workflow, turn)
         run.post_turn(turn)
@@ -71,6 +73,23 @@ def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour,
     records = continued(flow, [effect(1, "a", limit=True), *earlier, ready], hour * HOUR_MS)
     assert [each["kind"] for each in records[:2]] == expected
     assert continued(flow, [effect(1, "a", limit=True)], hour * HOUR_MS) == []
+
+
+@pytest.mark.parametrize("level, news, offered, expected", [
+    (5, [], [True, True], [1, 1]), (5, ["wait"], [True], []),
+    (5, ["wait", "ready"], [True, False], [1]), (4, ["ready"], [False], [1])])
+def test_an_offered_attempt_runs_unless_a_wait_declines_it(level, news, offered, expected):
+    def act() -> int:
+        return troupe.attempt().number
+
+    async def flow(w: troupe.Workflow) -> None:
+        for name in "ab":
+            await w.step(name, act, limit=troupe.Limit("db", 1))
+
+    later = [about(1, kind, number=number, time_ms=1) for number, kind in enumerate(news, 9)]
+    records = continued(flow, [], level=level, pages=[{"more": True}, {"records": later}])
+    assert ["offered" in each for each in records if each["kind"] == "attempt"] == offered
+    assert [int(each["text"]) for each in records if each["kind"] == "result"] == expected
 
 
 def test_a_rate_is_recorded_with_its_period_and_needs_level_5():

@@ -408,11 +408,33 @@ test("the owner of a terminated run keeps a permit until its action returns", as
   const act = () => new Promise<void>((resolve) => (finish = resolve));
   const owner = new Owner(async (w) => w.run("a", act, { limit: { name: "db", max: 1 } }));
   await owner.turn(0, [{ ...START, level: 5 }]);
-  await owner.turn(1, [{ kind: "ready", step: 1 }]);
+  await owner.turn(1, [{ kind: "wait", step: 1 }, { kind: "ready", step: 1 }]);
   await owner.turn(2);
   assert.deepEqual(await owner.turn(2, [{ kind: "terminate" }]), { position: "p", records: [] });
   finish();
   assert.equal((await owner.turn(3))?.release, true);
+});
+
+test("an offered attempt runs unless a wait declines it", async () => {
+  const [wait, ready] = [{ kind: "wait", step: 1 }, { kind: "ready", step: 1 }];
+  const attemptsIn = (append?: Append) =>
+    append?.records?.filter(({ kind }) => kind === "attempt").map(({ offered }) => !!offered);
+  const cases: [Fields[], number[], boolean[]][] =
+    [[[], [1], [true]], [[wait], [], []], [[wait, ready], [], [false]]];
+  for (const [records, expected, next] of cases) {
+    const ran: number[] = [];
+    const owner = new Owner(async (w) => {
+      for (const name of "ab") {
+        await w.run(name, () => ran.push(attempt().number), { limit: { name: "db", max: 1 } });
+      }
+    });
+    assert.deepEqual(attemptsIn(await owner.turn(0, [{ ...START, level: 5 }])), [true]);
+    await owner.turn(1, [], { more: true });
+    assert.deepEqual(attemptsIn(await owner.turn(2, records)), next);
+    assert.deepEqual([ran, owner.runs.attempts], [expected, next.length]);
+    if (!records.includes(ready)) continue;
+    assert.deepEqual([attemptsIn(await owner.turn(3)), ran], [[], [1]]);
+  }
 });
 
 test("a rate is recorded with its period, and needs level 5", async () => {

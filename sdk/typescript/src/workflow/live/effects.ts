@@ -1,7 +1,8 @@
 // Runs the attempts of one live run's effects, and decides when their retries end.
 //
 // An effect is *startable* while it may have an attempt, *granted* from the append of that attempt
-// until its confirmation, and then *confirmed* until its action is called.
+// until its confirmation, and then *confirmed* until its action is called. The first attempt of a
+// new step with a limit is *offered* before it has its permit, and the engine may decline it.
 
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
@@ -66,6 +67,11 @@ export class Effects {
   readonly #pending = new Set<EffectStep>();
   readonly #unreviewed = new Set<EffectStep>();
   readonly #startable = new Set<EffectStep>();
+  /** Until the next append. */
+  readonly #offerable = new Set<EffectStep>();
+  /** Those of `#granted` that are offers. */
+  readonly #offered = new Set<LiveStep>();
+  #makesOffers = true;
   #granted: EffectStep[] = [];
   /** The last is called first. */
   #confirmed: EffectStep[] = [];
@@ -107,6 +113,9 @@ export class Effects {
     for (const step of this.#unreviewed) {
       this.#unreviewed.delete(step);
       this.#startable.delete(step);
+      this.#offerable.delete(step);
+      const mayOffer = step.entry.isNew && this.#makesOffers && this.#run.journal.hasLevel5;
+      step.entry.isNew = false;
       const running = this.#attempts.get(step);
       if (step.entry.outcome) {
         this.#pending.delete(step);
@@ -119,6 +128,7 @@ export class Effects {
         const end = this.#endWithoutAttempt(step);
         if (end) this.#end(step, end);
         else if (step.entry.isReady) this.#startable.add(step);
+        else if (mayOffer) this.#offerable.add(step);
         hasEnded ||= end !== undefined;
       }
     }
@@ -127,21 +137,43 @@ export class Effects {
 
   /** Adds the records of up to `count` attempts. */
   grant(count: number, records: string[]): void {
-    for (const step of this.#startable) {
-      if (count-- <= 0) return;
-      this.#startable.delete(step);
-      this.#granted.push(step);
-      this.#attempts.set(step, {});
-      this.#count(1);
-      const { number } = step.entry;
-      const timeoutMs = this.#timeoutOf(step) + (holdsPermit(step) ? GRACE_MS : 0);
-      const holds = holdsPermit(step) && this.#run.journal.hasLevel5 ? ',"holds_permit":true' : "";
-      records.push(`{"kind":"attempt","step":${number},"timeout_ms":${timeoutMs}${holds}}`);
+    for (const steps of [this.#startable, this.#offerable]) {
+      for (const step of steps) {
+        if (count-- <= 0) break;
+        steps.delete(step);
+        records.push(this.#grant(step));
+      }
     }
+    this.#offerable.clear();
   }
 
-  /** The last append has committed. */
-  confirm(): void {
+  #grant(step: EffectStep): string {
+    const { entry } = step;
+    this.#granted.push(step);
+    this.#attempts.set(step, {});
+    this.#count(1);
+    const timeoutMs = this.#timeoutOf(step) + (holdsPermit(step) ? GRACE_MS : 0);
+    let rest = holdsPermit(step) && this.#run.journal.hasLevel5 ? ',"holds_permit":true' : "";
+    if (!entry.isReady) {
+      entry.isReady = true;
+      this.#offered.add(step);
+      rest += ',"offered":true';
+    }
+    return `{"kind":"attempt","step":${entry.number},"timeout_ms":${timeoutMs}${rest}}`;
+  }
+
+  /** For a `wait`. It voids an offer, even if a `ready` follows. */
+  decline(step: LiveStep): void {
+    if (!this.#offered.delete(step)) return;
+    this.#makesOffers = false;
+    this.#granted = this.#granted.filter((other) => other !== step);
+    this.#close(step as EffectStep, this.#attempts.get(step as EffectStep));
+  }
+
+  /** The last append has committed. With `hasMore`, a later page may still decline an offer. */
+  confirm(hasMore: boolean): void {
+    if (hasMore && this.#offered.size > 0) return;
+    this.#offered.clear();
     const granted = this.#granted.splice(0);
     if (granted.length === 0) return;
     const isOrdinary = ({ plan }: EffectStep): boolean => plan.effect.isOrdinary;

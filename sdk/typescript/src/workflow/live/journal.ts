@@ -81,6 +81,8 @@ export class Entry {
   ordinal = 0;
   /** It was cancelled, and has become a dead letter. */
   isReported = false;
+  /** This owner has just started it. */
+  isNew = false;
 
   constructor(
     readonly number: number,
@@ -244,6 +246,7 @@ export class Journal {
   /** `members` are further ones of the record, each after a comma. */
   start(request: Request, members: string, nowMs: number, isLimited: boolean): Entry {
     const entry = this.#add(request, nowMs, isLimited);
+    entry.isNew = true;
     const described = JSON.stringify(request).slice(1, -1);
     this.#write(`{"kind":"step","step":${entry.number},${described}${members}}`);
     return entry;

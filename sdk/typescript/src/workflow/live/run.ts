@@ -173,7 +173,7 @@ export class LiveRun implements Job {
     this.#position = run.position;
     this.#clockOffsetMs = nowMs - this.#host.clock.now();
     for (const record of records) this.#read(contents, record);
-    contents.effects.confirm();
+    contents.effects.confirm(run.more === true);
     if (run.more) this.#owes = "an append";
     else contents.execution ??= new Execution(contents);
     this.wake(contents);
@@ -281,6 +281,7 @@ export class LiveRun implements Job {
       return;
     }
     const step = execution?.steps[(record.step ?? 0) - 1];
+    if (step && record.kind === "wait") effects.decline(step);
     if (!journal.read(record) || !step) return;
     execution.offer(record.step ?? 0);
     if (step.kind === "effect") effects.review(step);

@@ -30,11 +30,12 @@ class Entry:
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
                  "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms",
-                 "must_not_begin", "key_basis")
+                 "must_not_begin", "key_basis", "is_new")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
         self.record = record
+        self.is_new = "number" not in record  # This owner has just started it.
         self.position = 0  # Of its result, among the arrivals.
         self.delivery: Record | None = None  # As recorded by an earlier owner.
         # The modules above this one attach their objects here.

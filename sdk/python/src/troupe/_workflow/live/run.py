@@ -8,6 +8,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial
+from itertools import chain
 from typing import Any, Protocol
 
 from pydantic_core import to_json
@@ -129,6 +130,11 @@ class LiveRun:
         self._append: Append | None = None  # The last one, until it is confirmed.
         self._confirmed = 0  # Records.
         self._runnable: dict[Entry, None] = {}
+        # New steps with a limit. Their attempts are offered before they have their permits.
+        self._offerable: dict[Entry, None] = {}
+        self._offers: dict[int, Execution] = {}  # By step, until they are confirmed or declined.
+        self._makes_offers = True
+        self._has_more = False  # A later page may decline an offer.
         self._recorded: deque[Execution] = deque()  # Until they begin.
         self._begun: list[Execution] = []
         self._event_bytes = 0
@@ -259,6 +265,7 @@ class LiveRun:
         self.asked_at = turn.asked_at
         self._turn, self._position = turn, run["position"]
         records = run.get("records", [])
+        self._has_more = bool(run.get("more"))
         self._must_finish = bool(records or run.get("more") or self._replaying)
         if self._journal is None:
             self._history += records
@@ -276,6 +283,10 @@ class LiveRun:
                 self._drop_function()
             elif record["kind"] == "terminate":
                 self._terminate()
+            elif record["kind"] == "wait" and (offer := self._offers.pop(record["step"], None)):
+                self._makes_offers = False
+                offer.entry.attempts -= 1
+                self._forget(offer)
             journal.read(record)
 
     def _terminate(self) -> None:
@@ -372,6 +383,7 @@ class LiveRun:
             journal.write(end)
             if function.is_stuck:
                 self._runnable.clear()
+                self._offerable.clear()
                 log.error("run %s/%s is stuck: %s", *self.address, end["error"],
                           exc_info=function.cause)
         if self._end and not function.effects:
@@ -380,11 +392,13 @@ class LiveRun:
 
     def _decide(self, entry: Entry, function: Function, journal: Journal) -> None:
         execution, plan = entry.execution, entry.plan
+        is_new, entry.is_new = entry.is_new, False
         if execution and execution.deadline is None and (
                 entry.result or entry.is_stopped or not entry.is_ready):
             entry.attempts -= 1
             self._forget(execution)
         self._runnable.pop(entry, None)
+        self._offerable.pop(entry, None)
         if entry.result:
             if plan:
                 entry.plan = None
@@ -402,12 +416,16 @@ class LiveRun:
             journal.end(entry, "uncertain", self.now_ms(), error=error)
         elif entry.is_ready:
             self._runnable[entry] = None
+        elif is_new and self._makes_offers and journal.has_level_5:
+            self._offerable[entry] = None
 
     def _record_attempts(self, journal: Journal) -> None:
-        if not self._runnable or self.is_leaving or self._host.is_draining(self):
+        # A later offer might get no turn, and would keep its place meanwhile.
+        offerable, self._offerable = self._offerable, {}
+        if not (self._runnable or offerable) or self.is_leaving or self._host.is_draining(self):
             return
         started = []
-        for entry in self._runnable:
+        for entry in chain(self._runnable, offerable):
             assert entry.plan
             timeout = entry.plan.effect.timeout
             timeout_ms = milliseconds(timeout) if timeout else self._workflow._step_timeout_ms
@@ -423,21 +441,28 @@ class LiveRun:
             if execution.has_permit:
                 record |= journal.from_level_5(holds_permit=True)
                 record["timeout_ms"] = timeout_ms + GRACE_MS
+            if not entry.is_ready:
+                record["offered"] = entry.is_ready = True
+                self._offers[entry.number] = execution
             journal.write(record)
             started.append(entry)
         for entry in started:
-            del self._runnable[entry]
+            self._runnable.pop(entry, None)
         if self._host.solo is self:  # Other work waits for it.
             self.is_leaving = True
 
     def _begin_confirmed(self) -> None:
+        if self._offers and self._has_more:
+            return
         while self._recorded and self._recorded[0].place <= self._confirmed:
             execution = self._recorded.popleft()
             if execution in self.executions:
+                self._offers.pop(execution.entry.number, None)
                 execution.begin(self._host.clock())
                 self._begun.append(execution)
 
     def _forget(self, execution: Execution) -> None:
         execution.entry.execution = None
+        self._offers.pop(execution.entry.number, None)
         del self.executions[execution]
         self._host.free(execution)
