@@ -276,8 +276,9 @@ struct effect_done_command {
   /// The effect does not end, but only the sender may attempt it. Needs level 4. Error: refused, if
   /// it has ended or was claimed before.
   bool is_claim = false;
-  /// The effect does not end, but an attempt has begun, which its rate counts. Needs level 5.
-  bool has_begun = false;
+  /// Unless it is 0, the effect does not end, but an attempt has begun at this time, which its rate
+  /// counts once. Needs level 5.
+  std::uint64_t begun_ms = 0;
 };
 /// Retries or drops a dead letter. Error: invalid_argument, if it is unknown or cannot be retried.
 struct resolve_command {

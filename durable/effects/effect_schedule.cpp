@@ -237,7 +237,7 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
       if (effect.at != active_effect::stage::running || !effect.is_uncounted) continue;
       // Never repeated: if it is lost, the effect keeps its permit until it ends.
       effect.is_uncounted = false;
-      const effect_done_command begun{.id = id, .key = effect.key, .has_begun = true};
+      const effect_done_command begun{.id = id, .key = effect.key, .begun_ms = now_ms};
       out.requests.push_back({++last_request_id, false, encode(begun)});
     }
     if (!type.pause.is_over(now_ms, out.wake_ms)) {

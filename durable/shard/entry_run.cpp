@@ -147,8 +147,8 @@ reply entry_run::operator()(const effect_done_command& done) {
     return finish_with_status();
   }
   if (!is_pending) return finish_with_status();
-  if (done.has_begun) {
-    work_.count_attempt(*std::move(effect));
+  if (done.begun_ms != 0) {
+    work_.count_attempt(*std::move(effect), done.begun_ms);
     work_.deliver_own_messages();
     return finish_with_status();
   }

@@ -552,8 +552,11 @@ void work_run::return_permit(work_item& effect) {
                   .payload = encode_value(is_rate ? note_of_attempt(tag) : run_note{tag})});
 }
 
-void work_run::count_attempt(work_item effect) {
-  if (rate_period_ms(effect.sender.key) == 0) return;
+/// The row keeps the time in `failed_ms`, which a pending effect does not use, to ignore
+/// duplicates.
+void work_run::count_attempt(work_item effect, std::uint64_t begun_ms) {
+  if (rate_period_ms(effect.sender.key) == 0 || begun_ms <= effect.failed_ms) return;
+  effect.failed_ms = begun_ms;
   remove_effect(w_, effect);
   return_permit(effect);
   put_effect(w_, effect);

@@ -35,7 +35,7 @@ class work_run {
   void fire_timers();
   void expire_actors();
   /// Reports an attempt of a pending effect to its rate, if it has one.
-  void count_attempt(work_item effect);
+  void count_attempt(work_item effect, std::uint64_t begun_ms);
   /// The caller has removed the effect.
   void end_effect(effect_result result);
   void cancel_effect(work_item effect);
