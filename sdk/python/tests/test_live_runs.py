@@ -84,7 +84,7 @@ def test_an_offered_attempt_runs_unless_a_wait_declines_it(level, news, offered,
 
     async def flow(w: troupe.Workflow) -> None:
         for name in "ab":
-            await w.step(name, act, limit=troupe.Limit("db", 1))
+            await w.options(limit=troupe.Limit("db", 1)).step(name, act)
 
     later = [about(1, kind, number=number, time_ms=1) for number, kind in enumerate(news, 9)]
     records = continued(flow, [], level=level, pages=[{"more": True}, {"records": later}])
@@ -94,7 +94,8 @@ def test_an_offered_attempt_runs_unless_a_wait_declines_it(level, news, offered,
 
 def test_a_rate_is_recorded_with_its_period_and_needs_level_5():
     async def flow(w: troupe.Workflow) -> None:
-        await w.step("a", int, limit=troupe.Limit("a", 9, per=datetime.timedelta(minutes=1)))
+        rate = troupe.Limit("a", 9, per=datetime.timedelta(minutes=1))
+        await w.options(limit=rate).step("a", int)
 
     step, = (each for each in continued(flow, [], level=5) if each["kind"] == "step")
     assert step["limit"] == {"name": "a", "key": "", "max": 9, "per_ms": 60_000}
