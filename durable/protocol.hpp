@@ -309,8 +309,7 @@ enum class actor_action : std::uint8_t {
   pause = 0,
   /// Ends any pause. An actor that was paused for its own sends may send as much again. Without an
   /// actor: every actor that the shard paused tries its next handler again, and a pause of the
-  /// whole
-  /// app ends.
+  /// whole app ends.
   resume = 1,
   /// Removes what is in the inbox now. A requester gets an error for each request or response.
   purge = 2,
