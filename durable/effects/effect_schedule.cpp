@@ -34,6 +34,15 @@ std::uint64_t retry_delay_ms(const effect_options& options, std::uint32_t attemp
                   ms_in(options.retry_delay_max));
 }
 
+/// Changes the pause by up to half, within the options' bounds, so that effects that have failed
+/// together do not return together.
+std::uint64_t with_jitter(std::uint64_t pause_ms, const effect_options& options,
+                          std::uint64_t random) {
+  const auto from_ms = std::max(pause_ms / 2, ms_in(options.retry_delay_min));
+  const auto to_ms = std::min(pause_ms * 3 / 2, ms_in(options.retry_delay_max));
+  return from_ms < to_ms ? from_ms + (random % (to_ms - from_ms + 1)) : pause_ms;
+}
+
 /// Does not split a UTF-8 sequence.
 std::string start_of_error(const std::string& message) {
   auto size = std::min(message.size(), last_error_bytes_max);
@@ -76,8 +85,12 @@ std::size_t effect_schedule::effect_type::free_places() const {
 }
 
 effect_schedule::effect_schedule(std::shared_ptr<const app_definition> app,
-                                 std::shared_ptr<effect_slots> slots, std::function<void()> wake)
-    : app_(std::move(app)), slots_(std::move(slots)), wake_(std::move(wake)) {}
+                                 std::shared_ptr<effect_slots> slots, std::function<void()> wake,
+                                 bool has_jitter)
+    : app_(std::move(app)),
+      slots_(std::move(slots)),
+      wake_(std::move(wake)),
+      has_jitter_(has_jitter) {}
 
 effect_schedule::effect_type& effect_schedule::type_named(const std::string& name) {
   if (const auto known = types_.find(name); known != types_.end()) return known->second;
@@ -384,7 +397,12 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
     failure.message.insert(0, "no attempt succeeded; the last error: ");
     return true;
   }
-  type.waiting.add_retry(id, now_ms + retry_delay_ms(options, past.attempts), effect.owner);
+  auto pause_ms = retry_delay_ms(options, past.attempts);
+  if (has_jitter_) {
+    pause_ms = with_jitter(pause_ms, options,
+                           codec::checksum64(effect.key, std::to_string(past.attempts)));
+  }
+  type.waiting.add_retry(id, now_ms + pause_ms, effect.owner);
   return false;
 }
 

@@ -40,7 +40,7 @@ class effect_schedule {
 
   /// `wake` asks for a take_output(), from any thread, when a slot has become free.
   effect_schedule(std::shared_ptr<const app_definition> app, std::shared_ptr<effect_slots> slots,
-                  std::function<void()> wake);
+                  std::function<void()> wake, bool has_jitter);
 
   /// Returns false if the request is not one of its own.
   bool completed(std::uint64_t request_id, const result& outcome);
@@ -133,6 +133,7 @@ class effect_schedule {
   std::shared_ptr<const app_definition> app_;
   std::shared_ptr<effect_slots> slots_;
   std::function<void()> wake_;
+  bool has_jitter_;
   std::map<std::string, effect_type> types_;
   std::map<std::uint64_t, history> histories_;  ///< after an attempt, a claim or a stop
   std::map<std::uint64_t, in_flight> requests_;

@@ -64,8 +64,10 @@ leader_work::leader_work(leader_services services, const actors::loop_actor& loo
     : effects_(effects),
       services_(std::make_shared<const leader_services>(std::move(services))),
       inbox_(loop),
-      driver_(services_->app,
-              {origin, effects.slots(), [to = inbox_] { to.post([](const results&) {}); }}) {}
+      driver_(services_->app, {.origin = origin,
+                               .slots = effects.slots(),
+                               .wake = [to = inbox_] { to.post([](const results&) {}); },
+                               .has_jitter = true}) {}
 
 std::uint64_t leader_work::run(const shard_status& status, std::uint32_t active_version,
                                std::uint64_t now_ms) {

@@ -30,7 +30,7 @@ bool has_new_work(const shard_status& before, const shard_status& after) {
 driver::driver(std::shared_ptr<const app_definition> app, driver_options options)
     : app_(std::move(app)),
       origin_(options.origin),
-      effects_(app_, std::move(options.slots), std::move(options.wake)) {}
+      effects_(app_, std::move(options.slots), std::move(options.wake), options.has_jitter) {}
 
 void driver::observe(const shard_status& status) {
   if (!status_ || status.position >= status_->position) status_ = status;

@@ -27,6 +27,8 @@ struct driver_options {
   std::shared_ptr<effect_slots> slots = std::make_shared<effect_slots>();
   /// Asks for a take_output(), from any thread, when a slot has become free.
   std::function<void()> wake{};
+  /// For retries. The test kit has none, so that a test can advance time by a known pause.
+  bool has_jitter = false;
 };
 
 /// Whether a commit that leads from `before` to `after` may give a driver something to do, or to do

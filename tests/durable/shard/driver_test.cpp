@@ -404,6 +404,20 @@ TEST_CASE("an attempt of a deposed leader keeps its slot, and its claims do not"
   CHECK(current.started.size() == 1);
 }
 
+TEST_CASE("effects that fail together are retried at different times") {
+  test_shard s;
+  driven d(s, {.origin = 7, .has_jitter = true});
+  s.call("a", std::vector<step>(10, {verb::effect, "throw"}));
+  d.settle();
+  d.finish();
+  auto waited_ms = d.wake();
+  CHECK(waited_ms >= 1'000);
+  CHECK(d.started.size() < 5);
+  for (int i = 0; i < 10 && d.started.size() < 10; ++i) waited_ms += d.wake();
+  CHECK(d.started.size() == 10);
+  CHECK(waited_ms <= 1'500);
+}
+
 TEST_CASE("an effect's options set its pauses and end its retries") {
   using std::chrono::milliseconds;
   effect_options options{.timeout = milliseconds{70},
