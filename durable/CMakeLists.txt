@@ -1,7 +1,7 @@
 troupe_unit(durable_shard protocol ownership call_lanes trace_link turns type_pauses shard/*
             shard/*/* effects/*)
 troupe_unit(durable_reshard COLD reshard/*)
-troupe_unit(durable_workers workers/*)
+troupe_unit(durable_workers workers/* workers/*/*)
 troupe_unit(durable_host host/*)
 troupe_merge_units(durable_host durable_0 durable_api_0)
 troupe_merge_units(durable_shard durable_encoding_0 durable_workers durable_workflow_0

@@ -61,6 +61,14 @@ struct run_facts {
   std::uint64_t timeout_ms = 0;
 };
 
+/// The attempts of effects that one append has ended.
+struct ended_attempts {
+  std::uint32_t returned = 0;
+  std::uint32_t rejected = 0;
+  std::uint32_t failed = 0;
+  bool has_timeout = false;  ///< one of the failed has timed out, and will be retried
+};
+
 /// What one command has done to a live run.
 struct run_change {
   actor_address run{};
@@ -74,6 +82,8 @@ struct run_change {
   bool has_progress = false;  ///< an attempt has ended, or the phase has changed
   bool is_failing = false;    ///< a pending effect has failed
   std::string failure{};      ///< such as "step 2 (effect charge), attempt 3: …", if one just has
+  ended_attempts attempts{};
+  std::uint32_t steps = 0;  ///< in its journal
 };
 
 }  // namespace troupe::durable

@@ -81,6 +81,13 @@ health::workers_report health_of_workers(const durable::turns_report& turns,
     if (worker.problem.empty() || worker.problem == durable::superseded_problem) continue;
     out.hung[worker.name] = worker.problem;
   }
+  // An app without any worker has one finding for all its types.
+  const bool has_worker = !turns.shards.empty() && turns.shards.front().workers != 0;
+  for (const auto& [type, work] : turns.types) {
+    if (has_worker && work.workers == 0) {
+      out.unserved_types[type] = {work.unserved_ms, work.waiting};
+    }
+  }
   const auto missing = std::ranges::find_if(runs, [&](const durable::workflow_runs& one) {
     return one.stuck != 0 && one.version != out.version &&
            std::ranges::count(turns.workers, one.version, &durable::worker_report::version) == 0;

@@ -91,6 +91,7 @@ class app_check {
     check_workers();
     if (const auto* shard = longest_without_worker()) return note_no_worker(*shard);
     if (workers_.unserved_ms > unserved_ms_max) note_no_worker();
+    if (check_unserved_types()) return;
     check_queues();
     check_turns();
   }
@@ -114,6 +115,10 @@ class app_check {
     workers_.version = std::max(workers_.version, one.version);
     workers_.unserved_ms = std::max(workers_.unserved_ms, one.unserved_ms);
     workers_.hung.insert(one.hung.begin(), one.hung.end());
+    for (const auto& [type, own] : one.unserved_types) {
+      auto& all = workers_.unserved_types[type];
+      all = {std::max(all.unserved_ms, own.unserved_ms), all.waiting + own.waiting};
+    }
     if (one.retried_ms > workers_.retried_ms) {
       workers_.retried_ms = one.retried_ms;
       workers_.retried_run = one.retried_run;
@@ -257,6 +262,20 @@ class app_check {
          "it cannot handle calls, because it has had no worker of version " + version + " for " +
              seconds_text(workers_.unserved_ms),
          start_worker(version));
+  }
+
+  /// Returns whether work waits for such a type, which explains a backlog.
+  [[nodiscard]] bool check_unserved_types() const {
+    bool has_work = false;
+    for (const auto& [type, own] : workers_.unserved_types) {
+      if (own.waiting == 0 && own.unserved_ms <= unserved_ms_max) continue;
+      has_work = has_work || own.waiting != 0;
+      note(kind_named("no_worker"),
+           "no worker has served the type " + type + " for " + seconds_text(own.unserved_ms) +
+               " (waiting actors: " + std::to_string(own.waiting) + ")",
+           start_worker(std::to_string(workers_.version) + " whose types include " + type));
+    }
+    return has_work;
   }
 
   void check_workers() const {

@@ -127,6 +127,12 @@ struct app_report {
   std::uint32_t oldest_version = 0;              ///< that this node's program supports
 };
 
+/// A type that none of an app's running workers serves.
+struct unserved_type {
+  std::uint64_t unserved_ms = 0;
+  std::uint64_t waiting = 0;  ///< actors or runs
+};
+
 /// About the shards of a worker app that the node leads; see durable::turns_report.
 struct workers_report {
   std::uint32_t version = 0;      ///< the active one
@@ -141,6 +147,7 @@ struct workers_report {
   std::string retry_error{};
   /// The oldest version that has stuck runs, is not active and has no worker; 0 if there is none.
   std::uint32_t missing_version = 0;
+  std::map<std::string, unserved_type> unserved_types{};  ///< sent only from level 5
 };
 
 // The readiness reasons of a node that cannot write. No group's name has a space.

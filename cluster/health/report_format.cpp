@@ -103,6 +103,11 @@ void fields(auto& f, codec::is<app_report> auto& m) {
   f("oldest_version", m.oldest_version);
 }
 
+void fields(auto& f, codec::is<unserved_type> auto& m) {
+  f("unserved_ms", m.unserved_ms);
+  f("waiting", m.waiting);
+}
+
 void fields(auto& f, codec::is<workers_report> auto& m) {
   f("version", m.version);
   f("unserved_ms", m.unserved_ms);
@@ -149,6 +154,10 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("machine", m.machine, as::tuple{11});
   // After the array of 16, which is all that the releases without level 4 can read.
   if (m.level >= 4) f("workers", m.workers, map_of(as::tuple{10}));
+  if (m.level < 5) return;
+  for (auto& [app, workers] : m.workers) {
+    f("unserved_types", workers.unserved_types, map_of(as::tuple{2}));
+  }
 }
 
 std::string encode_report(const node_report& report) {

@@ -9,6 +9,15 @@ void count_commit(app_counters& counters, const shard_status& before,
   // A restored state brings its own number of gaps.
   if (!summary.is_reloaded) counters.channel_gaps += summary.status.gaps - before.gaps;
   for (const auto& ended : summary.ended_runs) ++counters.ended_runs[{ended.type, ended.phase}];
+  // By workflow, because the names of steps may contain data, and have no bound.
+  for (const auto& change : summary.turns.runs) {
+    const auto& ended = change.attempts;
+    if (ended.returned + ended.rejected + ended.failed == 0) continue;
+    auto& attempts = counters.effects[change.run.type];
+    attempts.returned += ended.returned;
+    attempts.rejected += ended.rejected;
+    attempts.failed += ended.failed;
+  }
   for (const auto& handled : summary.handlers) {
     auto& runs = counters.handlers[{handled.actor.type, handled.name}];
     switch (handled.how) {

@@ -369,6 +369,7 @@ void shard::committed() {
                         ? served_version{applied_->earlier->version, applied_->earlier_hash, newest}
                         : served_version{newest, applied_->hash, newest};
   summary.version.has_live_runs = applied_->has_live_runs;
+  summary.version.described = applied_->earlier ? applied_->earlier : applied_->active;
   summary.status.unrecorded = memory_->unrecorded.first();
   // The next batch is likely to be as large.
   uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));

@@ -14,6 +14,7 @@
 //   2. Each lease counts against its worker's load, so the worker_table keeps that worker.
 //   3. Each take and query comes back exactly once in the output.
 //   4. No lease outlives this node's leadership of its shard, and none is needed for safety.
+//   5. Only expire() visits every worker, ten times a second.
 //
 //   bound   workers_max workers, each with one take that waits; queries_max queries; see also
 //           the two schedules. Further workers and queries get `overloaded`.
@@ -24,12 +25,14 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "durable/driver_requests.hpp"
 #include "durable/workers/run_schedule.hpp"
+#include "durable/workers/take_table.hpp"
 #include "durable/workers/turn_schedule.hpp"
 #include "durable/workers/worker_table.hpp"
 #include "troupe/group.hpp"
@@ -89,36 +92,42 @@ class dispatcher {
   [[nodiscard]] turns_report report(std::uint64_t now_ms) const;
 
  private:
+  /// A turn that no take has fetched by then is read again, because its actor may have been paused.
+  static constexpr std::uint64_t read_turn_ms = 100;
+  static constexpr std::size_t take_bytes_max = std::size_t{4} << 20U;
+
   struct read_turn {
     turn read;
     std::uint64_t expires_ms = 0;
   };
+  /// The work for any worker that a shard reads now, or is about to.
+  struct planned_read {
+    class_counts classes{};
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+    std::uint64_t until_ms = 0;  ///< it reserves places until then; 0 before it is sent
+  };
   struct led_shard {
+    std::uint32_t index = 0;
     served_version version{};
     std::uint32_t pinned = 0;     ///< read again whenever it may matter
     std::uint64_t served_ms = 0;  ///< when it last had a worker, or began to be led
     turn_schedule schedule{};
-    std::deque<read_turn> read{};
+    std::map<work_class, std::deque<read_turn>> read{};
     std::map<std::uint64_t, turn_search> searches{};  ///< by request ID
-    std::size_t reading = 0;                          ///< turns
-    std::uint64_t reading_until_ms = 0;               ///< they count against the takes until then
+    planned_read turn_read{};
+    planned_read run_read{};
     request_pause pause{};
     std::uint64_t led_ms = 0;  ///< since when
     run_schedule runs{};
+    std::map<std::uint64_t, work_slot> run_slots{};
   };
-  struct waiting_take {
-    std::uint64_t id = 0;
-    take_request request;
-    known_worker* worker = nullptr;
-    std::uint64_t until_ms = 0;
-    take_reply reply{};
-    std::size_t bytes = 0;
-
-    /// How many more turns it takes, apart from those of its own runs.
-    [[nodiscard]] std::size_t places() const {
-      return request.only_own_runs ? 0 : request.capacity - reply.turns.size();
-    }
+  /// How an audience takes turns with the others, and its shards with each other.
+  struct rotation {
+    std::uint64_t last_lease = 0;
+    std::uint32_t next_shard = 0;
   };
+  struct supply;
   struct held_query {
     std::uint64_t id = 0;
     turn read;
@@ -137,6 +146,7 @@ class dispatcher {
     std::uint64_t deadline_ms = 0;
     bool is_alone = false;  ///< it is running alone now
     std::optional<held_query> query{};
+    work_slot slot{};  ///< that of a run is in led_shard::run_slots
     // For reports. The last three describe its first item.
     std::uint64_t began_ms = 0;
     std::string name{};
@@ -144,23 +154,24 @@ class dispatcher {
     std::uint64_t waited_ms = 0;
   };
   using lease_table = std::map<std::uint64_t, lease>;
-  using take_queue = std::deque<waiting_take>;
+  using supply_table = std::map<work_audience, supply>;
 
   [[nodiscard]] std::uint32_t pin_of(std::uint32_t shard) const;
-  void change_version(std::uint32_t index, led_shard& shard, const served_version& next,
-                      std::uint64_t now_ms);
+  void change_version(led_shard& shard, const served_version& next, std::uint64_t now_ms);
 
   void note(take_request& request, take_reply& reply, std::uint64_t now_ms);
-  /// Returns the next take.
-  take_queue::iterator reply_to(const take_queue::iterator& at);
+  void reply_to(waiting_take& take);
   void describe_versions(waiting_take& take) const;
-  std::deque<held_query>& queue_for(const turn& read) {
-    return read.is_check() ? checks_ : queries_;
-  }
+  void review_versions(waiting_take& take);
+  void queue_query(held_query query, bool is_first);
+  [[nodiscard]] bool has_worker_for(const work_audience& queries) const;
   void end_query(const held_query& query, raft::expected<call_reply, error> outcome);
 
   /// Ends a lease whose result has arrived. Returns false if there is none.
-  bool finish(std::uint64_t id, std::uint64_t now_ms);
+  bool finish(std::uint64_t id, std::uint64_t now_ms, work_outcome how = work_outcome::completed);
+  /// Does nothing if it has ended.
+  void end_slot(work_slot& slot, work_outcome how = work_outcome::unknown,
+                std::uint64_t now_ms = 0);
   static void confirm(lease& held, std::uint64_t now_ms);
   lease_table::iterator end_lease(lease_table::iterator at);
   /// Ends a lease so that its items lose no attempt.
@@ -170,16 +181,27 @@ class dispatcher {
   lease_table::iterator check_lease(lease_table::iterator at, std::uint64_t now_ms);
   [[nodiscard]] bool lose(std::uint64_t id, lease& lost, std::uint64_t now_ms);
   /// Drops the turns that no take has fetched, ends pauses, and continues the scan.
-  void advance(std::uint32_t index, led_shard& shard, std::uint64_t now_ms);
-  void search(std::uint32_t index, led_shard& shard, turn_search wanted);
+  void advance(led_shard& shard, std::uint64_t now_ms);
+  void search(led_shard& shard, turn_search wanted);
+  void wake_at(std::uint64_t time_ms) { out_.wake_ms = std::min(out_.wake_ms, time_ms); }
+
+  // In dispatcher_dealing.cpp.
   [[nodiscard]] std::size_t space_of(const waiting_take& take) const;
-  void read_for_takes(std::uint64_t now_ms);
-  void fill(waiting_take& take, std::uint64_t now_ms);
-  /// A check takes no time, so even a full worker gets it.
-  void fill_with_checks(waiting_take& take, std::uint64_t now_ms);
-  void hand_out_query(waiting_take& take, held_query query, std::uint64_t now_ms);
+  [[nodiscard]] bool fits(const waiting_take& take, const work_audience& audience) const;
+  [[nodiscard]] waiting_take* take_for(const work_audience& audience, std::uint64_t avoided = 0);
+  void add_supplies(led_shard& shard, supply_table& all, std::uint64_t now_ms);
+  void deal(std::uint64_t now_ms);
+  bool deal_one(const work_audience& audience, supply& from, std::uint64_t now_ms);
+  bool reserve(waiting_take& take, const work_class& work, supply& from);
+  void begin_reads(led_shard& shard, std::uint64_t now_ms);
   lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
-  [[nodiscard]] static bool is_barred(const waiting_take& take);
+  // Each hand_out_next needs a take that fits, and returns false if there is no such work.
+  bool hand_out_next_query(waiting_take& take, const work_audience& audience, std::uint64_t now_ms);
+  bool hand_out_next_turn(led_shard& shard, const work_audience& audience, std::uint64_t now_ms);
+
+  // In dispatcher_report.cpp.
+  void note_served(std::uint64_t now_ms);
+  void add_types(work_by_type& types, std::uint64_t now_ms) const;
 
   // For live runs, in dispatcher_runs.cpp.
   void note_runs(led_shard& shard, const std::vector<run_change>& changes, std::uint64_t now_ms);
@@ -188,14 +210,12 @@ class dispatcher {
                                 bool has_attempts, std::uint64_t now_ms) const;
   [[nodiscard]] run_schedule::presence presence_in(const led_shard& shard,
                                                    std::uint64_t now_ms) const;
-  [[nodiscard]] bool serves(const waiting_take& take, const led_shard& shard,
-                            run_queue queue) const;
-  void read_runs(std::uint64_t now_ms);
-  /// Those that any worker may take, up to `count_max`.
-  void fill_with_runs(waiting_take& take, std::size_t count_max, std::uint64_t now_ms);
-  void fill_with_own_runs(waiting_take& take, std::uint64_t now_ms);
-  void hand_out_run(waiting_take& take, std::uint32_t index, led_shard& shard,
-                    run_schedule::offer next, std::uint64_t now_ms);
+  [[nodiscard]] bool serves_runs(const take_request& request, const work_audience& audience) const;
+  void end_run_slots(led_shard& shard, std::uint64_t now_ms);
+  bool hand_out_next_run(led_shard& shard, const work_audience& audience, std::uint64_t now_ms);
+  void hand_out_own_runs(led_shard& shard, std::uint64_t now_ms);
+  void hand_out_run(waiting_take& take, led_shard& shard, run_schedule::offer next,
+                    std::uint64_t now_ms);
   [[nodiscard]] bool lose_run(std::uint64_t id, lease& lost, std::uint64_t now_ms);
 
   const std::uint64_t node_;
@@ -205,14 +225,14 @@ class dispatcher {
   std::uint64_t requests_ = 0;
   std::map<std::uint32_t, led_shard> shards_;
   std::map<std::uint64_t, std::uint32_t> shard_of_request_;
-  std::uint32_t next_shard_ = 0;  ///< where the next take starts, so that shards take turns
-  std::uint32_t next_read_ = 0;   ///< likewise for reads
-  std::uint32_t next_run_read_ = 0;
-  take_queue takes_;
   worker_table workers_;
-  bool has_full_worker_ = false;  ///< a take waits for its worker's leases to end
-  std::deque<held_query> queries_;
-  std::deque<held_query> checks_;  ///< they count as queries
+  take_table takes_;
+  std::set<std::uint64_t> answered_;  ///< the takes that get their reply at the end of this pass
+  std::map<work_audience, rotation> rotations_;
+  bool has_undealt_work_ = false;  ///< so the end of a lease may let a take have it
+  std::map<std::string, std::uint64_t> served_ms_;  ///< when each type last had a worker
+  /// With the checks. Their callers take turns. None of the queues is empty.
+  std::map<work_audience, fair_queue<held_query>> queries_;
   std::size_t query_count_ = 0;  ///< also those with a lease
   std::size_t query_bytes_ = 0;
   lease_table leased_;

@@ -11,11 +11,20 @@ namespace troupe::durable {
 void dispatcher::note_runs(led_shard& shard, const std::vector<run_change>& changes,
                            std::uint64_t now_ms) {
   for (const auto& change : changes) {
-    const auto [finished, cancelled] = shard.runs.changed(change, now_ms);
+    const auto [finished, cancelled] =
+        shard.runs.changed(change, workers_.serving_count() > 1, now_ms);
     finish(finished, now_ms);
     if (cancelled == 0) continue;
     cancel(cancelled, now_ms);
     if (const auto at = leased_.find(cancelled); at != leased_.end()) end_lease(at);
+  }
+  end_run_slots(shard, now_ms);
+}
+
+void dispatcher::end_run_slots(led_shard& shard, std::uint64_t now_ms) {
+  for (const auto& [id, how] : shard.runs.take_ended_slots()) {
+    end_slot(shard.run_slots.at(id), how, now_ms);
+    shard.run_slots.erase(id);
   }
 }
 
@@ -37,83 +46,62 @@ run_schedule::presence dispatcher::presence_in(const led_shard& shard, std::uint
   };
 }
 
-bool dispatcher::serves(const waiting_take& take, const led_shard& shard, run_queue queue) const {
-  const auto& request = take.request;
-  const bool is_active = request.schema_hash == shard.version.schema_hash;
+bool dispatcher::serves_runs(const take_request& request, const work_audience& audience) const {
+  const bool is_active = request.schema_hash == audience.schema_hash;
+  const auto queue = audience.work.queue;
   const auto version = version_of_queue(queue);
   if (!request.has_live_runs || (is_held_queue(queue) && request.version < version)) return false;
   if (version == request.version) return is_active || request.keeps_runs;
-  const auto keeps_them = [version](const auto& one) {
-    return one.second.version == version && one.second.keeps_runs && one.second.is_serving();
+  const auto keeps_them = [&](const auto& one) {
+    return one.second.version == version && one.second.keeps_runs && one.second.is_serving() &&
+           one.second.serves(audience.work.type);
   };
   return is_active && !is_exclusive_queue(queue) &&
          std::ranges::none_of(workers_.all(), keeps_them);
 }
 
-void dispatcher::read_runs(std::uint64_t now_ms) {
-  // All shards together read only as many turns as the waiting takes can hold.
-  std::size_t prepared = 0;
-  for (const auto& [index, shard] : shards_) prepared += shard.runs.prepared();
-  auto at = shards_.lower_bound(next_run_read_);
-  for (auto count = shards_.size(); count > 0; --count, ++at) {
-    if (at == shards_.end()) at = shards_.begin();
-    auto& shard = at->second;
-    if (!shard.version.has_live_runs || !shard.pause.is_over(now_ms, out_.wake_ms)) continue;
-    const auto take_demand = [&](run_queue queue, std::size_t waiting) {
-      std::size_t places = 0;
-      for (const auto& take : takes_) {
-        if (space_of(take) != 0 && serves(take, shard, queue)) places += take.places();
-      }
-      const auto taken = std::min(waiting, places - std::min(places, prepared));
-      prepared += taken;
-      if (taken != 0) next_run_read_ = at->first + 1;
-      return taken;
-    };
-    if (auto wanted = shard.runs.begin_read(take_demand, presence_in(shard, now_ms))) {
-      search(at->first, shard, *std::move(wanted));
-    }
-  }
-}
-
 // ---- leases ------------------------------------------------------------------------------------
 
-void dispatcher::fill_with_runs(waiting_take& take, std::size_t count_max, std::uint64_t now_ms) {
-  if (!take.request.has_live_runs) return;
-  for (auto& [index, led] : shards_) {
-    auto& shard = led;
-    const auto is_served = [&](run_queue queue) { return serves(take, shard, queue); };
-    for (; count_max > 0 && take.places() != 0 && space_of(take) != 0; --count_max) {
-      auto next = shard.runs.next_for_any(is_served);
-      if (!next) break;
-      hand_out_run(take, index, shard, *std::move(next), now_ms);
-    }
-  }
+bool dispatcher::hand_out_next_run(led_shard& shard, const work_audience& audience,
+                                   std::uint64_t now_ms) {
+  auto next = shard.runs.next_for_any(audience.work);
+  if (!next) return false;
+  auto& take = *take_for(audience, next->last.worker);
+  hand_out_run(take, shard, *std::move(next), now_ms);
+  return true;
 }
 
 /// Also for a suspect worker, and beyond its bytes unless a turn has records: it needs them to
 /// report its attempts.
-void dispatcher::fill_with_own_runs(waiting_take& take, std::uint64_t now_ms) {
+void dispatcher::hand_out_own_runs(led_shard& shard, std::uint64_t now_ms) {
   constexpr std::size_t own_bytes_min = std::size_t{256} << 10U;
-  if (!take.request.has_live_runs || take.worker->is_gone || take.worker->blocked.ms != 0) return;
-  for (auto& [index, shard] : shards_) {
-    while (take.reply.turns.size() < read_turns_max &&
-           (take.bytes < own_bytes_min || space_of(take) != 0)) {
-      auto next = shard.runs.next_for_owner(take.request.worker);
+  for (const auto& [name, offers] : shard.runs.owners_offers()) {
+    const auto* const owner = workers_.find(name);
+    if (owner == nullptr || owner->is_gone || owner->blocked.ms != 0) continue;
+    auto* const take = takes_.of(*owner);
+    if (take == nullptr || !take->request.has_live_runs) continue;
+    while (take->reply.turns.size() < read_turns_max &&
+           (take->bytes < own_bytes_min || space_of(*take) != 0)) {
+      auto next = shard.runs.next_for_owner(name);
       if (!next) break;
-      hand_out_run(take, index, shard, *std::move(next), now_ms);
+      hand_out_run(*take, shard, *std::move(next), now_ms);
     }
   }
 }
 
-void dispatcher::hand_out_run(waiting_take& take, std::uint32_t index, led_shard& shard,
-                              run_schedule::offer next, std::uint64_t now_ms) {
+void dispatcher::hand_out_run(waiting_take& take, led_shard& shard, run_schedule::offer next,
+                              std::uint64_t now_ms) {
   auto& read = next.read;
   read.basis.version = take.request.version;
   read.lease = ++leases_;
-  const auto replaced = leased_.find(shard.runs.lease(read, now_ms));
-  if (replaced != leased_.end()) end_lease(replaced);
+  const auto [replaced, begins_slot] = shard.runs.lease(read, take.worker->id, now_ms);
+  if (const auto at = leased_.find(replaced); at != leased_.end()) end_lease(at);
+  if (begins_slot) {
+    shard.run_slots[read.lease] =
+        take.worker->begin_work(read.basis.actor.type, next.last.timed_out_ms, now_ms);
+  }
   auto& added = hand_out(take, std::move(read), now_ms);
-  added.shard = index;
+  added.shard = shard.index;
   added.timeout_ms = next.facts.timeout_ms;
   if (added.deadline_ms != never_ms) added.deadline_ms = now_ms + added.timeout_ms;
 }

@@ -57,6 +57,7 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   own.account = std::move(request.account);
   own.held_bytes_max = request.held_bytes_max;
   own.keeps_runs = request.keeps_runs;
+  own.served_types = std::move(request.served_types);
   if ((own.blocked.ms == 0) != (request.blocked.ms == 0)) {
     for (auto& [node, to] : own.links) to.has_news = true;
   }
@@ -380,6 +381,7 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
     request.has_live_runs = own.app->has_live_runs;
     request.keeps_runs = own.keeps_runs;
   }
+  if (has_level_5_) request.served_types = own.served_types;
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {
     request.capacity = std::max(own.waiting->capacity, 1U);

@@ -49,6 +49,7 @@ struct worker_exchange {
   bool wants_own_runs = false;  ///< it waits for them even without `capacity`
   bool keeps_runs = false;
   std::string checked_types{};  ///< see take_request
+  std::string served_types{};   ///< likewise
 };
 
 struct exchange_reply {
@@ -141,6 +142,7 @@ class relay {
     blocked_loop blocked{};
     bool keeps_runs = false;
     std::string checked_types{};
+    std::string served_types{};
     std::uint32_t superseded_by = 0;
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;

@@ -17,10 +17,15 @@ constexpr std::uint64_t offered_to_owner_ms = 250;
 
 // ---- phases ------------------------------------------------------------------------------------
 
+void run_schedule::end_slot(run_work& work, work_outcome how) {
+  if (work.slot != 0) ended_slots_.push_back({std::exchange(work.slot, 0), how});
+}
+
 void run_schedule::enter(run_work& work, phase next) {
   if (work.offered) offered_bytes_ -= work.offered->read.bytes();
   work.offered.reset();
-  if (next != phase::offered && std::exchange(work.is_prepared, false)) --prepared_;
+  if (work.position) queue_of(work.position->line->first.queue).erase(*work.position);
+  work.position.reset();
   work.now = next;
   work.ticket = ++tickets_;
 }
@@ -30,9 +35,9 @@ void run_schedule::enqueue(run_table::iterator at, std::uint64_t now_ms, bool is
   enter(work, phase::queued);
   if (!is_first) work.since_ms = now_ms;
   const bool is_for_owner = !work.owner.empty() && !work.is_absent && !work.is_taken_away;
-  auto& waiting =
-      queues_[is_for_owner || work.queue == no_queue ? attempts_queue : work.queue].waiting;
-  waiting.insert(is_first ? waiting.begin() : waiting.end(), {at->first, work.ticket});
+  if (!is_for_owner) end_slot(work, work_outcome::unknown);
+  auto& waiting = queue_of(is_for_owner || work.queue == no_queue ? attempts_queue : work.queue);
+  work.position = waiting.push(at->first, described_.get(), work.last, is_first);
   if (work.is_absent && work.has_attempts && !work.is_taken_away && !work.owner.empty()) {
     absent_owners_[work.owner].push_back({at->first, work.ticket});
   }
@@ -40,6 +45,7 @@ void run_schedule::enqueue(run_table::iterator at, std::uint64_t now_ms, bool is
 
 void run_schedule::remove(run_table::iterator at) {
   enter(at->second, phase::queued);
+  end_slot(at->second, work_outcome::unknown);
   runs_.erase(at);
 }
 
@@ -54,12 +60,41 @@ void run_schedule::note_failure(const run_change& change, std::uint64_t now_ms) 
   if (!change.is_failing) {
     failing_.erase(change.run);
   } else if (!change.failure.empty() &&
-             (failing_.size() < queued_max || failing_.contains(change.run))) {
+             (failing_.size() < failing_max || failing_.contains(change.run))) {
     failing_.try_emplace(change.run, now_ms).first->second.failure = change.failure;
   }
 }
 
-run_schedule::ended_leases run_schedule::changed(const run_change& change, std::uint64_t now_ms) {
+void run_schedule::note_attempts(run_work& work, const run_change& change, std::uint64_t now_ms) {
+  const auto& attempts = change.attempts;
+  if (attempts.failed != 0 || !change.failure.empty()) {
+    const auto failing = failing_.find(change.run);
+    if (failing != failing_.end() && work.slot != 0) {
+      const auto took_ms = now_ms - std::min(now_ms, work.progress_ms);
+      failing->second.last = {work.worker, attempts.has_timeout ? took_ms : 0};
+    }
+    end_slot(work, attempts.has_timeout ? work_outcome::timed_out : work_outcome::unknown);
+  } else if (change.queue == no_queue || (change.has_progress && work.last.timed_out_ms != 0)) {
+    // After a successful retry, the run's next turn begins an ordinary slot.
+    end_slot(work, work_outcome::completed);
+  }
+  if (!change.has_progress) return;
+  work.last = {};
+  work.progress_ms = now_ms;
+}
+
+/// For a run that needs a worker again. A retry after a timeout waits for a place even if there is
+/// only one worker, or all such retries would overload it again.
+void run_schedule::note_retry(run_work& work, const run_change& change, bool has_several_workers) {
+  const auto failing = failing_.find(change.run);
+  if (failing == failing_.end() || work.has_attempts || change.lease != 0) return;
+  work.last = std::exchange(failing->second.last, {});
+  work.is_taken_away = work.last.worker != 0 && change.steps <= moved_steps_max &&
+                       (has_several_workers || work.last.timed_out_ms != 0);
+}
+
+run_schedule::ended_leases run_schedule::changed(const run_change& change, bool has_several_workers,
+                                                 std::uint64_t now_ms) {
   auto at = runs_.find(change.run);
   if (change.is_stale) {
     if (at == runs_.end() || at->second.lease != change.lease) return {};
@@ -70,9 +105,9 @@ run_schedule::ended_leases run_schedule::changed(const run_change& change, std::
   const bool is_new = at == runs_.end();
   if (is_new) {
     if (change.queue == no_queue) return {};
-    auto& queue = queues_[change.owner.empty() ? change.queue : attempts_queue];
-    if (queue.waiting.size() >= queued_max) {
-      queues_[change.queue].has_overflowed = true;
+    const auto& waiting = queue_of(change.owner.empty() ? change.queue : attempts_queue);
+    if (!waiting.has_space(change.run, described_.get())) {
+      queue_of(change.queue).note_overflow(change.run.type);
       return {};
     }
     at = runs_.try_emplace(change.run).first;
@@ -97,6 +132,8 @@ run_schedule::ended_leases run_schedule::changed(const run_change& change, std::
   work.has_attempts = change.queue == attempts_queue;
   if (change.queue > attempts_queue) work.queue = change.queue;
   work.has_news = work.has_news || change.has_news;
+  if (is_append) note_attempts(work, change, now_ms);
+  if (is_new) note_retry(work, change, has_several_workers);
   if (work.now == phase::reading) {
     work.is_outdated = work.is_outdated || is_outdated;
     work.has_news = true;  // also if the read finds that it needs no worker
@@ -114,33 +151,27 @@ run_schedule::ended_leases run_schedule::changed(const run_change& change, std::
 std::optional<turn_search> run_schedule::begin_scan() {
   if (is_scanning_) return std::nullopt;
   for (auto& [id, queue] : queues_) {
-    // New runs can keep a queue full, so the scan also gets the places that turns have left.
-    const auto size = queue.waiting.size();
-    if (size > queued_max / 2 && (queue.read_since_scan < page_items_max || size > queued_max)) {
-      continue;
-    }
-    if (!queue.scan_from && std::exchange(queue.has_overflowed, false)) queue.scan_from = "";
-    if (!queue.scan_from) continue;
-    is_scanning_ = true;
-    queue.read_since_scan = 0;
-    return turn_search{.list_from = queue.scan_from, .queue = id};
+    auto from = queue.begin_scan();
+    is_scanning_ = from.has_value();
+    if (from) return turn_search{.list_from = std::move(from), .queue = id};
   }
   return std::nullopt;
 }
 
 void run_schedule::end_scan(run_queue queue, const found_turns& found, std::uint64_t now_ms) {
+  auto& waiting = queue_of(queue);
   for (const auto& run : found.listed) {
-    const auto [at, is_new] = runs_.try_emplace(run);
-    if (!is_new) {
+    if (const auto known = runs_.find(run); known != runs_.end()) {
       // A read that is in progress may be older than this page.
-      at->second.has_news = at->second.has_news || at->second.now == phase::reading;
-      continue;
+      known->second.has_news = known->second.has_news || known->second.now == phase::reading;
+    } else if (waiting.accepts_listed(run, described_.get())) {
+      const auto at = runs_.try_emplace(run).first;
+      at->second.queue = queue == attempts_queue ? no_queue : queue;
+      enqueue(at, now_ms);
     }
-    at->second.queue = queue == attempts_queue ? no_queue : queue;
-    enqueue(at, now_ms);
   }
-  queues_[queue].scan_from = found.next.empty() ? std::nullopt : std::optional(found.next);
-  if (found.next_queue != no_queue) queues_.try_emplace(found.next_queue);
+  waiting.end_scan(found.next);
+  if (found.next_queue != no_queue) queue_of(found.next_queue);
 }
 
 void run_schedule::recall_for_owners(const presence& is_present) {
@@ -158,30 +189,23 @@ void run_schedule::recall_for_owners(const presence& is_present) {
   }
 }
 
-std::optional<turn_search> run_schedule::begin_read(
-    const std::function<std::size_t(run_queue, std::size_t)>& take_demand,
-    const presence& is_present) {
-  if (is_reading_ || offered_bytes_ >= offered_bytes_max) return std::nullopt;
+std::optional<turn_search> run_schedule::begin_read(const class_counts& wanted,
+                                                    const presence& is_present) {
   recall_for_owners(is_present);
+  class_counts owned;
+  for (const auto& [of, line] : queue_of(attempts_queue).lines()) owned[of] = line.size();
   turn_search search;
   for (auto& [id, queue] : queues_) {
-    auto& waiting = queue.waiting;
-    while (!waiting.empty() && holder_of(waiting.front()) == runs_.end()) waiting.pop_front();
-    if (waiting.empty()) continue;
-    auto left = std::min(waiting.size(), read_turns_max - search.runs.size());
-    if (id != attempts_queue) left = take_demand(id, left);
-    for (; left > 0 && !waiting.empty(); waiting.pop_front()) {
-      const auto at = holder_of(waiting.front());
-      if (at == runs_.end()) continue;
-      auto& work = at->second;
+    const bool is_wanted = id != attempts_queue;
+    const auto left = read_turns_max - search.runs.size();
+    for (const auto* const run : queue.pop(is_wanted ? wanted : owned, left)) {
+      auto& work = runs_.at(*run);
+      work.position.reset();
       enter(work, phase::reading);
-      work.is_prepared = id != attempts_queue;
-      prepared_ += work.is_prepared ? 1 : 0;
+      work.is_wanted = is_wanted;
       work.has_news = work.is_outdated = false;
       work.is_absent = work.is_absent && !is_present(work.owner, work.has_attempts);
-      search.runs.push_back({at->first, work.is_absent || work.is_taken_away ? work.owner : ""});
-      ++queue.read_since_scan;
-      --left;
+      search.runs.push_back({*run, work.is_absent || work.is_taken_away ? work.owner : ""});
     }
   }
   is_reading_ = !search.runs.empty();
@@ -220,7 +244,7 @@ void run_schedule::end_read(run_table::iterator at, offer read, const presence& 
   auto& work = at->second;
   const auto& facts = read.facts;
   const bool is_for_owner = !facts.owner.empty();
-  const bool was_wanted = work.is_prepared && work.queue == facts.queue;
+  const bool was_wanted = work.is_wanted && work.queue == facts.queue;
   work.queue = facts.queue;
   work.is_held = !facts.has_records;
   if (is_for_owner) {
@@ -228,7 +252,6 @@ void run_schedule::end_read(run_table::iterator at, offer read, const presence& 
     work.has_attempts = facts.has_attempts;
     work.is_absent = !is_present(work.owner, work.has_attempts);
     if (work.is_absent || (work.is_held && work.has_news)) return enqueue(at, now_ms, true);
-    if (std::exchange(work.is_prepared, false)) --prepared_;
   } else if (!was_wanted) {
     // Its time with its owner is over, so it waits for a worker like any other.
     if (!work.is_absent && !work.is_taken_away) work.owner.clear();
@@ -236,7 +259,9 @@ void run_schedule::end_read(run_table::iterator at, offer read, const presence& 
   }
   enter(work, phase::offered);
   read.read.is_alone = !is_for_owner && work.losses >= losses_until_alone;
-  auto& offers = is_for_owner ? owners_offers_[work.owner] : queues_[work.queue].offers;
+  read.last = work.last;
+  auto& offers = is_for_owner ? owners_offers_[work.owner]
+                              : offers_[{work.queue, at->first.type, work.last.timed_out_ms != 0}];
   offers.push_back(
       {at->first, work.ticket, now_ms + (is_for_owner ? offered_to_owner_ms : offered_to_any_ms)});
   offered_bytes_ += read.read.bytes();
@@ -261,11 +286,14 @@ void run_schedule::expire(std::deque<ticket>& offers, std::uint64_t now_ms) {
 }
 
 void run_schedule::advance(std::uint64_t now_ms) {
-  for (auto& [id, queue] : queues_) expire(queue.offers, now_ms);
-  for (auto at = owners_offers_.begin(); at != owners_offers_.end();) {
-    expire(at->second, now_ms);
-    at = at->second.empty() ? owners_offers_.erase(at) : std::next(at);
-  }
+  const auto expire_all = [&](auto& table) {
+    for (auto at = table.begin(); at != table.end();) {
+      expire(at->second, now_ms);
+      at = at->second.empty() ? table.erase(at) : std::next(at);
+    }
+  };
+  expire_all(offers_);
+  expire_all(owners_offers_);
 }
 
 std::uint64_t run_schedule::next_expiry_ms() const {
@@ -273,7 +301,7 @@ std::uint64_t run_schedule::next_expiry_ms() const {
   const auto look_at = [&](const std::deque<ticket>& offers) {
     if (!offers.empty()) first_ms = std::min(first_ms, offers.front().expires_ms);
   };
-  for (const auto& [id, queue] : queues_) look_at(queue.offers);
+  for (const auto& [work, offers] : offers_) look_at(offers);
   for (const auto& [worker, offers] : owners_offers_) look_at(offers);
   return first_ms;
 }
@@ -295,18 +323,15 @@ std::optional<run_schedule::offer> run_schedule::next_for_owner(const std::strin
   return at == owners_offers_.end() ? std::nullopt : next_in(at->second);
 }
 
-std::optional<run_schedule::offer> run_schedule::next_for_any(
-    const std::function<bool(run_queue)>& serves) {
-  for (auto& [id, queue] : queues_) {
-    if (queue.offers.empty() || !serves(id)) continue;
-    if (auto next = next_in(queue.offers)) return next;
-  }
-  return std::nullopt;
+std::optional<run_schedule::offer> run_schedule::next_for_any(const work_class& of) {
+  const auto at = offers_.find(of);
+  return at == offers_.end() ? std::nullopt : next_in(at->second);
 }
 
 // ---- leases ------------------------------------------------------------------------------------
 
-std::uint64_t run_schedule::lease(const turn& read, std::uint64_t now_ms) {
+run_schedule::new_lease run_schedule::lease(const turn& read, std::uint64_t worker,
+                                            std::uint64_t now_ms) {
   auto& work = runs_.at(read.basis.actor);
   enter(work, phase::leased);
   work.since_ms = now_ms;
@@ -315,7 +340,13 @@ std::uint64_t run_schedule::lease(const turn& read, std::uint64_t now_ms) {
     work.is_isolated = read.is_alone;
     if (work.lease != 0) work.lost_lease = work.lease;
   }
-  return std::exchange(work.lease, read.lease);
+  if (std::exchange(work.worker, worker) != worker) end_slot(work, work_outcome::unknown);
+  const bool begins_slot = work.slot == 0;
+  if (begins_slot) {
+    work.slot = read.lease;
+    work.progress_ms = now_ms;
+  }
+  return {std::exchange(work.lease, read.lease), begins_slot};
 }
 
 void run_schedule::give_back(const actor_address& run, std::uint64_t lease, std::uint64_t now_ms) {
@@ -332,6 +363,10 @@ bool run_schedule::lose(const actor_address& run, std::uint64_t lease, loss how,
     for (auto& [other_run, other] : runs_) {
       if (other.strikes == 0 && &other != &work) other.losses = 0;
     }
+  }
+  if (how == loss::timeout) {
+    end_slot(work, work_outcome::timed_out);
+    work.last = {work.worker, now_ms - std::min(now_ms, work.progress_ms)};
   }
   if (how == loss::among_others) ++work.losses;
   if (how == loss::alone || (how == loss::timeout && (work.has_attempts || !work.is_held))) {
@@ -352,7 +387,7 @@ bool run_schedule::is_isolated(const actor_address& run) const {
   return at != runs_.end() && at->second.is_isolated;
 }
 
-void run_schedule::add_to(shard_turns& report, std::uint64_t now_ms) const {
+void run_schedule::add_to(shard_turns& report, work_by_type& types, std::uint64_t now_ms) const {
   for (const auto& [run, work] : runs_) {
     if (work.now == phase::leased || is_exclusive_queue(work.queue)) continue;
     if (is_held_queue(work.queue) && work.owner.empty()) {
@@ -362,7 +397,9 @@ void run_schedule::add_to(shard_turns& report, std::uint64_t now_ms) const {
       continue;
     }
     ++report.waiting_actors;
-    report.waiting_ms = std::max(report.waiting_ms, now_ms - std::min(now_ms, work.since_ms));
+    const auto waited_ms = now_ms - std::min(now_ms, work.since_ms);
+    report.waiting_ms = std::max(report.waiting_ms, waited_ms);
+    if (work.slot == 0) types[run.type].add_waiting(waited_ms);
   }
   report.retrying_actors += failing_.size();
   for (const auto& [run, failing] : failing_) {

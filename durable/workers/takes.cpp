@@ -37,7 +37,8 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   const auto has_more = [&m] {
     return m.held_bytes_max != 0 || m.blocked.ms != 0 || m.is_superseded || m.has_live_runs;
   };
-  if (!final_part(f, has_more())) return;
+  const bool has_types = !m.checked_types.empty() || !m.served_types.empty();
+  if (!final_part(f, has_more() || has_types)) return;
   f("held_bytes_max", m.held_bytes_max);
   f("blocked_ms", m.blocked.ms);
   f("blocked_lease", m.blocked.lease);
@@ -46,10 +47,15 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("has_live_runs", m.has_live_runs);
   f("keeps_runs", m.keeps_runs);
   f("only_own_runs", m.only_own_runs);
-  f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
-  if (!final_part(f, !m.checked_types.empty())) return;
+  if (!final_part(f, has_types)) {
+    return f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
+  }
   f("checked_types", m.checked_types, codec::as::binary{checked_types_bytes_max});
-  f.require(!m.checked_types.empty(), "checked_types: must be left out if it is empty");
+  if (!final_part(f, !m.served_types.empty())) {
+    return f.require(!m.checked_types.empty(), "checked_types: must be left out if it is empty");
+  }
+  f("served_types", m.served_types, codec::as::binary{served_types_bytes_max});
+  f.require(!m.served_types.empty(), "served_types: must be left out if it is empty");
 }
 
 void fields(auto& f, codec::is<take_reply> auto& m) {
@@ -119,6 +125,15 @@ void fields(auto& f, codec::is<turns_report> auto& m) {
 std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_view type) {
   const auto found = std::ranges::find(timeouts, type, &type_timeout::type);
   return found == timeouts.end() ? handler_timeout_ms_default : found->timeout_ms;
+}
+
+std::vector<std::string_view> types_in(std::string_view list) {
+  std::vector<std::string_view> names;
+  while (!list.empty()) {
+    names.push_back(list.substr(0, list.find(',')));
+    list.remove_prefix(std::min(list.size(), names.back().size() + 1));
+  }
+  return names;
 }
 
 void add_report(turns_report& total, const turns_report& one) {

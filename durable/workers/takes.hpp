@@ -2,7 +2,9 @@
 // for it, and their bytes (docs/internals/workers.md). Independent of what either does with them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +25,7 @@ inline constexpr std::uint64_t take_wait_ms = 1'000;
 inline constexpr std::size_t held_bytes_default = std::size_t{16} << 20U;
 inline constexpr std::size_t blocked_place_bytes_max = 256;
 inline constexpr std::size_t checked_types_bytes_max = 1024;
+inline constexpr std::size_t served_types_bytes_max = 2048;
 
 struct type_timeout {
   std::string type{};
@@ -31,6 +34,9 @@ struct type_timeout {
 
 /// Of the first with this type; otherwise the default.
 std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_view type);
+
+/// The names in a list with commas. The result points into it.
+std::vector<std::string_view> types_in(std::string_view list);
 
 struct query_result {
   std::uint64_t lease = 0;
@@ -67,6 +73,8 @@ struct take_request {
   /// From level 5: the workflows whose starts and signals it checks, between commas, or "*".
   /// It counts only with a `capacity`.
   std::string checked_types{};
+  /// From level 5: the only types whose work it takes, between commas. Empty for all.
+  std::string served_types{};
 };
 
 struct take_reply {
@@ -129,6 +137,21 @@ struct shard_turns {
   std::string retry_error{};      ///< if `retried` is a live run: its step, attempt and error
 };
 
+/// The actors or runs of one type, in the shards that one node leads.
+struct type_work {
+  std::uint64_t waiting = 0;     ///< for a worker
+  std::uint64_t waiting_ms = 0;  ///< the longest of those waits
+  std::uint64_t running = 0;
+  std::uint64_t workers = 0;      ///< of the active version that serve the type
+  std::uint64_t unserved_ms = 0;  ///< for how long `workers` has been 0
+
+  void add_waiting(std::uint64_t waited_ms) {
+    ++waiting;
+    waiting_ms = std::max(waiting_ms, waited_ms);
+  }
+};
+using work_by_type = std::map<std::string, type_work>;
+
 struct turns_report {
   std::vector<worker_report> workers{};  ///< by name
   std::vector<shard_turns> shards{};     ///< those whose leader has responded
@@ -140,6 +163,7 @@ struct turns_report {
   std::uint64_t lost_turns = 0;
   std::uint64_t timed_out_turns = 0;
   bool has_details = true;  ///< otherwise they are not encoded, as a node below level 4 requires
+  work_by_type types{};     ///< never encoded
 };
 
 /// Adds the report of another node.

@@ -8,23 +8,24 @@ void turn_schedule::make_ready(actor_table::iterator at, std::uint64_t now_ms) {
   at->second.now = phase::ready;
   at->second.since_ms = now_ms;
   at->second.lease = 0;
-  ready_.push_back(at);
+  ready_.push(at->first, described_.get(), at->second.last);
 }
 
 void turn_schedule::move_on(actor_work& work, std::uint64_t first) {
   if (std::exchange(work.first, first) == first) return;
   work.attempts = work.losses = work.strikes = 0;
   work.first_retry_ms = never_ms;
+  work.last = {};
 }
 
 void turn_schedule::wake(const actor_address& actor, std::uint64_t now_ms) {
   const auto at = actors_.lower_bound(actor);
   if (at != actors_.end() && at->first == actor) {
     at->second.is_woken = true;
-  } else if (ready_.size() < ready_max) {
+  } else if (ready_.has_space(actor, described_.get())) {
     make_ready(actors_.emplace_hint(at, actor, actor_work{}), now_ms);
   } else {
-    has_overflowed_ = true;
+    ready_.note_overflow(actor.type);
   }
 }
 
@@ -45,15 +46,16 @@ std::uint64_t turn_schedule::ended(const ended_turn& end, std::uint64_t now_ms) 
   const auto lease = std::exchange(work.lease, 0);
   move_on(work, end.next);
   if (end.retry_ms) {
+    work.last.timed_out_ms = 0;
     ++work.attempts;
     work.first_retry_ms = std::min(work.first_retry_ms, now_ms);
     work.now = phase::pausing;
     work.since_ms = now_ms + *end.retry_ms;
     pauses_.emplace(work.since_ms, at);
-  } else if (end.has_more && ready_.size() < ready_max) {
+  } else if (end.has_more && ready_.has_space(end.actor, described_.get())) {
     make_ready(at, now_ms);
   } else {
-    has_overflowed_ = has_overflowed_ || end.has_more;
+    if (end.has_more) ready_.note_overflow(end.actor.type);
     actors_.erase(at);
   }
   return lease;
@@ -68,42 +70,37 @@ std::uint64_t turn_schedule::advance(std::uint64_t now_ms) {
 
 void turn_schedule::rescan() {
   held_.clear();
-  has_overflowed_ = true;
+  ready_.rescan();
 }
 
 std::optional<turn_search> turn_schedule::begin_scan() {
-  // Busy actors can keep the queue full, so the scan also gets the places that turns have left.
-  const bool has_space = ready_.size() <= ready_max / 2 ||
-                         (read_since_scan_ >= page_items_max && ready_.size() <= ready_max);
-  if (is_scanning_ || !has_space) return std::nullopt;
-  if (!scan_from_ && std::exchange(has_overflowed_, false)) scan_from_ = "";
-  if (!scan_from_) return std::nullopt;
+  auto from = is_scanning_ ? std::nullopt : ready_.begin_scan();
+  if (!from) return std::nullopt;
   is_scanning_ = true;
-  read_since_scan_ = 0;
-  return turn_search{.list_from = scan_from_};
+  return turn_search{.list_from = std::move(from)};
 }
 
 void turn_schedule::end_scan(const found_turns* found, std::uint64_t now_ms) {
   is_scanning_ = false;
   if (found == nullptr) return;
-  // Not limited, or new work could keep the queue full and starve these.
   for (const auto& actor : found->listed) {
-    const auto [at, is_new] = actors_.try_emplace(actor);
-    if (is_new) make_ready(at, now_ms);
-    at->second.is_woken = true;  // a read that is in progress may be older than this page
+    if (const auto at = actors_.find(actor); at != actors_.end()) {
+      at->second.is_woken = true;  // a read that is in progress may be older than this page
+    } else if (ready_.accepts_listed(actor, described_.get())) {
+      make_ready(actors_.try_emplace(actor).first, now_ms);
+    }
   }
-  scan_from_ = found->next.empty() ? std::nullopt : std::optional(found->next);
+  ready_.end_scan(found->next);
 }
 
-turn_search turn_schedule::begin_read(std::size_t count_max) {
+turn_search turn_schedule::begin_read(const class_counts& wanted) {
   turn_search search;
-  for (; !ready_.empty() && search.wanted.size() < count_max; ready_.pop_front()) {
-    auto& [actor, work] = *ready_.front();
+  for (const auto* const actor : ready_.pop(wanted, read_turns_max)) {
+    auto& work = actors_.at(*actor);
     work.now = phase::reading;
     work.is_woken = work.is_outdated = false;
-    search.wanted.push_back({actor, work.single_until});
+    search.wanted.push_back({*actor, work.single_until});
   }
-  read_since_scan_ += search.wanted.size();
   return search;
 }
 
@@ -130,7 +127,7 @@ std::vector<turn> turn_schedule::end_read(const turn_search& search, found_turns
     }
   }
   for (auto& [actor, lacked] : found.held) {
-    if (held_.size() < ready_max) held_.emplace(std::move(actor), std::move(lacked));
+    if (held_.size() < held_max) held_.emplace(std::move(actor), std::move(lacked));
   }
   return current;
 }
@@ -141,10 +138,16 @@ bool turn_schedule::is_current(const turn& read) const {
          at->second.first == read.basis.first;
 }
 
-void turn_schedule::lease(const turn& read) {
+failed_attempt turn_schedule::last_attempt_of(const actor_address& actor) const {
+  return actors_.at(actor).last;
+}
+
+void turn_schedule::lease(const turn& read, std::uint64_t worker, std::uint64_t now_ms) {
   auto& work = actors_.at(read.basis.actor);
   work.now = phase::leased;
   work.lease = read.lease;
+  work.since_ms = now_ms;
+  work.last.worker = worker;
 }
 
 void turn_schedule::give_back(const actor_address& actor, std::uint64_t now_ms) {
@@ -160,6 +163,7 @@ bool turn_schedule::lose(const turn_basis& basis, loss how, std::uint64_t now_ms
       if (other.strikes == 0 && &other != &work) other.losses = 0;
     }
   }
+  if (how == loss::timeout) work.last.timed_out_ms = now_ms - std::min(now_ms, work.since_ms);
   if (how != loss::blocked) ++work.attempts;
   if (how == loss::among_others || how == loss::blocked) {
     ++work.losses;
@@ -172,14 +176,16 @@ bool turn_schedule::lose(const turn_basis& basis, loss how, std::uint64_t now_ms
   return false;
 }
 
-shard_turns turn_schedule::report(std::uint64_t now_ms) const {
-  shard_turns out{
-      .waiting_actors = ready_.size(),
-      .waiting_ms = ready_.empty() ? 0 : now_ms - std::min(now_ms, ready_.front()->second.since_ms),
-      .retrying_actors = pauses_.size(),
-      .held_actors = held_.size()};
+shard_turns turn_schedule::report(work_by_type& types, std::uint64_t now_ms) const {
+  shard_turns out{.retrying_actors = pauses_.size(), .held_actors = held_.size()};
   if (!held_.empty()) out.held = {held_.begin()->first, held_.begin()->second};
   for (const auto& [actor, work] : actors_) {
+    if (work.now == phase::ready) {
+      const auto waited_ms = now_ms - std::min(now_ms, work.since_ms);
+      ++out.waiting_actors;
+      out.waiting_ms = std::max(out.waiting_ms, waited_ms);
+      types[actor.type].add_waiting(waited_ms);
+    }
     const auto retried_ms = now_ms - std::min(now_ms, work.first_retry_ms);
     if (retried_ms <= out.retried_ms) continue;
     out.retried_ms = retried_ms;

@@ -8,18 +8,17 @@
 //
 // From any of them it returns to `ready`, or leaves the table when it has no work. Invariants:
 //
-//   1. An actor with work is in the table, or `has_overflowed_` or the scan will find it.
+//   1. An actor with work is in the table, or a scan will find it.
 //   2. It is in `ready_` exactly in that phase, in `pauses_` exactly in `pausing`, and has a lease
 //      exactly in `leased`. So it has at most one turn.
 //   3. Attempts, losses and strikes belong to the item `first`, and end when that has left.
 //
-//   bound   ready_max actors that wait for a turn; a scan of the shard finds the others later.
-//           As many are reported as held.
+//   bound   see waiting_work; held_max actors are reported as held
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -27,6 +26,7 @@
 #include <vector>
 
 #include "durable/shard/storage/commit_summary.hpp"
+#include "durable/workers/sharing/waiting_work.hpp"
 #include "durable/workers/takes.hpp"
 
 namespace troupe::durable {
@@ -34,10 +34,11 @@ namespace troupe::durable {
 /// Times are milliseconds of one monotonic clock.
 class turn_schedule {
  public:
-  static constexpr std::size_t ready_max = 16'384;
+  static constexpr std::size_t held_max = 16'384;
   static constexpr std::uint32_t losses_until_alone = 3;
   static constexpr std::uint32_t strikes_max = 5;
 
+  void set_schema(std::shared_ptr<const schema> described) { described_ = std::move(described); }
   /// The actor has work.
   void wake(const actor_address& actor, std::uint64_t now_ms);
   /// Returns the lease that this has ended, or 0.
@@ -52,14 +53,17 @@ class turn_schedule {
   /// Null if the search has failed.
   void end_scan(const found_turns* found, std::uint64_t now_ms);
 
-  [[nodiscard]] bool has_ready() const { return !ready_.empty(); }
-  [[nodiscard]] turn_search begin_read(std::size_t count_max);
+  [[nodiscard]] const waiting_work& waiting() const { return ready_; }
+  [[nodiscard]] turn_search begin_read(const class_counts& wanted);
   /// Returns the turns that may be handed out. Pass each to lease() or give_back().
   [[nodiscard]] std::vector<turn> end_read(const turn_search& search, found_turns found,
                                            std::uint64_t now_ms);
   /// False if a commit has overtaken the turn, which must then be dropped.
   [[nodiscard]] bool is_current(const turn& read) const;
-  void lease(const turn& read);
+  /// For an actor whose turn is current.
+  [[nodiscard]] failed_attempt last_attempt_of(const actor_address& actor) const;
+  /// `worker` is known_worker::id.
+  void lease(const turn& read, std::uint64_t worker, std::uint64_t now_ms);
   /// For a turn that has not run.
   void give_back(const actor_address& actor, std::uint64_t now_ms);
 
@@ -72,7 +76,7 @@ class turn_schedule {
   /// Returns true if the first item is to become a dead letter; the actor then keeps its lease.
   [[nodiscard]] bool lose(const turn_basis& basis, loss how, std::uint64_t now_ms);
 
-  [[nodiscard]] shard_turns report(std::uint64_t now_ms) const;
+  [[nodiscard]] shard_turns report(work_by_type& types, std::uint64_t now_ms) const;
 
  private:
   enum class phase : std::uint8_t { ready, reading, read, leased, pausing };
@@ -90,6 +94,7 @@ class turn_schedule {
     std::uint32_t losses = 0;
     std::uint32_t strikes = 0;  ///< the losses that it has caused
     std::uint64_t first_retry_ms = never_ms;
+    failed_attempt last{};
   };
   using actor_table = std::map<actor_address, actor_work>;
 
@@ -97,13 +102,11 @@ class turn_schedule {
   static void move_on(actor_work& work, std::uint64_t first);
 
   actor_table actors_;
-  std::deque<actor_table::iterator> ready_;
+  std::shared_ptr<const schema> described_;
+  waiting_work ready_{no_queue};
   std::multimap<std::uint64_t, actor_table::iterator> pauses_;
   std::map<actor_address, std::string> held_;  ///< see held_work
-  std::optional<std::string> scan_from_ = "";
   bool is_scanning_ = false;
-  std::size_t read_since_scan_ = 0;  ///< actors
-  bool has_overflowed_ = false;      ///< since the scan began
 };
 
 }  // namespace troupe::durable

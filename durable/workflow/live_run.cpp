@@ -207,6 +207,7 @@ void live_run::before_saving() {
   journal_.set_owner_state(encode_fields(live_));
   change_.queue = queue();
   change_.has_offers = !live_.offered.empty();
+  change_.steps = totals.steps;
   if (is_owned()) change_.owner = live_.worker;
   change_.is_failing = live_.failing > 0 && !is_stuck && !totals.is_terminated;
   shard_.report(std::move(change_));

@@ -44,6 +44,20 @@ void require_rule(bool holds, const char* otherwise) {
   if (!holds) throw broken_rule{otherwise};
 }
 
+void count_failed_attempt(ended_attempts& attempts, const run_record& failure) {
+  const auto cause = static_cast<failure_cause>(failure.how);
+  if (cause != failure_cause::not_begun) ++attempts.failed;
+  // Below level 5 a worker states no cause, and retries a timeout without a pause.
+  attempts.has_timeout = attempts.has_timeout || cause == failure_cause::timeout ||
+                         (cause == failure_cause::unstated && failure.ms == 0);
+}
+
+void count_last_attempt(ended_attempts& attempts, step_state how) {
+  if (how == step_state::completed) ++attempts.returned;
+  if (how == step_state::failed) ++attempts.rejected;
+  if (how == step_state::uncertain) ++attempts.failed;
+}
+
 /// The error, if the records make the run stuck.
 std::optional<std::string_view> why_stuck(std::string_view records) {
   codec::field_reader in(records);
@@ -450,6 +464,7 @@ void live_run::record_failure(run_record record) {
   stop_step(number);
   journal_.append(record);
   change_.has_progress = true;
+  count_failed_attempt(change_.attempts, record);
   change_.failure = describe_step(number, {step.request.kind, step.request.name}) + ", attempt " +
                     std::to_string(step.attempts) + ": " + why.substr(0, why.find('\n'));
   if (live_.timers >= step_timers_max) return arm(number);
@@ -466,6 +481,7 @@ void live_run::record_result(const run_record& record) {
   require_rule(is_wait ? how == step_state::abandoned
                        : kind == step_kind::effect && how != step_state::pending,
                "only the engine ends this step");
+  if (live_.running.contains(record.step)) count_last_attempt(change_.attempts, how);
   const bool has_error = how != step_state::completed;
   const auto why = as_final({error_code::refused, has_error ? std::string(record.value) : "", {}});
   change_.has_progress = true;

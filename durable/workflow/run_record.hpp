@@ -19,6 +19,7 @@ using step_number = std::uint32_t;
 enum class step_kind : std::uint8_t { call, send, effect, sleep, signal, child };
 enum class step_state : std::uint8_t { pending, completed, failed, uncertain, abandoned };
 enum class run_ending : std::uint8_t { completed, failed, stuck };
+enum class failure_cause : std::uint8_t { unstated, error, timeout, lost, not_begun };
 enum class record_kind : std::uint8_t {
   step = 1,
   result,

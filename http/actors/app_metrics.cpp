@@ -61,6 +61,7 @@ struct local_app : durable::shard_report, durable::app_report {
     add_workflows(active);
     for (const auto& [type, actor] : active.actors) {
       counters.handlers.try_emplace({type, "response"});
+      if (actor.is_workflow) counters.effects.try_emplace(type);
       for (const auto& [name, handler] : actor.handlers) {
         if (!handler.is_query) counters.handlers.try_emplace({type, name});
       }
@@ -156,6 +157,17 @@ constexpr metrics::metric_of<local_app> worker_app_table[] = {
      [](const local_app& r) { return number(r.turns.timed_out_turns); }},
 };
 
+constexpr metrics::metric_of<durable::type_work> worker_type_table[] = {
+    {"troupe_app_worker_demand", "Actors and runs that have a worker or wait for one.", gauge,
+     [](const durable::type_work& w) { return number(w.waiting + w.running); }},
+    {"troupe_app_worker_waits", "Actors and runs that wait for a worker.", gauge,
+     [](const durable::type_work& w) { return number(w.waiting); }},
+    {"troupe_app_longest_worker_wait_seconds", "Age of the longest wait for a worker.", gauge,
+     [](const durable::type_work& w) { return seconds_of(w.waiting_ms); }},
+    {"troupe_app_type_workers", "Running workers of the active version that serve a type.", gauge,
+     [](const durable::type_work& w) { return number(w.workers); }},
+};
+
 using named_reports = std::vector<std::pair<std::string, local_app>>;
 
 void add_app_table(std::span<const metrics::metric_of<local_app>> table,
@@ -166,6 +178,18 @@ void add_app_table(std::span<const metrics::metric_of<local_app>> table,
     for (const auto& [app, report] : reports) {
       const auto value = needs_workers && !report.has_workers ? no_series : row.read(report);
       if (!std::isnan(value)) metrics::add(family, {{"app", app}}, value);
+    }
+    all.push_back(std::move(family));
+  }
+}
+
+void add_worker_types(const named_reports& reports, std::vector<metrics::MetricFamily>& all) {
+  for (const auto& row : worker_type_table) {
+    metrics::MetricFamily family{row.name, row.help, row.type, {}};
+    for (const auto& [app, report] : reports) {
+      for (const auto& [type, work] : report.turns.types) {
+        metrics::add(family, {{"app", app}, {"type", type}}, row.read(work));
+      }
     }
     all.push_back(std::move(family));
   }
@@ -283,6 +307,7 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
 
   add_app_table(app_table, reports, false, all);
   add_app_table(worker_app_table, reports, true, all);
+  add_worker_types(reports, all);
   all.push_back(queue_family(reports, "troupe_app_queue_items", "Items in an app's queue.",
                              &durable::queue_size::count));
   all.push_back(queue_family(reports, "troupe_app_queue_bytes", "Bytes in an app's queue.",

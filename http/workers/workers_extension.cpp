@@ -187,6 +187,17 @@ bool is_small(const durable::exchange_reply& reply) {
   return bytes <= 2 * inline_json_bytes_max;
 }
 
+/// Empty if the list has only types of the app.
+std::string problem_of_types(std::string_view list, const durable::schema& app) {
+  if (list.size() > durable::served_types_bytes_max) {
+    return "types: has more than " + std::to_string(durable::served_types_bytes_max) + " bytes";
+  }
+  for (const auto name : durable::types_in(list)) {
+    if (!app.actors.contains(name)) return "types: the app has no type " + durable::printable(name);
+  }
+  return {};
+}
+
 /// These are in the query, which an older node ignores. It would reject them in the body.
 or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   if (r.query.empty()) return false;
@@ -199,6 +210,10 @@ or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   const auto text = [&](const char* name) { return query->values.find(name).value_or(""); };
   into.checked_types = text("check");
   if (into.checked_types.size() > durable::checked_types_bytes_max) into.checked_types = "*";
+  into.served_types = text("types");
+  if (const auto why = problem_of_types(into.served_types, into.app->schema); !why.empty()) {
+    return raft::unexpected(invalid_argument(why));
+  }
   if (*blocked_ms == 0) return true;
   into.blocked = {*blocked_ms, durable::lease_in(std::string(text("blocked_turn"))),
                   durable::printable(text("blocked_at"))};
@@ -235,7 +250,8 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
                                                        .account = request.account,
                                                        .held_bytes_max = request.held_bytes_max,
                                                        .blocked = request.blocked,
-                                                       .keeps_runs = request.keeps_runs},
+                                                       .keeps_runs = request.keeps_runs,
+                                                       .served_types = request.served_types},
                                                       std::move(parsed.problems),
                                                       fidelity_of(call->request(), *host)});
   const bool may_wait = request.capacity != 0 || request.wants_own_runs;

@@ -28,7 +28,8 @@ TABLES = {
     "requests": "troupe_request",
     "queues": "troupe_queue_",
     "stages": "troupe_write_stage_",
-    "workers": "troupe_app_(workers|(waiting|retrying)_actors|longest_retry|running_turns|turn)",
+    "workers": "troupe_app_((longest_|type_)?worker|(waiting|retrying)_actors|longest_retry"
+               "|running_turns|turn)",
     "apps": "troupe_app_",
     "nacos": "nacos_|troupe_(grpc|health|push|ephemeral|clock)",
 }

@@ -11,6 +11,7 @@ class ScriptedWorker:
         self.node, self.path, self.name = node, "/workers/v1/" + app, name
         self.registration = self.request("PUT", "", described)["registration"]
         self.turns = {}  # by actor key
+        self.query = ""  # of its exchanges
         self.is_stopping = threading.Event()
         self.thread = threading.Thread(target=self.poll)
 
@@ -31,7 +32,7 @@ class ScriptedWorker:
         return response.json()
 
     def exchange(self, **members):
-        return self.request("POST", "/turns",
+        return self.request("POST", "/turns" + self.query,
                             {"worker": self.name, "registration": self.registration, **members})
 
     def poll(self):

@@ -79,6 +79,26 @@ class WorkerStatusTest(unittest.TestCase):
                                    for name in app_series(node)), "no series of the app")
         self.assertEqual(self.findings(), [])
 
+    def test_a_type_that_no_worker_serves_is_a_finding(self) -> None:
+        self.app, app = "split", described(1)
+        app["actors"] = {**app["actors"], "Other": {}}
+        worker = ScriptedWorker(self.cluster.nodes[1], self.app, "w", app)
+        worker.query = "?types=Missing"
+        with self.assertRaisesRegex(AssertionError, "no type Missing"):
+            worker.exchange()
+        worker.query = "?types=Other"
+        with worker:
+            wait_until(lambda: self.series("type_workers", type="Other") == [1]
+                       and self.series("type_workers", type="Counter") == [0], "the worker")
+            self.send("a")
+            wait_until(lambda: "served the type Counter" in self.printed("doctor"), "the finding")
+            self.assertEqual(sum(self.series("worker_waits", type="Counter")), 1)
+            worker.query = ""
+            worker.item("a")
+            self.assertEqual(sum(self.series("worker_waits", type="Counter")), 0)
+            self.assertEqual(sum(self.series("worker_demand", type="Counter")), 1)
+            worker.finish("a", value=1)
+
     def test_troupectl_and_the_metrics_show_workers_and_their_turns(self):
         name = "web-1 \x1b[2J"
         with self.register("busy", name) as worker:

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,6 +13,8 @@
 #include "raft/bytes.hpp"
 
 namespace troupe::durable {
+
+struct schema;
 
 struct handler_report {
   enum class result : std::uint8_t { returned, rejected, failed };
@@ -67,7 +70,12 @@ struct served_version {
   std::uint64_t schema_hash = 0;  ///< of the active version
   std::uint32_t newest = 0;       ///< higher after an operator has gone back
   bool has_live_runs = false;     ///< in the newest
-  friend bool operator==(const served_version&, const served_version&) = default;
+  std::shared_ptr<const schema> described{};  ///< the one with `schema_hash`
+
+  friend bool operator==(const served_version& one, const served_version& other) {
+    return one.active == other.active && one.schema_hash == other.schema_hash &&
+           one.newest == other.newest && one.has_live_runs == other.has_live_runs;
+  }
 };
 
 struct commit_summary {

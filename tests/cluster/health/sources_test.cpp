@@ -64,6 +64,11 @@ TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     REQUIRE_FALSE(decode_report(bytes.substr(0, size)));
   }
+  report.workers["shop"].unserved_types["render"] = {7, 8};
+  CHECK(encode_report(report) == bytes);
+  report.level = 5;
+  const auto of_level_5 = decode_report(encode_report(report)).value();
+  CHECK(of_level_5.workers.at("shop").unserved_types.at("render").waiting == 8);
 }
 
 }  // namespace troupe::health::testing

@@ -422,6 +422,12 @@ TEST_CASE("the leaders' reports on an app's workers are combined") {
     return seen;
   };
   CHECK(lines_of(with({.version = 2, .unserved_ms = 10'000})).empty());
+  CHECK(lines_of(with({.unserved_types = {{"render", {10'000, 0}}}})).empty());
+  CHECK_THAT(only_finding(with({.unserved_types = {{"render", {11'000, 0}}}})),
+             Contains("no_worker") && Contains("the type render for 11 s"));
+  CHECK_THAT(only_finding(with({.unserved_types = {{"render", {0, 2}}}},
+                               {.unserved_types = {{"render", {0, 3}}}})),
+             Contains("waiting actors: 5"));
   const auto idle = with({.version = 2}, {.version = 2, .unserved_ms = 11'000});
   CHECK_THAT(only_finding(idle), Contains("no_worker") && Contains("version 2 for 11 s"));
   CHECK(diagnose(idle).findings.at(0).kind.level == severity::critical);

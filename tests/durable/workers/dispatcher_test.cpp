@@ -2,7 +2,6 @@
 #include "durable/workers/dispatcher.hpp"
 
 #include <catch2/catch.hpp>
-#include <set>
 
 #include "tests/durable/workers/worker_shard.hpp"
 
@@ -158,6 +157,7 @@ TEST_CASE("a worker holds only so many bytes, and gets more when a turn ends") {
   std::vector<turn> held;
   take_request request{.capacity = 256, .held_bytes_max = limit};
   for (int i = 0; i < 40; ++i) {
+    n.now_ms += 100;  // for its share to grow
     for (auto& turn : n.send(request).turns) {
       request.running.push_back(held.emplace_back(std::move(turn)).lease);
     }
@@ -329,7 +329,7 @@ TEST_CASE("a report lists the oldest turns first, and counts how each has ended"
   CHECK(n.turns.report(n.now_ms).shards.at(0).waiting_ms == 700);
   const auto first = n.take().at(0);
   n.wait(300);
-  for (std::size_t i = 0; i < reported_turns_max; ++i) n.call(std::to_string(i));
+  for (std::size_t i = 0; i < reported_turns_max; ++i) n.query();
   n.send({.capacity = 1000, .node = 3});
   auto report = decode_take<turns_report>(encode_take(n.turns.report(n.now_ms))).value();
   CHECK(report.workers.at(0).node == 3);
@@ -373,47 +373,6 @@ TEST_CASE("a report names the item that has been retried longest, until it succe
   CHECK((shard().retried.key == "a" && shard().retried_ms == 15'000));
   n.finish(last);
   CHECK(shard().retried_ms == 0);
-}
-
-TEST_CASE("a schedule finds the actors that did not fit by scanning the shard") {
-  turn_schedule schedule;
-  REQUIRE(schedule.begin_scan());
-  const found_turns nothing;
-  schedule.end_scan(&nothing, 0);
-  for (std::size_t i = 0; i <= turn_schedule::ready_max; ++i) {
-    schedule.wake({"Log", std::to_string(i)}, 0);
-  }
-  CHECK(schedule.report(0).waiting_actors == turn_schedule::ready_max);
-  CHECK(!schedule.begin_scan());
-  CHECK(!schedule.begin_read(turn_schedule::ready_max / 2).wanted.empty());
-  CHECK(schedule.begin_scan());
-}
-
-TEST_CASE("actors that always have work do not starve those that did not fit") {
-  std::vector<actor_address> all;
-  all.reserve(turn_schedule::ready_max + 3'000);
-  while (all.size() < all.capacity()) all.push_back({"Log", std::to_string(all.size())});
-  turn_schedule schedule;
-  std::set<actor_address> served;
-  for (std::uint64_t turns = 0; turns < 3 * all.size();) {
-    if (const auto scan = schedule.begin_scan()) {
-      const auto from = std::stoul("0" + scan->list_from.value());
-      const auto to = std::min<std::size_t>(from + page_items_max, all.size());
-      const found_turns page{.listed = {all.data() + from, all.data() + to},
-                             .next = to == all.size() ? "" : std::to_string(to)};
-      schedule.end_scan(&page, 0);
-    }
-    const auto search = schedule.begin_read(256);
-    found_turns found{.searched = 256};
-    for (const auto& one : search.wanted) found.turns.push_back({{one.actor, ++turns, 1}});
-    for (const auto& read : schedule.end_read(search, std::move(found), 0)) {
-      served.insert(read.basis.actor);
-      schedule.ended({read.basis.actor, 0, read.basis.first + 1, true}, 0);
-      schedule.wake(read.basis.actor, 0);
-    }
-    REQUIRE(schedule.report(0).waiting_actors <= turn_schedule::ready_max + page_items_max);
-  }
-  CHECK(served.size() == all.size());
 }
 
 TEST_CASE("shards share the capacity of a take, and a slow one holds up no other") {

@@ -169,27 +169,30 @@ TEST_CASE("a scan finds the runs that did not fit into their queue") {
   constexpr auto queue = queue_of_version(1, false);
   run_schedule runs;
   std::set<std::string> rows;
+  auto prefix = row_key(row_kind::queued_run, queue);
+  append_sized(prefix, "Flow");
   const auto is_present = [](const std::string& /*worker*/, bool /*has_attempts*/) { return true; };
   const auto scan = [&] {
     while (const auto search = runs.begin_scan()) {
       found_turns page;
       auto at = search->queue == queue ? rows.lower_bound(*search->list_from) : rows.end();
       for (; at != rows.end() && page.listed.size() < page_items_max; ++at) {
-        page.listed.push_back({"Flow", *at});
+        page.listed.push_back({"Flow", at->substr(prefix.size())});
       }
       if (at != rows.end()) page.next = *at;
       runs.end_search(*search, page, true, is_present, 1);
     }
   };
-  for (std::size_t i = 0; i < run_schedule::queued_max + 5; ++i) {
-    const auto& key = *rows.insert(std::to_string(i)).first;
-    static_cast<void>(runs.changed({.run = {"Flow", key}, .queue = queue}, 1));
+  for (std::size_t i = 0; i < waiting_work::tenant_max + 5; ++i) {
+    const auto key = std::to_string(i);
+    rows.insert(prefix + key);
+    static_cast<void>(runs.changed({.run = {"Flow", key}, .queue = queue}, false, 1));
     if (i == 0) scan();
   }
   // Each run that is read has just ended.
-  const auto takes_all = [](run_queue /*queue*/, std::size_t waiting) { return waiting; };
+  const class_counts takes_all{{{queue, "Flow"}, read_turns_max}};
   while (const auto search = runs.begin_read(takes_all, is_present)) {
-    for (const auto& one : search->runs) rows.erase(one.run.key);
+    for (const auto& one : search->runs) rows.erase(prefix + one.run.key);
     const found_turns none{.searched = static_cast<std::uint32_t>(search->runs.size())};
     runs.end_search(*search, none, true, is_present, 1);
     scan();

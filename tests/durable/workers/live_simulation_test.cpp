@@ -144,6 +144,7 @@ class simulated_runs : simulated_cluster {
                                    {"running", running},
                                    {"finished", finished}});
     if (!parsed.problems.empty()) broken_.insert(parsed.problems.front());
+    if (&w == &workers_.front()) parsed.request.served_types = "Flow";
     at->workers.exchange(ids_, std::move(parsed.request), now_ms_);
     step(at);
   }
@@ -161,6 +162,7 @@ class simulated_runs : simulated_cluster {
     auto finished = json::array();
     for (const auto& turn : response["turns"]) {
       if (!turn.contains("run")) {
+        if (&w == &workers_.front()) broken_.insert("a worker gets only its types");
         const auto results = json::array_t(turn["items"].size(), json{{"value", 7}});
         finished.push_back({{"id", turn["id"]}, {"results", results}});
       } else if (const auto append = take_turn(w, turn); !append.is_null()) {
@@ -310,6 +312,9 @@ class simulated_runs : simulated_cluster {
     }
     for (const auto& g : shards_) {
       auto& shard = g->main;
+      if (g->leader->turns.report(now_ms_).types["Flow"].running != 0) {
+        broken_.insert("every run leaves its worker's share");
+      }
       if (shard.state.keys() != g->other.state.keys()) broken_.insert("replicas agree");
       if (!shard.dead_letters().empty()) broken_.insert("no dead letters");
       if (shard.read<inspect_reply>(inspect_query{{"troupe_limit", "db"}}).exists) {
@@ -329,7 +334,8 @@ class simulated_runs : simulated_cluster {
 
   const bool rolls_back_;
   const bool pauses_;
-  std::vector<worker> workers_{3};  ///< the last is never upgraded, and keeps its runs
+  /// The first serves only runs. The last is never upgraded, and keeps its runs.
+  std::vector<worker> workers_{3};
   std::uint64_t next_check_ms_ = 0;
   std::set<std::string> keys_;
   std::set<std::string> interrupted_;

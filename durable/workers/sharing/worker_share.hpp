@@ -1,0 +1,64 @@
+// worker_share: how much work of one class a dispatcher gives to one worker at a time. Independent
+// of what the work is, and of clocks. See docs/internals/workers.md#shares.
+//
+// Work that waits inside a worker uses up its timeout, and no other worker can take it. So the
+// share follows what the worker shows that it can do at once:
+//
+//   1. Work that ends promptly raises it to a multiple of the load at which that work began.
+//   2. Work that has queued in the worker lowers it by one.
+//   3. A timeout cuts it to half the load at which that work began.
+//   4. Without 2 and 3, a full share doubles at intervals. The work may be waiting for I/O, or for
+//      other work that has not begun, so a share only delays work and never blocks it.
+//
+// Rule 4 can overload a worker whose first result is late. Work that has timed out therefore has a
+// share of its own, which starts at the minimum and grows only as far as that timeout allows.
+#pragma once
+
+#include <cstdint>
+
+namespace troupe::durable {
+
+enum class work_outcome : std::uint8_t {
+  completed,
+  timed_out,
+  unknown,  ///< it failed, was lost or was given back, which says nothing about the worker's speed
+};
+
+/// Times are milliseconds of one monotonic clock.
+class worker_share {
+ public:
+  static constexpr std::uint64_t size_first = 16;
+  static constexpr std::uint64_t size_min = 2;
+  static constexpr std::uint64_t doubling_ms = 500;
+
+  struct ticket {
+    std::uint64_t began_ms = 0;
+    std::uint64_t load = 0;  ///< including this work
+    std::uint64_t timed_out_ms = 0;
+  };
+
+  explicit worker_share(bool is_after_timeout) : size_(is_after_timeout ? size_min : size_first) {}
+
+  [[nodiscard]] std::uint64_t load() const { return load_; }
+  [[nodiscard]] std::uint64_t places() const { return size_ > load_ ? size_ - load_ : 0; }
+
+  /// Also without a free place. `timed_out_ms` is the time after which the work's last attempt
+  /// timed out, or 0. Pass the ticket to end(), once.
+  [[nodiscard]] ticket begin(std::uint64_t timed_out_ms, std::uint64_t now_ms);
+  void end(const ticket& work, work_outcome how, std::uint64_t now_ms);
+  /// Call it several times in doubling_ms.
+  void advance(std::uint64_t now_ms);
+
+ private:
+  void complete(const ticket& work, std::uint64_t took_ms, std::uint64_t now_ms);
+  void complete_retry(const ticket& work, std::uint64_t took_ms);
+  void delay_doubling(std::uint64_t by_ms, std::uint64_t now_ms);
+
+  std::uint64_t size_;
+  std::uint64_t load_ = 0;
+  std::uint64_t began_sum_ms_ = 0;          ///< of the work in progress
+  std::uint64_t unqueued_ms_ = UINT32_MAX;  ///< how long work takes that does not queue
+  std::uint64_t doubles_at_ms_ = 0;
+};
+
+}  // namespace troupe::durable
