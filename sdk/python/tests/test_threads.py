@@ -20,7 +20,7 @@ def test_jobs_that_compute_get_few_threads():
         counts.append(len(running))
         running.remove(job)
 
-    threads = Threads(compute)
+    threads = Threads(compute, 100)
     threads.submit(range(60))
     wait_until(lambda: len(counts) == 60)
     threads.close()
@@ -34,7 +34,7 @@ def test_a_job_that_computes_does_not_keep_others_from_starting():
         while not done.is_set():
             pass
 
-    threads = Threads(lambda job: job())
+    threads = Threads(lambda job: job(), 100)
     threads.submit([compute, *[done.wait] * 10, done.set])
     try:
         assert done.wait(60)

@@ -5,10 +5,13 @@ export interface Clock {
   now(): number;
   /** Returns the function that cancels the timer. While `mayWait` is true, it may fire late. */
   after(ms: number, task: () => void, mayWait?: () => boolean): () => void;
+  /** From 0 to 1. A simulation has none, so that a test can advance time by a known pause. */
+  readonly jitter?: () => number;
 }
 
 export const realClock: Clock = {
   now: () => performance.now(),
+  jitter: Math.random,
   after(ms, task) {
     const timer = setTimeout(task, ms);
     return () => clearTimeout(timer);

@@ -19,6 +19,7 @@ from ._definitions.workflows import Cancellation, WorkflowType
 from ._errors import DefinitionError, Error, log
 from ._network.connection import Access, Connection
 from ._values.codecs import seconds
+from ._worker.served_types import ServedTypes
 from ._worker.worker import CONCURRENCY_MAX, Worker
 from ._workflow.context import Workflow
 
@@ -154,19 +155,20 @@ class App(AppDefinition):
 
     async def serve(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
                     max_bytes: int | None = None, keep_runs: bool = False,
-                    **access: Unpack[Access]) -> None:
+                    types: ServedTypes | None = None, **access: Unpack[Access]) -> None:
         """Runs a worker until its task is cancelled or a newer version replaces it. `async`
         handlers run on the caller's event loop. Raises Error if the cluster rejects the app."""
-        await self._worker(concurrency, grace, max_bytes, keep_runs, access).serve()
+        await self._worker(concurrency, grace, max_bytes, keep_runs, access, types).serve()
 
     def run(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
             max_bytes: int | None = None, keep_runs: bool = False,
-            **access: Unpack[Access]) -> None:
+            types: ServedTypes | None = None, **access: Unpack[Access]) -> None:
         """Runs a worker until SIGTERM or SIGINT, and gives running handlers `grace` to finish.
         A second signal ends the process. Exits with a message if the cluster rejects the app.
-        With `keep_runs`, it continues the runs of its version after a newer one is active."""
+        With `keep_runs`, it continues the runs of its version after a newer one is active.
+        With `types`, such as `[Cart, render]` or their names, it serves only those."""
         async def main() -> None:
-            worker = self._worker(concurrency, grace, max_bytes, keep_runs, access)
+            worker = self._worker(concurrency, grace, max_bytes, keep_runs, access, types)
             has_returned = threading.Event()
 
             def stop() -> None:
@@ -188,11 +190,11 @@ class App(AppDefinition):
             raise SystemExit(f"troupe: {error}") from None
 
     def _worker(self, concurrency: int, grace: timedelta, max_bytes: int | None,
-                keep_runs: bool, access: Access) -> Worker:
+                keep_runs: bool, access: Access, types: ServedTypes | None = None) -> Worker:
         if not 1 <= concurrency <= CONCURRENCY_MAX:
             raise ValueError(f"concurrency must be from 1 to {CONCURRENCY_MAX}, not {concurrency}")
         if max_bytes is not None and not (isinstance(max_bytes, int)
                                           and 1 << 10 <= max_bytes <= 1 << 40):
             raise ValueError(f"max_bytes must be an integer from 1 KiB to 1 TiB, not {max_bytes}")
         return Worker(self, Connection(access), concurrency, seconds(grace, "grace"), max_bytes,
-                      keep_runs)
+                      keep_runs, types)

@@ -52,17 +52,19 @@ export class Link {
 
   constructor(
     app: Registration & { name: string },
-    options: ConnectionOptions & { maxBytes?: number; keepRuns?: boolean },
+    options: ConnectionOptions & { maxBytes?: number; keepRuns?: boolean; types?: string },
     platform: Platform,
     warn: (text: string) => void,
   ) {
-    const { maxBytes } = options;
+    const { maxBytes, types } = options;
     this.#worker = platform.newName();
     this.#nodes = endpointsOf(options).map((url) => platform.connect(url, authorityOf(options)));
     this.#credentials = new Credentials(options);
     this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
-    const hints = [maxBytes && `bytes_max=${maxBytes}`, app.checked && `check=${app.checked}`]
-      .filter(Boolean).join("&");
+    const hints = [
+      maxBytes && `bytes_max=${maxBytes}`, app.checked && `check=${app.checked}`,
+      types && `types=${types}`,
+    ].filter(Boolean).join("&");
     this.#turnsPath = `${this.#path}/turns${hints && `?${hints}`}`;
     this.#app = app;
     this.#keepsRuns = options.keepRuns ?? false;

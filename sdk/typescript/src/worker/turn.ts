@@ -3,6 +3,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Actor } from "../actor.js";
+import { backoffMs } from "../backoff.js";
 import type { Clock } from "../clock.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
 import { errorTypeOf, type Span, startWork, within } from "../tracing.js";
@@ -286,7 +287,7 @@ export class TurnRun implements TurnScope {
     if (!this.#code.retryExceptions || !this.#isInHandler || c.item.kind === "query") {
       return this.#add(c, JSON.stringify({ error: shorten(text) }));
     }
-    this.#retry(c, Math.min(RETRY_MS_MIN * 2 ** (c.item.attempt - 1), RETRY_MS_MAX));
+    this.#retry(c, backoffMs(c.item.attempt, RETRY_MS_MIN, RETRY_MS_MAX, this.#host.clock));
   }
 
   #retry(c: ItemContext, pauseMs: number): void {

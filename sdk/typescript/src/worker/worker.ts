@@ -20,6 +20,7 @@ import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import { type Platform, realPlatform } from "./platform.js";
 import type { ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
+import { listOfTypes, type ServedTypes } from "./served-types.js";
 import { TableReads } from "./table-reads.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 
@@ -32,6 +33,8 @@ export interface WorkerOptions extends ConnectionOptions {
   graceMs?: number;
   /** It goes on serving the runs of its version after another has become active. */
   keepRuns?: boolean;
+  /** It serves only these, such as `[Cart, Render]` or their names. Default: all. */
+  types?: ServedTypes;
   /** Default: `console`. */
   logger?: Logger;
   /** Stops the worker gracefully, also while it is still looking for a node. */
@@ -118,6 +121,7 @@ export class Worker {
   private constructor(program: Program, options: WorkerOptions, platform: Platform) {
     const known = [
       ...CONNECTION_OPTIONS, "concurrency", "maxBytes", "graceMs", "keepRuns", "logger", "signal",
+      "types",
     ];
     checkOptions(options, known, `the worker of ${program.name}`);
     const { concurrency = 4096, maxBytes, graceMs = 10_000, logger = console, signal } = options;
@@ -131,12 +135,13 @@ export class Worker {
     if (!(graceMs >= 0 && graceMs < 2 ** 31)) {
       throw new RangeError(`graceMs must be from 0 to 24 days, not ${graceMs}`);
     }
+    const types = listOfTypes(options.types, program.types);
     this.#program = program;
     this.#platform = platform;
     this.#clock = platform.clock;
     this.#leases = platform.newLeaseList();
     this.#keepsRuns = Boolean(options.keepRuns && program.hasWorkflows);
-    this.#link = new Link(program, { ...options, keepRuns: this.#keepsRuns }, platform,
+    this.#link = new Link(program, { ...options, keepRuns: this.#keepsRuns, types }, platform,
       (text) => logger.warn(`troupe: ${text}`));
     this.#reads = new TableReads(this.#link, platform, logger);
     this.#log = logger;

@@ -171,10 +171,16 @@ test("retryExceptions repeats only an unexpected exception, with a growing pause
   const turns = new Turns(new App("a")
     .actor(Job, { fail, reject, wrong: () => 0.5, show: fail }, { retryExceptions: true }));
   const items = [item("call", "reject"), item("call", "wrong"), item("query", "show")];
-  for (const [attempt, pauseMs] of [[1, 100], [3, 400], [5000, 60_000]] as const) {
+  const bounds = [[1, 100, 150], [3, 200, 600], [5000, 30_000, 60_000]] as const;
+  for (const [attempt, leastMs, mostMs] of bounds) {
     const timer = { ...item("timer", "fail"), attempt };
-    const results = await turns.run("Job", "j", [...items, timer, ...items]);
-    assert.deepEqual(results.map((one) => one.retry_ms ?? 0), [0, 0, 0, pauseMs]);
+    const pauses = new Set<number>();
+    for (let i = 0; i < 20; i++) {
+      const results = await turns.run("Job", "j", [...items, timer, ...items]);
+      assert.deepEqual(results.map((one) => "retry_ms" in one), [false, false, false, true]);
+      pauses.add(results[3]?.retry_ms ?? 0);
+    }
+    assert.ok(pauses.size > 1 && Math.min(...pauses) >= leastMs && Math.max(...pauses) <= mostMs);
   }
 });
 

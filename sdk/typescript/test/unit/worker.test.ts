@@ -70,6 +70,16 @@ test("a slow handler delays no other result, and a cancellation aborts it", asyn
   await stop();
 });
 
+test("a worker names the types that it serves, which must be those of its app", async (t) => {
+  const only = await node(t);
+  for (const types of [[], ["Other"]]) await assert.rejects(start([only], { types }), /types/);
+  const { stop } = await start([only], { types: [Job, "Job"] });
+  const poll = await only.next();
+  assert.equal(poll.url.searchParams.get("types"), "Job");
+  poll.respond({ turns: [] });
+  await stop();
+});
+
 test("results go to the next node after a failure, which may need the registration", async (t) => {
   const [first, second] = [await node(t), await node(t)];
   const { stop } = await start([first, second]);

@@ -10,7 +10,7 @@ from typing import Any
 
 from pydantic_core import to_json
 
-from .. import _tracing
+from .. import _backoff, _tracing
 from .._client.misuse import note_handler
 from .._definitions.app import AppDefinition
 from .._definitions.context import Context, Response
@@ -249,7 +249,8 @@ class Turn:
             code = {"code": error.code} if isinstance(error, CodedReject) else {}
             self._end(to_json({"reject": bounded(str(error)), **code}))
         elif self._may_retry and isinstance(error, Exception):
-            pause_ms = min(_RETRY_MS_MIN << min(self._context.attempt - 1, 10), _RETRY_MS_MAX)
+            pause_ms = _backoff.pause_ms(self._context.attempt, _RETRY_MS_MIN, _RETRY_MS_MAX,
+                                         has_jitter=not self.is_simulated)
             log.warning("%s failed, and runs again in %d ms", self, pause_ms, exc_info=error)
             self._end(to_json({"retry_ms": pause_ms}), is_last=True)
         else:

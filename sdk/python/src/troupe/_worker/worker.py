@@ -27,11 +27,13 @@ from .._workflow.live.run import RunTurn
 from .._workflow.live.runs import Job, LiveRuns
 from .loop_watch import LoopWatch
 from .outbox import Batch, Outbox
+from .served_types import ServedTypes, list_of_types
 from .table_reads import TableReads
 from .threads import Threads
 from .turn import Turn
 
 CONCURRENCY_MAX = 8192
+_SPARE_THREADS = 1024  # For workflows, and for code that still blocks after its timeout.
 _CAPACITY_MAX = 256
 _REQUESTS_MAX = 3
 _LISTED_MAX = 16_384
@@ -80,7 +82,8 @@ class _Request:
 
 class Worker:
     def __init__(self, app: AppDefinition, connection: Connection, concurrency: int,
-                 grace_seconds: float, max_bytes: int | None, keep_runs: bool) -> None:
+                 grace_seconds: float, max_bytes: int | None, keep_runs: bool,
+                 types: ServedTypes | None = None) -> None:
         self._app = app
         self._connection = connection
         app._endpoints.update(connection.endpoints)
@@ -99,12 +102,14 @@ class Worker:
         self._hints: dict[str, Any] = {"bytes_max": max_bytes} if max_bytes else {}
         if checked := ",".join(name for name, each in app._workflows.items() if each._needs_checks):
             self._hints["check"] = checked if len(checked) <= _CHECKED_BYTES_MAX else "*"
+        if served := list_of_types(app, types):
+            self._hints["types"] = served
         self._watch = LoopWatch()
         self.handler_loop = self._watch.loop
         self._queued: set[Turn] = set()  # For the handlers' loop. Removing a turn claims it.
         self._is_blocked = False
         self.loop = system.new_loop()
-        self._threads: Threads[Turn | Job] = Threads(self._run_job)
+        self._threads: Threads[Turn | Job] = Threads(self._run_job, concurrency + _SPARE_THREADS)
         self._runs = LiveRuns(app, self)
         self._reads = TableReads(self.loop, connection, self._path, self._sender)
         self._changed = asyncio.Event()
@@ -293,7 +298,7 @@ class Worker:
         if self._takes_work and not self._alone and not self._is_solo():
             # A request that still waits may also return turns.
             free = self.room() - self._runs.load
-            if free > 0 and not self._is_blocked:
+            if free > 0 and not self._is_blocked and not self._threads.is_exhausted:
                 return {"capacity": min(_CAPACITY_MAX, (free + 1) // 2),
                         "wait_ms": 0 if self._ready_file else _WAIT_MS}
         elif self._alone and not self._running and not self._runs.is_busy:

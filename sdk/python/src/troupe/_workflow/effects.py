@@ -10,8 +10,9 @@ from typing import Any, ClassVar
 
 from typing_extensions import Self, TypedDict
 
+from .._backoff import pause_ms
 from .._errors import DefinitionError, Reject, Retry, misdeclared
-from .._values.codecs import Codec, text
+from .._values.codecs import Codec, milliseconds, text
 from . import arguments, rejects, results
 from .rejects import Classes
 
@@ -174,5 +175,6 @@ class Effect:
     def has_retry(self, attempts: int, age: timedelta) -> bool:
         return age < self.retry_period and (self.retries is None or attempts <= self.retries)
 
-    def delay(self, attempts: int) -> timedelta:
-        return min(self.retry_delay_max, self.retry_delay_min * (1 << min(attempts - 1, 25)))
+    def delay(self, attempts: int, has_jitter: bool = False) -> timedelta:
+        least_ms, most_ms = milliseconds(self.retry_delay_min), milliseconds(self.retry_delay_max)
+        return timedelta(milliseconds=pause_ms(attempts, least_ms, most_ms, has_jitter))

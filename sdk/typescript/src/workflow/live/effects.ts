@@ -6,6 +6,7 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
+import { backoffMs } from "../../backoff.js";
 import type { Clock } from "../../clock.js";
 import { Reject, Retry } from "../../errors.js";
 import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
@@ -423,8 +424,8 @@ export class Effects {
     const text = shorten(`attempt ${attempts} failed: ${describe(error)}${detailsOf(error)}`);
     const ageMs = this.#run.clockMs() - startedMs - queuedForMs;
     const isFinal = attempts > retries || ageMs >= retryPeriodMs;
-    const delayMs = retryDelayMinMs * 2 ** Math.min(attempts - 1, 40);
-    const pauseMs = error instanceof Retry ? error.afterMs : Math.min(delayMs, retryDelayMaxMs);
+    const delayMs = backoffMs(attempts, retryDelayMinMs, retryDelayMaxMs, this.#clock);
+    const pauseMs = error instanceof Retry ? error.afterMs : delayMs;
     const isExpected = error instanceof Retry || this.#isCancelled(step);
     if (!isExpected) this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
     this.#retry(step, "error", text, isFinal, pauseMs);

@@ -287,8 +287,8 @@ class Execution(Link, Generic[R]):
         text = bounded(describe(error) + details(error))
         may_retry = isinstance(error, (Exception, asyncio.CancelledError))
         if may_retry and effect.has_retry(self.number, age):
-            self._retry("error", text,
-                        error.after if isinstance(error, Retry) else effect.delay(self.number))
+            self._retry("error", text, error.after if isinstance(error, Retry)
+                        else effect.delay(self.number, has_jitter=not self.is_simulated))
         else:
             self._end("uncertain", error=text)
 

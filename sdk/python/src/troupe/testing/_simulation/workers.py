@@ -123,6 +123,8 @@ class ObservedTurn(Turn):
 class _Jobs:
     """In place of the pool of threads."""
 
+    is_exhausted = False
+
     def __init__(self, host: Host, run: Callable[[Turn | Job], None]) -> None:
         self.waiting: deque[Any] = host.jobs
         self._run = run
