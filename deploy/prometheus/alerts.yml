@@ -127,7 +127,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "most attempts of {{ $labels.effect }} fail: see troupectl app effects {{ $labels.app }}"
+          summary: "most attempts of {{ $labels.effect }} in {{ $labels.app }} fail: see troupectl doctor"
       # A worker that is killed once loses its turns at one moment, which raises no alert.
       - alert: TroupeTurnsFail
         expr: >

@@ -143,7 +143,7 @@ tests:
         alertname: TroupeEffectsFail
         exp_alerts:
           - exp_labels: {severity: warning, app: shop, effect: pay}
-            exp_annotations: {summary: "most attempts of pay fail: see troupectl app effects shop"}
+            exp_annotations: {summary: "most attempts of pay in shop fail: see troupectl doctor"}
   - name: turns that keep failing alert, but not those of one killed worker
     interval: 1m
     input_series:
