@@ -249,6 +249,7 @@ class resharding {
       // These end with the old shard.
       case row_kind::channel:
       case row_kind::garbage:
+      case row_kind::dead_letter_index:
       case row_kind::event:
       case row_kind::event_index:
       case row_kind::epoch:

@@ -7,6 +7,7 @@
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/queues/backlogs.hpp"
+#include "durable/shard/queues/event_log.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/type_pauses.hpp"
 #include "durable/workflow/live_schema.hpp"
@@ -21,6 +22,11 @@ reply entry_run::finish_with(const control_reply& done) {
 /// The engine first ends a run's steps, and may need further entries for that. It has nothing to do
 /// with a run whose journal is damaged, or that an SDK's own engine has started.
 void entry_run::erase_actor(const actor_address& actor) {
+  // First, so that the watchers of an unfinished run still get the event of its end.
+  if (w_.mode.has_level_5) {
+    erase_events(w_, actor);
+    erase_dead_letters(w_, actor);
+  }
   const bool is_run = w_.mode.has_level_4 && active_.actors.at(actor.type).is_workflow;
   if (is_run && work_.order_run(actor, run_order::erase).code == error_code::ok) return;
   work_.delete_actor(actor);

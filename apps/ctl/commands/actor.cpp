@@ -183,7 +183,8 @@ void add_actor_commands(CLI::App& app, command& selected) {
   add("pause", "reject an actor's commands, and keep other work in its inbox", pause_actor);
   add("resume", "end an actor's pause", resume_actor);
   add("purge", "discard the work in an actor's inbox", purge_actor);
-  add("delete", "delete an actor's state, tables, timers and inbox", delete_actor);
+  add("delete", "delete an actor's state, tables, timers, inbox, events and dead letters",
+      delete_actor);
   const auto [cancel, cancelled] = add("cancel-timer", "cancel a timer", cancel_actor_timer);
   cancel->add_option("timer", cancelled->timer, "name of the timer")->required();
 }

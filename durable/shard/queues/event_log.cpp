@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/checksum.hpp"
 #include "groups/index_margin.hpp"
 #include "persistence/big_endian.hpp"
 
@@ -36,6 +37,23 @@ std::string event_key(const actor_address& actor, std::uint64_t number) {
   auto key = row_key(row_kind::event, actor);
   append_number(key, number);
   return key;
+}
+
+/// Owns what is left of an actor's erased events, because the actor's key may be personal data too.
+/// No actor has an empty type.
+actor_address erased_owner(const actor_address& actor) {
+  return {{}, std::to_string(codec::checksum64(row_key(row_kind::event, actor)))};
+}
+
+bool has_erased_events(const state_view& view, const actor_address& actor, std::uint64_t from) {
+  const auto owner = erased_owner(actor);
+  bool is_found = false;
+  view.scan(row_key(row_kind::event, owner), event_key(owner, from),
+            [&](std::string_view /*key*/, std::string_view /*value*/) {
+              is_found = true;
+              return false;
+            });
+  return is_found;
 }
 
 std::uint64_t oldest_event(const shard_record& shard) {
@@ -89,6 +107,30 @@ void append_event(shard_write& w, const actor_address& actor, actor_record& owne
   while (w.record.status.events.bytes > w.limits.event_bytes_max) drop_oldest_event(w);
 }
 
+/// The count of events gives the oldest number, so the index rows stay until they are the oldest.
+void erase_events(shard_write& w, const actor_address& actor) {
+  const event_index_record erased{erased_owner(actor), row_overhead_bytes};
+  const auto prefix = row_key(row_kind::event, actor);
+  std::uint64_t last = 0;
+  w.batch.scan(prefix, event_key(actor, oldest_event(w.record)), [&](auto key, auto /*value*/) {
+    last = persistence::read_big_endian<std::uint64_t>(key, prefix.size());
+    const auto index_key = row_key(row_kind::event_index, last);
+    remove_from(w.record.status.events, get_row<event_index_record>(w.batch, index_key).bytes);
+    add_to(w.record.status.events, erased.bytes);
+    w.batch.put(index_key, encode_fields(erased));
+    w.batch.erase(key);
+    return true;
+  });
+  if (last != 0) w.batch.put(event_key(erased.actor, last), encode_fields(event_record{}));
+}
+
+bool drop_events_before(shard_write& w, std::uint64_t number) {
+  const auto end = std::min(number, w.record.cursor.event);
+  const auto stop = std::min(end, oldest_event(w.record) + w.limits.tick_rows_max);
+  while (oldest_event(w.record) < stop) drop_oldest_event(w);
+  return stop < end;
+}
+
 poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
                        const event_filter& select) {
   const auto owner = load_actor(view, shard, query.actor);
@@ -115,7 +157,8 @@ poll_reply read_events(const state_view& view, const shard_record& shard, const 
     return false;
   });
   // Dropping the events of other actors does not expire a cursor.
-  if (from < oldest_event(shard) && newest_unread >= from) {
+  if (newest_unread >= from &&
+      (from < oldest_event(shard) || has_erased_events(view, query.actor, from))) {
     return {.is_expired = true, .cursor = shard.cursor, .revision = owner.revision};
   }
   return out;

@@ -21,6 +21,12 @@ void begin_epoch(shard_write& w, std::uint64_t history);
 void append_event(shard_write& w, const actor_address& actor, actor_record& owner,
                   std::string value);
 
+/// Deletes the actor's events, and expires the cursors before its last one. Needs level 5.
+void erase_events(shard_write& w, const actor_address& actor);
+
+/// Drops the events below this number, as many as one entry may. True if some are left.
+bool drop_events_before(shard_write& w, std::uint64_t number);
+
 /// May change an event's value. Returns false to leave the event out.
 using event_filter = std::function<bool(std::string& value)>;
 

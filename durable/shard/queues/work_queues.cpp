@@ -1,9 +1,33 @@
 #include "durable/shard/queues/work_queues.hpp"
 
+#include <algorithm>
+
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
 
 namespace troupe::durable {
+namespace {
+
+std::string dead_letter_index_key(const work_item& letter) {
+  auto key = row_key(row_kind::dead_letter_index, letter.actor);
+  append_number(key, letter.dead_letter_id);
+  return key;
+}
+
+/// Indexes the letters that were added since the last call. Only deletions need the index, and this
+/// way it also covers the letters from a lower level or from another shard count.
+void index_dead_letters(shard_write& w) {
+  const auto progress_key = row_key(row_kind::dead_letter_index);
+  const auto from = std::max(w.batch.get(progress_key).value_or(""),
+                             row_key(row_kind::dead_letter, w.record.first_dead_letter));
+  w.batch.scan(row_key(row_kind::dead_letter), from, [&](auto key, auto value) {
+    w.batch.put(dead_letter_index_key(decode_row<work_item>(value)), key);
+    return true;
+  });
+  w.batch.put(progress_key, row_key(row_kind::dead_letter, w.record.status.next_id));
+}
+
+}  // namespace
 
 outbox::outbox(shard_write& w) : w_(w), stored_(messages_of_level_2(w.record.status)) {}
 
@@ -118,7 +142,17 @@ void remove_effect(shard_write& w, const work_item& effect) {
 void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried) {
   if (letter.kind == work_kind::response && !is_retried) settle_result(w, letter.actor);
   w.batch.erase(row_key(row_kind::dead_letter, letter.dead_letter_id));
+  if (w.mode.has_level_5) w.batch.erase(dead_letter_index_key(letter));
   remove_from(w.record.status.dead_letters, size_of(letter));
+}
+
+void erase_dead_letters(shard_write& w, const actor_address& actor) {
+  if (w.record.status.dead_letters.count == 0) return;
+  index_dead_letters(w);
+  w.batch.scan(row_key(row_kind::dead_letter_index, actor), {}, [&](auto /*key*/, auto letter_key) {
+    remove_dead_letter(w, get_row<work_item>(w.batch, letter_key), false);
+    return true;
+  });
 }
 
 }  // namespace troupe::durable

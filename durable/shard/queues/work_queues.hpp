@@ -69,5 +69,7 @@ void claim_effect(shard_write& w, work_item effect);
 void put_effect(shard_write& w, const work_item& effect);
 void remove_effect(shard_write& w, const work_item& effect);
 void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried);
+/// Drops the actor's dead letters. Those that it has sent belong to their receivers. Needs level 5.
+void erase_dead_letters(shard_write& w, const actor_address& actor);
 
 }  // namespace troupe::durable

@@ -75,4 +75,20 @@ void delete_garbage(shard_write& w, std::uint64_t rows_max) {
   });
 }
 
+bool has_pending_deletions(const state_view& view, const std::string& space,
+                           std::uint64_t next_id) {
+  bool is_found = false;
+  view.scan(space + row_key(row_kind::garbage), {}, [&](std::string_view key, auto /*value*/) {
+    is_found = number_in(key.substr(space.size())) < next_id;
+    return false;
+  });
+  if (is_found) return true;
+  view.scan(space + row_key(row_kind::backlog), {}, [&](auto /*key*/, std::string_view value) {
+    const auto waiting = decode_row<backlog>(value);
+    is_found = waiting.inbox.count > 0 && waiting.first < waiting.purged_to;
+    return !is_found;
+  });
+  return is_found;
+}
+
 }  // namespace troupe::durable

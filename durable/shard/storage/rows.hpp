@@ -22,6 +22,7 @@ enum class row_kind : char {
   earlier_schema = 'E',
   index = 'I',
   period_key = 'K',
+  dead_letter_index = 'L',
   type_options = 'O',
   paused_run = 'P',
   queued_run = 'R',
