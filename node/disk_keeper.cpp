@@ -54,8 +54,8 @@ bool free_log_space(const node_parts& node) {
   return false;
 }
 
-/// Deleted keys free no space until they are compacted. An operator goes on deleting after the
-/// first deletions have ended the shortage, so this goes on for a while too, at a lower pace.
+/// Deleted keys free no space until they are compacted. In a shortage, any gain is worth that. An
+/// operator goes on deleting after the first deletions have ended it, so the rule lasts a while.
 class deletion_compactor {
  public:
   void run(const node_parts& node, clock::time_point now) {
@@ -63,11 +63,11 @@ class deletion_compactor {
     constexpr int pause_per_compaction = 5;
     const auto& room = *node.room;
     if (room.is_short()) until_ = now + cleanup_time;
-    if (!room.is_low()) return node.states->reclaim(false);
     // The store remembers what is deleted meanwhile.
-    if (now >= until_ || !room.can_delete() || (now < next_at_ && !room.is_short())) return;
-    node.states->reclaim(true);
-    next_at_ = now + (clock::now() - now) * pause_per_compaction;
+    if (!room.can_delete() || (now < next_at_ && !room.is_short())) return;
+    const auto began = clock::now();  // `now` may be virtual
+    node.states->reclaim(room.is_low() && now < until_);
+    next_at_ = now + (clock::now() - began) * pause_per_compaction;
   }
 
  private:

@@ -1,5 +1,5 @@
 // disk_keeper: probes whether the data directory takes writes, so that an idle node knows it too,
-// and frees space while there is little. Its results are in the node's disk_room. Independent of
+// and frees the space of deleted data. Its results are in the node's disk_room. Independent of
 // what follows from them. Thread-safe.
 //
 //   blocks   yes, on the disk: its loops are detached

@@ -83,6 +83,11 @@ class log_store::impl {
                                              std::uint64_t bytes_max);
   status compact(raft::group_id group, log_index index);
   raft::expected<bool, status> reclaim(std::uint64_t free_bytes);
+  raft::expected<bool, status> retire(segment_number last);
+  [[nodiscard]] segment_number newest_segment() {
+    const std::lock_guard guard(write_mutex_);
+    return next_segment_ - 1;
+  }
   status erase(raft::group_id group, const raft::configuration& initial);
   status reset_replicas(const replica_records& records);
   [[nodiscard]] std::shared_ptr<const replica_record> replica(raft::group_id group);
@@ -118,6 +123,9 @@ class log_store::impl {
   /// Calls `write` with the write lock held, then deletes the segments that became unneeded.
   template <class Write>
   status shrink(const Write& write);
+  /// One step towards deleting the segments up to the one that `choose` returns, unless that is 0.
+  template <class Choose>
+  raft::expected<bool, status> copy_forward(const Choose& choose);
   status commit_shrinking();
   status write_compaction(raft::group_id group, log_index index);
   void forget_segments(segment_number first_needed);
@@ -285,11 +293,12 @@ status log_store::impl::compact(raft::group_id group, log_index index) {
   return shrink([&] { return write_compaction(group, index); });
 }
 
-raft::expected<bool, status> log_store::impl::reclaim(std::uint64_t free_bytes) {
+template <class Choose>
+raft::expected<bool, status> log_store::impl::copy_forward(const Choose& choose) {
   constexpr std::uint64_t step_bytes = 1U << 20U;
   segment_number last = 0;
   auto done = shrink([&]() -> status {
-    last = reclaiming_.hurry(contents_, free_bytes);
+    last = choose();
     if (last == 0) return {};
     if (!writer_ || writer_->number() <= last) {
       if (auto started = start_segment(last_batch_ + 1); !started.ok()) return started;
@@ -299,6 +308,14 @@ raft::expected<bool, status> log_store::impl::reclaim(std::uint64_t free_bytes) 
   });
   if (!done.ok()) return unexpected(std::move(done));
   return last != 0;
+}
+
+raft::expected<bool, status> log_store::impl::reclaim(std::uint64_t free_bytes) {
+  return copy_forward([&] { return reclaiming_.hurry(contents_, free_bytes); });
+}
+
+raft::expected<bool, status> log_store::impl::retire(segment_number last) {
+  return copy_forward([&] { return reclaiming_.retire(contents_, last); });
 }
 
 status log_store::impl::erase(raft::group_id group, const raft::configuration& initial) {
@@ -469,6 +486,14 @@ status log_store::compact(raft::group_id group, log_index index) {
 
 raft::expected<bool, status> log_store::reclaim(std::uint64_t free_bytes) {
   return impl_->reclaim(free_bytes);
+}
+
+std::uint32_t log_store::newest_segment() const {
+  return impl_->newest_segment();
+}
+
+raft::expected<bool, status> log_store::retire(std::uint32_t last) {
+  return impl_->retire(last);
 }
 
 status log_store::erase(raft::group_id group, const raft::configuration& initial) {

@@ -75,6 +75,10 @@ class log_store {
   /// waits until there are several. For a disk that has only `free_bytes` left. True if another
   /// step should follow. Fails like append().
   raft::expected<bool, status> reclaim(std::uint64_t free_bytes);
+  /// No later segment has an entry that is forgotten by now.
+  [[nodiscard]] std::uint32_t newest_segment() const;
+  /// Like reclaim(), but for all segments up to `last`, which must be from newest_segment().
+  raft::expected<bool, status> retire(std::uint32_t last);
   /// Forgets the group's entries and hard state, durably: it counts as never written. The group
   /// must not be running. Releases without this function read an empty log that begins with
   /// `initial`.

@@ -13,6 +13,7 @@
 #include <optional>
 #include <utility>
 
+#include "persistence/database/deleted_data.hpp"
 #include "persistence/database/descriptor_wait.hpp"
 #include "persistence/database/range_deletions.hpp"
 #include "persistence/database/rocks_database.hpp"
@@ -21,6 +22,7 @@
 #include "persistence/database/stored_view.hpp"
 #include "persistence/database/stored_write.hpp"
 #include "persistence/database/table_check.hpp"
+#include "persistence/database/table_write.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "persistence/rocks_status.hpp"
 
@@ -120,6 +122,7 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   // Otherwise the last reader of an obsolete table deletes it, and that may be a processor.
   options.avoid_unnecessary_blocking_io = true;
   options.write_buffer_size = fitted(wanted.write_buffer_bytes, wanted);
+  options.max_manifest_file_size = manifest_bytes_max;
   options.max_write_buffer_number = 4;
   // A Bloom filter, so that looking up a new key does not search the memtables.
   options.memtable_whole_key_filtering = true;
@@ -177,7 +180,10 @@ class state_store::impl {
     if (options.damaged) check_.emplace(db_, damage_);
   }
 
-  void begin_closing() { is_running_ = false; }
+  void begin_closing() {
+    is_running_ = false;
+    deleted_.cancel();
+  }
   status flush();
   [[nodiscard]] const write_back& writer() const { return *writer_; }
   [[nodiscard]] raft::log_index durable_applied(raft::group_id group) const;
@@ -187,6 +193,10 @@ class state_store::impl {
   void distrust(raft::group_id group);
   status erase(std::span<const raft::group_id> groups);
   void reclaim(bool is_needed);
+  status scrub(const std::function<bool()>& wait) {
+    const auto flushed = flush();
+    return flushed.ok() ? deleted_.scrub(wait) : flushed;
+  }
   status install_snapshot(raft::group_id group, const std::string& directory);
   [[nodiscard]] raft::expected<content, status> content_of(raft::group_id group) const;
   [[nodiscard]] std::uint64_t estimated_bytes(raft::group_id group) const;
@@ -227,6 +237,7 @@ class state_store::impl {
   std::atomic<bool>& is_running_;
   std::shared_ptr<rocksdb::DB> db_;
   std::shared_ptr<write_back> writer_;
+  deleted_data deleted_{*db_};
   std::uint64_t table_bytes_;
   std::shared_ptr<damage_watch> damage_;
   std::optional<table_check> check_;
@@ -380,19 +391,18 @@ status state_store::impl::abandon_held(std::span<const raft::group_id> groups) {
 }
 
 void state_store::impl::reclaim(bool is_needed) {
-  if (is_needed && !check_room_to_flush(*db_).ok()) return;
-  const auto erased = writer_->take_erased();
-  if (!erased || !is_needed) return;
-  // In steps that fit: each frees its input before the next begins.
-  constexpr std::uint64_t step_bytes = 64U << 20U;
-  const auto usual_bytes = db_->GetOptions().max_compaction_bytes;
-  const auto limit_steps = [this, usual_bytes](std::uint64_t bytes) {
-    if (usual_bytes <= step_bytes) return;
-    db_->SetOptions({{"max_compaction_bytes", std::to_string(bytes)}}).PermitUncheckedError();
-  };
-  limit_steps(step_bytes);
-  compact_range(*db_, erased->first, erased->last);
-  limit_steps(usual_bytes);
+  const auto erased = writer_->erased();
+  if (!erased) return;
+  if (!is_needed) {
+    // The first test spares most calls the reading of table indexes.
+    if (!is_worth_compacting(erased->erased_bytes, 0)) return;
+    const rocksdb::Range keys(erased->first, erased->last);
+    std::uint64_t bytes = 0;
+    db_->GetApproximateSizes(&keys, 1, &bytes).PermitUncheckedError();
+    if (!is_worth_compacting(erased->erased_bytes, bytes)) return;
+  }
+  if (!check_room_to_flush(*db_).ok()) return;
+  if (const auto taken = writer_->take_erased()) deleted_.compact(taken->first, taken->last);
 }
 
 status state_store::impl::erase(std::span<const raft::group_id> groups) {
@@ -506,6 +516,9 @@ raft::expected<std::unique_ptr<state_store>, status> state_store::open(
     return unexpected(db.error());
   }
   parts->db = std::move(*db);
+  if (auto deleted = delete_unfinished_table(*parts->db); !deleted.ok()) {
+    return unexpected(std::move(deleted));
+  }
   parts->is_running = true;
   return std::unique_ptr<state_store>(new state_store(std::make_shared<impl>(parts, options)));
 }
@@ -559,6 +572,10 @@ raft::expected<pinned_state, status> state_store::pin(raft::group_id group) cons
 
 void state_store::reclaim(bool is_needed) {
   impl_->reclaim(is_needed);
+}
+
+status state_store::scrub(const std::function<bool()>& wait) {
+  return impl_->scrub(wait);
 }
 
 void state_store::distrust(raft::group_id group) {

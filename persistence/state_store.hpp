@@ -98,9 +98,13 @@ class state_store {
   status erase(raft::group_id group) { return erase_all({&group, 1}); }
   /// The same with one sync for all.
   status erase_all(std::span<const raft::group_id> groups);
-  /// Call it periodically. If `is_needed`, it frees the space of the keys that were erased since
-  /// the last call, and blocks meanwhile. Otherwise that is left to later compactions.
+  /// Call it periodically. It frees the space of erased keys if `is_needed`, or if that is worth a
+  /// compaction, and blocks meanwhile.
   void reclaim(bool is_needed);
+  /// Rewrites all files, so that none has a key or value that was erased or overwritten before the
+  /// call. Commits continue. While an older view is in the way it calls `wait`, which should pause,
+  /// and fails with stalled if that returns false.
+  status scrub(const std::function<bool()>& wait);
   /// Tells replicas apart that ought to be the same.
   raft::expected<content, status> content_of(raft::group_id group) const;
   /// RocksDB's estimate for an open group, otherwise 0. Reads no data, but may read table indexes.

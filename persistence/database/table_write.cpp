@@ -15,6 +15,10 @@
 namespace troupe::persistence {
 namespace {
 
+std::string unfinished_table_path(const rocksdb::DB& db) {
+  return db.GetName() + "/written-back.new";
+}
+
 /// As young levels have it, see set_common_options(); and what was written is soon read again.
 rocksdb::Options options_of_tables(const rocksdb::DB& db) {
   auto options = db.GetOptions();
@@ -72,16 +76,20 @@ std::uint64_t table_bytes_min_for(rocksdb::DB& db, std::uint64_t in_small_databa
   return in_small_database * std::clamp<std::uint64_t>(stored / step_bytes, 1, steps_max);
 }
 
+status delete_unfinished_table(rocksdb::DB& db) {
+  const auto path = unfinished_table_path(db);
+  if (db.GetEnv()->FileExists(path).IsNotFound()) return {};
+  return to_status(db.GetEnv()->DeleteFile(path), "delete", path);
+}
+
 status write_table(rocksdb::DB& db, std::span<const change> sorted) {
-  const std::string path = db.GetName() + "/written-back.new";
+  const auto path = unfinished_table_path(db);
   // After a crash this may be a second name of a table that the database has: it must not be
   // written to.
-  auto outcome = db.GetEnv()->FileExists(path);
-  outcome = outcome.IsNotFound() ? rocksdb::Status() : db.GetEnv()->DeleteFile(path);
-  if (!outcome.ok()) return to_status(outcome, "delete", path);
+  if (auto deleted = delete_unfinished_table(db); !deleted.ok()) return deleted;
   constexpr bool is_read_again = true;
   rocksdb::SstFileWriter table({}, options_of_tables(db), nullptr, !is_read_again);
-  outcome = table.Open(path);
+  auto outcome = table.Open(path);
   if (outcome.ok()) outcome = fill(table, sorted);
   if (!outcome.ok()) return to_status(outcome, "write", path);
   outcome = secure_batches(db);

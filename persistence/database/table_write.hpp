@@ -25,5 +25,7 @@ std::uint64_t table_bytes_min_for(rocksdb::DB& db, std::uint64_t in_small_databa
 /// `sorted`: ascending by key, each key once, at least one. Either all of them are in the database
 /// or none, and what was written before is durable, too. Blocks. One thread at a time.
 status write_table(rocksdb::DB& db, std::span<const change> sorted);
+/// Deletes the file that a failed or interrupted write_table() has left, if there is one.
+status delete_unfinished_table(rocksdb::DB& db);
 
 }  // namespace troupe::persistence

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "persistence/database/deleted_data.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/database/table_write.hpp"
 #include "persistence/rocks_status.hpp"
@@ -40,6 +41,17 @@ std::uint64_t bytes_of(const std::vector<change>& changes) {
   std::uint64_t bytes = 0;
   for (const auto& c : changes) bytes += c.key_bytes + c.value_bytes;
   return bytes;
+}
+
+/// Call it before the changes are written.
+std::optional<key_span> erased_by(rocksdb::DB& db, const std::vector<change>& sorted) {
+  std::vector<std::string_view> keys;
+  for (const auto& c : sorted) {
+    if (c.is_erased) keys.push_back(c.key());
+  }
+  if (keys.empty()) return std::nullopt;
+  return key_span{std::string(keys.front()), std::string(keys.back()),
+                  estimate_stored_bytes(db, keys)};
 }
 
 }  // namespace
@@ -104,14 +116,17 @@ std::optional<key_span> write_back::take_erased() {
   return std::exchange(erased_, std::nullopt);
 }
 
-void write_back::note_erased(const std::vector<change>& sorted) {
-  const auto is_erased = [](const change& c) { return c.is_erased; };
-  const auto first = std::find_if(sorted.begin(), sorted.end(), is_erased);
-  if (first == sorted.end()) return;
-  key_span span{std::string(first->key()),
-                std::string(std::find_if(sorted.rbegin(), sorted.rend(), is_erased)->key())};
+std::optional<key_span> write_back::erased() {
   const std::lock_guard guard(mutex_);
-  if (erased_) span = {std::min(span.first, erased_->first), std::max(span.last, erased_->last)};
+  return erased_;
+}
+
+void write_back::note_erased(key_span span) {
+  const std::lock_guard guard(mutex_);
+  if (erased_) {
+    span = {std::min(span.first, erased_->first), std::max(span.last, erased_->last),
+            span.erased_bytes + erased_->erased_bytes};
+  }
   erased_ = std::move(span);
 }
 
@@ -240,8 +255,10 @@ status write_back::write_part(std::vector<std::vector<change>> of_groups,
                         discarded.empty() && !is_crowded(*db_);
   // A batch is stored twice: in the write-ahead log, and then in a table.
   if (auto room = check_room(is_table ? bytes : 2 * bytes); !room.ok()) return room;
+  auto span = erased_by(*db_, sorted);
   auto written = is_table ? write_table(*db_, sorted) : write_batch(sorted, discarded);
-  if (written.ok()) note_erased(sorted);
+  if (written.ok() && span) note_erased(*std::move(span));
+  if (!written.ok()) static_cast<void>(delete_unfinished_table(*db_));
   return written;
 }
 

@@ -48,6 +48,7 @@ struct write_back_options {
 struct key_span {
   std::string first;
   std::string last;
+  std::uint64_t erased_bytes = 0;  ///< an estimate
 };
 
 class write_back {
@@ -68,6 +69,8 @@ class write_back {
   status write_all();
   /// Covers the keys whose erasure was written since the last call.
   std::optional<key_span> take_erased();
+  /// What take_erased() would return.
+  [[nodiscard]] std::optional<key_span> erased();
   [[nodiscard]] std::uint64_t held_bytes() const { return held_bytes_; }
   [[nodiscard]] std::uint64_t held_bytes_max() const { return options_.held_bytes_max; }
   /// Whether the last round failed for lack of disk space. A quota or a copy-on-write file system
@@ -86,7 +89,7 @@ class write_back {
   status check_room(std::uint64_t bytes);
   status write_part(std::vector<std::vector<change>> of_groups,
                     const std::vector<std::string>& discarded);
-  void note_erased(const std::vector<change>& sorted);
+  void note_erased(key_span span);
   status write_batch(const std::vector<change>& sorted, const std::vector<std::string>& discarded);
   void pause(std::unique_lock<std::mutex>& lock, std::chrono::steady_clock::duration took);
 

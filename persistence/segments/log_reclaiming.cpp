@@ -43,6 +43,12 @@ segment_number log_reclaiming::hurry(const log_contents& log, std::uint64_t free
   return hurried_through_;
 }
 
+segment_number log_reclaiming::retire(const log_contents& log, segment_number last) {
+  if (log.segments.empty() || log.segments.begin()->first > last) return 0;
+  hurried_through_ = std::max(hurried_through_, last);
+  return last;
+}
+
 bool log_reclaiming::is_wanted(const log_contents& log, segment_number written) const {
   if (log.segments.empty() || log.segments.begin()->first >= written) return false;
   if (log.segments.begin()->first <= hurried_through_) return true;

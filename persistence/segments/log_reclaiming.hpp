@@ -25,6 +25,9 @@ class log_reclaiming {
   /// there are, as far as most of them is dead and the rest fits well into `free_bytes`. Returns
   /// the last of those that are left, which may be the one that is written; 0 if there is none.
   segment_number hurry(const log_contents& log, std::uint64_t free_bytes);
+  /// The same for all segments up to `last`, however much of them lives. Returns `last`, or 0 if
+  /// none of them is left.
+  segment_number retire(const log_contents& log, segment_number last);
 
   /// Where dead records outweigh live ones, stages about so many bytes of what lives in the oldest
   /// segment, from where the last slice ended.

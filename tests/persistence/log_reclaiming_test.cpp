@@ -199,4 +199,23 @@ TEST_CASE("reclaiming: with little space, even the only segment is given back") 
   CHECK(log.store().load(busy, three)->snapshot.index == log_index{3});
 }
 
+TEST_CASE("retiring deletes every old segment and keeps what is live, also between writes") {
+  two_groups log;
+  const raft::hard_state hard{term{2}, raft::node_id{2}};
+  REQUIRE(log.append_to(quiet, log_fixture::write_of(1, {1, 2}, hard, 3000)).ok());
+  log.write_through(GENERATE(1U, 80U));
+  if (GENERATE(false, true)) log.reopen();
+  const auto last = log.store().newest_segment();
+  for (int steps = 0; log.store().retire(last).value(); ++steps) {
+    REQUIRE(steps < 10);
+    log.write_through(1);
+  }
+  for (const auto& file : std::filesystem::directory_iterator(log.path())) {
+    if (file.path().extension() == ".segment") CHECK(std::stoull(file.path().stem()) > last);
+  }
+  log.reopen();
+  CHECK(all_terms(log.store(), quiet, 2) == std::vector<std::uint64_t>{1, 2});
+  CHECK(log.store().load(quiet, three)->hard == hard);
+}
+
 }  // namespace troupe::persistence::log_reclaiming_test

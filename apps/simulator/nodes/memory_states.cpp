@@ -107,6 +107,9 @@ raft::log_index state_store::durable_applied(raft::group_id) const {
 }
 void state_store::distrust(raft::group_id) {}
 void state_store::reclaim(bool) {}
+status state_store::scrub(const std::function<bool()>&) {
+  return {};
+}
 std::uint64_t state_store::estimated_bytes(raft::group_id) const {
   return 0;
 }
