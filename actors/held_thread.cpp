@@ -10,8 +10,8 @@ namespace {
 using std::chrono::milliseconds;
 using held_clock = std::chrono::steady_clock;
 
-constexpr milliseconds always_logged{100};
-constexpr std::chrono::seconds line_pause{1};
+constexpr milliseconds warned_from{100};
+constexpr std::chrono::minutes line_pause{1};
 
 /// The first caller after the pause gets to log.
 bool may_log(held_clock::time_point now) {
@@ -27,7 +27,7 @@ bool may_log(held_clock::time_point now) {
 void note_held_thread(std::string_view who, held_clock::duration took) {
   if (took <= held_thread_max) return;
   const auto ms = std::chrono::duration_cast<milliseconds>(took).count();
-  if (took >= always_logged) {
+  if (took >= warned_from) {
     log_warning("{} blocked an I/O thread for {} ms", who, ms);
   } else if (may_log(held_clock::now())) {
     log_info("{} blocked an I/O thread for {} ms", who, ms);

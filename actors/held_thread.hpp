@@ -2,7 +2,7 @@
 // Independent of what it was doing.
 //
 // Thread-safe. Measures wall time, so on a busy machine the thread may just have been preempted.
-// Bound: one line per second; anything over 100 ms is always logged.
+// Bound: one line per minute; anything over 100 ms is a warning, which log_flood limits.
 #pragma once
 
 #include <chrono>

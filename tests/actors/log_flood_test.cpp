@@ -52,6 +52,22 @@ TEST_CASE("a warning that recurs every second is logged only once per pause") {
   CHECK(flood.lets_through("refused {}", "refused 127.0.0.2", true, start_of_flood));
 }
 
+TEST_CASE("warnings that differ only in numbers are limited, and hide no other warning") {
+  log_flood flood;
+  std::uint32_t logged = 0;
+  for (int i = 0; i < 500; ++i) {
+    const auto now = start_of_flood + i * 1s;
+    if (flood.lets_through("{}", "blocked for " + std::to_string(i) + " ms", true, now)) ++logged;
+    REQUIRE(flood.left_out(now).empty());
+  }
+  CHECK(logged == log_flood::similar_max);
+  CHECK(flood.lets_through("{}", "the disk is full", true, start_of_flood + 500s));
+  const auto later = start_of_flood + log_flood::pause;
+  CHECK(flood.left_out(later) ==
+        std::vector<std::string>{"and 490 more lines like: blocked for 499 ms"});
+  CHECK(flood.lets_through("{}", "blocked for 500 ms", true, later));
+}
+
 TEST_CASE("a client-only program logs nothing unless it has its own logger") {
   const auto before = spdlog::default_logger();
   std::ostringstream written;
