@@ -92,6 +92,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used over 80% of its client memory budget"
+      # For daily backups. A node that was down has missed the last one, so the newest time counts.
+      - alert: TroupeBackupOld
+        expr: time() - max by (job) (troupe_backup_timestamp_seconds) > 25 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster has no full backup from the last 26 hours"
       - alert: TroupeQueueFilling
         expr: troupe_queue_used / troupe_queue_limit > 0.8
         for: 5m

@@ -14,7 +14,11 @@
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
+#include "http/wire/error_answer.hpp"
+#include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
+#include "http/wire/text_forms.hpp"
+#include "persistence/durable_file.hpp"
 #include "persistence/free_space.hpp"
 
 namespace troupe::http {
@@ -165,6 +169,25 @@ constexpr metric_of<process_figures> figures_of_process[] = {
      [](const auto& p) { return number(p.started_ms) / 1'000; }},
 };
 
+/// Its time is in a file, so that a restart raises no alert.
+std::string last_backup_path(const server_options& options) {
+  return options.data_directory + "/last-backup";
+}
+
+response record_backup(const server_options& options) {
+  if (options.data_directory.empty()) return json_answer({{"recorded", false}});
+  const auto written =
+      persistence::replace_file(last_backup_path(options), std::to_string(system_now_ms()));
+  return written.ok() ? json_answer({{"recorded", true}})
+                      : answer_of({error_code::storage_failed, written.message(), {}});
+}
+
+std::uint64_t last_backup_ms(const server_options& options) {
+  if (options.data_directory.empty()) return 0;
+  const auto text = persistence::read_file(last_backup_path(options));
+  return text ? parse_number(*text, 0, UINT64_MAX).value_or(0) : 0;
+}
+
 void add_machine(std::vector<MetricFamily>& all, const server_options& options) {
   add_table(all, figures_of_process, read_process_figures());
   all.push_back(
@@ -172,6 +195,9 @@ void add_machine(std::vector<MetricFamily>& all, const server_options& options) 
                 {{"version", codec::release_version()}, {"commit", codec::release_commit()}}));
   all.push_back(one_gauge("troupe_time_seconds", "The clock of this node, since the epoch",
                           number(system_now_ms()) / 1'000));
+  all.push_back(one_gauge("troupe_backup_timestamp_seconds",
+                          "When the last full backup ended, since the epoch; 0 if none is known",
+                          number(last_backup_ms(options)) / 1'000));
   if (options.tls) {
     all.push_back(one_gauge("troupe_certificate_expiry_timestamp_seconds",
                             "When this node's TLS certificate expires, since the epoch",
@@ -266,6 +292,9 @@ std::string text_of(const node_status& node, const metrics_sources& from) {
 }  // namespace
 
 void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sources& from) {
+  routes.add("POST", "/admin/v1/last-backup", [from](const exchange_ptr& call, const std::string&) {
+    post_aside(call, [call, from] { call->respond(record_backup(from.options)); });
+  });
   routes.add("GET", "/metrics", [view, from](const exchange_ptr& call, const std::string&) {
     view->status([call, from](const node_status& node) {
       post_aside(call, [call, from, node] {

@@ -12,6 +12,7 @@ import unittest
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json, start_ctl
 from full_disk_test import IN_OWN_NAMESPACE, may_mount
+from metrics_test import metric
 from tls_files import secure
 from waiting import wait_until
 
@@ -42,7 +43,7 @@ class ScheduleTest(unittest.TestCase):
         self.node.lose_data()
         self.cluster.start()
 
-    def test_only_older_backups_of_the_same_groups_are_deleted(self):
+    def test_a_backup_is_deleted_once_enough_newer_ones_have_its_groups(self):
         self.add(2)
         shutil.copy(self.files()[0], self.directory / "monday.backup")
         (self.directory / "000002-20200101T000000Z.backup").write_text("not a backup")
@@ -52,9 +53,19 @@ class ScheduleTest(unittest.TestCase):
         self.add(2)
         self.assertEqual(self.numbers(), [1, 2, 3, 4])
         self.add(2)
-        self.assertEqual(self.numbers(), [2, 3, 4, 5])
-        self.assertEqual(sorted(os.listdir(self.directory))[4:],
+        self.assertEqual(self.numbers(), [2, 4, 5])
+        self.assertEqual(sorted(os.listdir(self.directory))[3:],
                          ["mine.unfinished", "monday.backup"])
+
+    def test_the_time_of_the_last_full_backup_survives_a_restart(self):
+        name = "troupe_backup_timestamp_seconds"
+        self.add(1, "--group", KV)
+        self.assertEqual(metric(self.node, name), 0)
+        before = metric(self.node, "troupe_time_seconds")
+        self.add(1)
+        self.node.kill()
+        self.cluster.start()
+        self.assertGreaterEqual(metric(self.node, name), before)
 
     def test_a_corrupt_backup_is_not_counted_and_one_being_written_is_kept(self):
         self.add(2)

@@ -23,7 +23,7 @@ TABLE = re.compile(r"(<!-- (\w+): written by \S+ -->\n).*?(<!-- \2 end -->)", re
 TABLES = {
     "health": "troupe_health_findings",
     "groups": "troupe_group_",
-    "node": "process_|troupe_(build|time|disk|leaderships|certificate|http|client)_",
+    "node": "process_|troupe_(build|time|backup|disk|leaderships|certificate|http|client)_",
     "placement": "troupe_(directory|placement)_",
     "requests": "troupe_request",
     "queues": "troupe_queue_",

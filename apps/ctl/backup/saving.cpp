@@ -65,6 +65,7 @@ class backup_run {
     if (!done) return raft::unexpected(done.error());
     line_.clear();
     report();
+    notify_nodes();
     return saved_;
   }
 
@@ -78,6 +79,17 @@ class backup_run {
     }
     return backup_fails(exit_unreachable,
                         "the feature level rose during the backup; run the command again");
+  }
+
+  /// For their metric. The backup is valid even if a node is down, or too old to have the route.
+  void notify_nodes() const {
+    const auto is_complete = [](const auto& group) { return group.second.warning.empty(); };
+    const auto& plan = wanted_.plan;
+    if (!plan.is_of_all_groups || !std::ranges::all_of(plan.groups, is_complete)) return;
+    for (const auto& endpoint : session_.client.endpoints()) {
+      static_cast<void>(session_.client.ask(endpoint, {"POST", "/admin/v1/last-backup", {}, {}},
+                                            session_.client.read_timeout()));
+    }
   }
 
   void check_earlier() {
@@ -404,6 +416,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
     return !groups.empty() && std::ranges::find(groups, app.first) == groups.end();
   });
   backup_plan plan{{}, plan_groups(listings)};
+  plan.is_of_all_groups = groups.empty();
   const auto is_named = [](const std::string& group, const std::string& name) {
     return codec::stored_id_of(group) == codec::stored_id_of(name);
   };

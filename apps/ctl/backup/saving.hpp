@@ -17,6 +17,7 @@ struct backup_plan {
   std::map<std::string, planned_group> groups;  ///< those in the head, and empty ones
   /// Of the apps with several shards. Their shards come first in the head, and are not in `groups`.
   std::vector<std::shared_ptr<app_view>> views{};
+  bool is_of_all_groups = false;
 };
 
 struct wanted_backup {

@@ -9,7 +9,9 @@
 #include <charconv>
 #include <ctime>
 #include <fstream>
+#include <map>
 
+#include "apps/ctl/backup/retention.hpp"
 #include "apps/ctl/backup/saving.hpp"
 
 namespace troupe::apps {
@@ -24,13 +26,6 @@ std::string name_in_series(std::uint64_t number, std::uint64_t made_ms) {
   std::strftime(rest.data(), rest.size(), "-%Y%m%dT%H%M%SZ.backup", ::gmtime_r(&seconds, &utc));
   const auto digits = std::to_string(number);
   return std::string(digits_min - std::min(digits_min, digits.size()), '0') + digits + rest.data();
-}
-
-/// Indexes only increase, even across a restore. If one decreased, the cluster has lost data, and
-/// the old backup may be its last copy.
-bool is_superseded(const std::vector<saved_group>& then, const std::vector<saved_group>& now) {
-  return std::equal(then.begin(), then.end(), now.begin(), now.end(),
-                    [](const auto& a, const auto& b) { return a.group.index <= b.group.index; });
 }
 
 }  // namespace
@@ -84,14 +79,20 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
   auto old = files();
   if (!old) return raft::unexpected(old.error());
   const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head.made_ms);
-  std::erase_if(*old, [&](const auto& file) {
-    const auto its = read_backup(file.second).begin();
-    return !its || its->cluster != head.cluster || its->groups != head.groups;
-  });
-  const auto saved = save_backup(s, {.file = directory_ / name,
-                                     .plan = *plan,
-                                     .earlier = old->empty() ? "" : old->front().second,
-                                     .needs_leaders = true});
+  numbered covered;
+  std::string earlier;
+  for (const auto& [number, path] : *old) {
+    const auto its = read_backup(path).begin();
+    if (!its || its->cluster != head.cluster) continue;
+    if (earlier.empty() && its->groups == head.groups) earlier = path;
+    if (covers(head.groups, its->groups)) {
+      covered.emplace_back(number, path);
+    } else if (groups.empty()) {
+      print_warning(path + " is not deleted: it has a group that the cluster no longer has");
+    }
+  }
+  const auto saved = save_backup(
+      s, {.file = directory_ / name, .plan = *plan, .earlier = earlier, .needs_leaders = true});
   if (!saved) return raft::unexpected(saved.error());
   // An older file may be the last one with all of a group's writes.
   std::vector<std::string> incomplete;
@@ -103,16 +104,23 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
                                           names_text(incomplete) +
                                           ", so no old backup was deleted");
   }
-  return old->size() < keep_ ? outcome() : thin_out(*old, *saved);
+  return covered.size() < keep_ ? outcome() : thin_out(covered, *saved);
 }
 
 outcome backup_series::thin_out(const numbered& old, const std::vector<saved_group>& now) const {
-  std::size_t sound = 1;
+  std::map<std::vector<std::string>, std::size_t> newer;  // valid files, by their groups
   for (const auto& [number, path] : old) {
     const auto then = groups_in(path);
     if (!then) print_warning(path + " is neither counted nor deleted: " + then.error());
-    if (!then || ++sound <= keep_) continue;
-    if (!is_superseded(*then, now)) {
+    if (!then) continue;
+    std::vector<std::string> names;
+    for (const auto& saved : *then) names.push_back(saved.group.name);
+    // Backups of single groups must not push out a full one.
+    std::size_t replacements = 1;
+    for (const auto& [groups, count] : newer) replacements += covers(groups, names) ? count : 0;
+    ++newer[names];
+    if (replacements < keep_) continue;
+    if (is_ahead(*then, now)) {
       print_warning(path + " is not deleted: it is ahead of the cluster, which may have lost data");
     } else if (::unlink(path.c_str()) != 0) {
       return file_fails(path, "cannot be deleted");

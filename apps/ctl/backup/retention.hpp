@@ -1,0 +1,18 @@
+// retention: decides whether one backup can take the place of another. Pure: independent of files.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "apps/ctl/backup_report.hpp"
+
+namespace troupe::apps {
+
+/// Whether `newer` names every group and app of `older`, with any number of shards.
+bool covers(const std::vector<std::string>& newer, const std::vector<std::string>& older);
+
+/// Indexes only increase, even across a restore. If one has decreased, the cluster has lost data,
+/// and the old backup may be its last copy. Another shard count gives an app new logs.
+bool is_ahead(const std::vector<saved_group>& then, const std::vector<saved_group>& now);
+
+}  // namespace troupe::apps
