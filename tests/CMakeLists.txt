@@ -267,6 +267,7 @@ if(Python3_FOUND)
   troupe_static_test("docs: a benchmark report states only what was measured" bench/report_test.py)
   troupe_static_test("docs: the comparison with peers judges only full runs without failures"
                      bench/peer_table_test.py)
+  troupe_static_test("bench: the soak distinguishes a leak from a warm-up" bench/levelling_test.py)
 
   troupe_suite(durable/compiler)
   troupe_python_test("durable_compiler: the error for a mistake in an actor says what to change"

@@ -17,6 +17,8 @@ WORKERS: dict[str, list[object]] = {"TypeScript": ["node", INSTALLED / "typescri
 TABLE_WORKERS: dict[str, list[object]] = {
     "TypeScript": ["node", INSTALLED / "typescript" / "tables.mjs"],
     "Python": [PYTHON, APPS / "tables.py"]}
+SOAK_APPS: dict[str, list[object]] = {"TypeScript": ["node", INSTALLED / "typescript" / "soak.mjs"],
+                                      "Python": [PYTHON, APPS / "soak.py"]}
 
 
 def run(folder: pathlib.Path, *command: object) -> None:
@@ -40,10 +42,10 @@ def install_typescript(sdk: pathlib.Path, project: pathlib.Path) -> None:
     run(project, *npm, "install", "--prefix", ".", "--ignore-scripts", *project.glob("*.tgz"),
         *(f"{name}@{package['devDependencies'][name]}"
           for name in ("zod", "typescript", "@types/node")))
-    for name in "app", "tables":
+    for name in "app", "tables", "soak":
         shutil.copy(APPS / f"{name}.ts", project / f"{name}.mts")
     run(project, "node_modules/.bin/tsc", "--module", "nodenext", "--strict", "--skipLibCheck",
-        "app.mts", "tables.mts")
+        "app.mts", "tables.mts", "soak.mts")
 
 
 def require(language: str, may_install: bool) -> None:
@@ -51,7 +53,7 @@ def require(language: str, may_install: bool) -> None:
     sdk, project = options.ROOT / "sdk" / language.lower(), INSTALLED / language.lower()
     install, more = {"Python": (install_python, [sdk / "pyproject.toml"]),
                      "TypeScript": (install_typescript, [sdk / "package.json", APPS / "app.ts",
-                                                         APPS / "tables.ts"]),
+                                                         APPS / "tables.ts", APPS / "soak.ts"]),
                      }[language]
     sources = [path for path in sorted(sdk.glob("src/**/*")) if path.suffix in (".py", ".ts")]
     digest = hashlib.sha256(b"".join(path.read_bytes() for path in sources + more)).hexdigest()
