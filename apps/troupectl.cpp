@@ -136,6 +136,7 @@ void add_commands(CLI::App& app, command& selected) {
   add_backup_command(app, selected);
   add_restore_command(app, selected);
   add_rescue_command(app, selected);
+  add_erase_command(app, selected);
   add_finish_upgrade_command(app, selected);
   add_user_commands(app, selected);
   add_role_commands(app, selected);

@@ -350,6 +350,8 @@ void add_key_value_routes(router& routes, const view_ptr& view, const guard& doo
   routes.add("POST", "/kv/v1", [view](const exchange_ptr& call, const std::string&) {
     post_transaction(call, view);
   });
+  routes.add("POST", "/admin/v1/kv/forget-events",
+             [view](const exchange_ptr& call, const auto&) { forget_key_events(call, *view); });
 }
 
 }  // namespace troupe::http

@@ -53,6 +53,7 @@ void add_certificates_command(CLI::App& app, command& selected);
 void add_backup_command(CLI::App& app, command& selected);
 void add_restore_command(CLI::App& app, command& selected);
 void add_rescue_command(CLI::App& app, command& selected);
+void add_erase_command(CLI::App& app, command& selected);
 void add_finish_upgrade_command(CLI::App& app, command& selected);
 void add_import_command(CLI::App& app, command& selected);
 void add_doctor_command(CLI::App& app, command& selected);

@@ -7,6 +7,7 @@
 #include "backup/shard_marks.hpp"
 #include "durable/trace_link.hpp"
 #include "http/admin/control_routes.hpp"
+#include "http/admin/erasure_routes.hpp"
 #include "http/admin/rescue_routes.hpp"
 #include "http/admin/view_routes.hpp"
 #include "http/wire/json_answer.hpp"
@@ -131,6 +132,7 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   const auto rescuer = std::make_shared<groups::cluster_rescue>(running);
   add_rescue_routes(routes, running, rescuer, work);
   const auto stop_views = add_view_routes(routes, running, work);
+  const auto stop_erasure = add_erasure_routes(routes, running);
   add_control_routes(routes, running);
   const auto states = copies_of(running);
   const auto copies = std::make_shared<backup_exports>(running);
@@ -185,10 +187,11 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(shown(restorer->progress())));
   });
-  return [work, rescuer, stop_views, copies, placed, restorer] {
+  return [work, rescuer, stop_views, stop_erasure, copies, placed, restorer] {
     work->stop();
     rescuer->stop();
     stop_views();
+    stop_erasure();
     copies->stop();
     placed->stop();
     restorer->stop();

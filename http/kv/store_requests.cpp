@@ -7,7 +7,9 @@
 #include "durable/host/hosted_store.hpp"
 #include "http/actors/event_feed.hpp"
 #include "http/kv/transaction_json.hpp"
+#include "http/wire/json_answer.hpp"
 #include "node/node.hpp"
+#include "persistence/big_endian.hpp"
 #include "processors/kv/key_value.hpp"
 
 namespace troupe::http {
@@ -164,6 +166,25 @@ void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string
                 .need = need_of(call->request()),
                 .callers = store->callers()},
                door);
+}
+
+void forget_key_events(const exchange_ptr& call, cluster_view& view) {
+  const auto query = read_query(call->request(), propose_options{}.timeout);
+  if (!query) return call->respond(query.error());
+  const auto before = parse_number(query->values.find("before").value_or(""), 0, UINT64_MAX);
+  if (!before) return call->respond(invalid_argument("before: missing or not a number"));
+  const auto store = store_of(view);
+  if (!store) return call->respond(json_answer({{"next_event", 0}, {"has_more", false}}));
+  durable::call_command forget{.name = std::string(kv::forget_events_call)};
+  persistence::append_big_endian(forget.message, *before);
+  propose_options options;
+  options.timeout = query->timeout;
+  store->call(std::move(forget), options, [call](const result& applied) {
+    if (!applied) return call->respond(answer_of(kv::explained(applied.error())));
+    const auto done = reply_in<durable::call_reply>(*applied);
+    call->respond(
+        json_answer({{"next_event", done.cursor.event}, {"has_more", !done.value.empty()}}));
+  });
 }
 
 void release_key_watches(cluster_view& view) {

@@ -30,6 +30,8 @@ void post_transaction(const exchange_ptr& call, const view_ptr& view);
 /// GET /kv/v1?watch=true.
 void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string& query,
                 const guard& door);
+/// POST /admin/v1/kv/forget-events.
+void forget_key_events(const exchange_ptr& call, cluster_view& view);
 /// For a graceful shutdown.
 void release_key_watches(cluster_view& view);
 

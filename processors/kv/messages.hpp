@@ -115,6 +115,9 @@ struct event {
 
 /// The name of the call (durable/protocol.hpp) whose message is a transaction.
 inline constexpr std::string_view transaction_call = "transaction";
+/// From level 5: drops the events below the big-endian u64 in its message. The reply has the
+/// cursor, and a value that is empty unless some of those events are left.
+inline constexpr std::string_view forget_events_call = "forget";
 
 std::string encode(const transaction& sent);
 std::string encode(const transaction_result& result);

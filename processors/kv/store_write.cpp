@@ -9,6 +9,7 @@
 #include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/queues/event_log.hpp"
 #include "durable/shard/queues/timer_table.hpp"
+#include "persistence/big_endian.hpp"
 #include "processors/kv/records.hpp"
 
 namespace troupe::processors::kv {
@@ -71,7 +72,11 @@ reply store_write::run(const durable::stamped_command& sent) {
 
 reply store_write::call(const durable::call_command& sent) {
   const bool starts_recording = sent.name == durable::record_events_call;
-  if (sent.actor != store_address || (!starts_recording && sent.name != transaction_call)) {
+  const bool forgets = sent.name == forget_events_call &&
+                       entry_.level >= codec::group_level::level_5 &&
+                       sent.message.size() == sizeof(std::uint64_t);
+  if (sent.actor != store_address ||
+      (!starts_recording && !forgets && sent.name != transaction_call)) {
     return durable::failed_reply(error_code::invalid_argument,
                                  "'kv' is the key-value store, not an app");
   }
@@ -88,6 +93,10 @@ reply store_write::call(const durable::call_command& sent) {
   durable::call_reply response{.position = w_.record.status.position};
   if (starts_recording) {
     if (!is_recording(w_.record)) begin_epoch();
+    response.cursor = w_.record.cursor;
+  } else if (forgets) {
+    const auto before = persistence::read_big_endian<std::uint64_t>(sent.message, 0);
+    if (durable::drop_events_before(w_, before)) response.value = "more";
     response.cursor = w_.record.cursor;
   } else {
     const auto wanted = decode_transaction(sent.message);

@@ -274,6 +274,26 @@ TEST_CASE("a cursor expires with the first event after it, whatever its key") {
   CHECK(r.events(second, "a") == "[+a=3]");
 }
 
+TEST_CASE("from level 5, the store forgets the events before a cursor in bounded entries") {
+  rig r({.tick_rows_max = 1});
+  const auto start = r.record();
+  r.put("a", "1");
+  r.put("a", "2");
+  const auto read = r.last_commit.cursor;
+  r.put("a", "3");
+  std::string before(sizeof read.event, '\0');
+  before.back() = static_cast<char>(read.event);
+  const auto forget = durable::encode(durable::call_command{.name = "forget", .message = before});
+  r.level = codec::group_level::level_4;
+  CHECK(r.apply(forget).error == "'kv' is the key-value store, not an app");
+  r.level = codec::group_level::level_5;
+  for (const auto* left : {"more", "", ""}) {
+    CHECK(durable::decode_reply<durable::call_reply>(r.apply(forget).data)->value == left);
+  }
+  CHECK(r.events(start) == "expired");
+  CHECK(r.events(read) == "[+a=3]");
+}
+
 TEST_CASE("a cursor from history that a restore lost stays expired, even in the same term") {
   rig r;
   const auto start = r.record();

@@ -1,0 +1,176 @@
+#include "backup/node_erasure.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <thread>
+#include <vector>
+
+#include "actors/logging.hpp"
+#include "actors/system_clock.hpp"
+#include "backup/awaited.hpp"
+#include "durable/shard/storage/garbage.hpp"
+#include "groups/tables/app_table.hpp"
+#include "node/node_internals.hpp"
+#include "persistence/database/state_keys.hpp"
+#include "persistence/durable_file.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// Each function that returns a string returns the obstacle, or nothing if there is none.
+class erasure_run {
+ public:
+  erasure_run(node& on, const actors::loop_actor& loop, const erasure_request& wanted)
+      : node_(on), parts_(on.inside()), loop_(loop), wanted_(wanted) {}
+
+  std::string carry_out() {
+    if (parts_.room->is_short()) return "the disk is full; free some space first";
+    if (const auto damaged = path_of("state.damaged"); std::filesystem::exists(damaged)) {
+      return damaged + " is an old copy of the state; delete it";
+    }
+    for (;;) {
+      auto obstacle = compact_logs();
+      if (obstacle.empty()) obstacle = find_copy();
+      if (obstacle.empty()) break;
+      if (!pause()) return obstacle;
+    }
+    return wanted_.rewrites_files ? rewrite_files().message() : std::string();
+  }
+
+ private:
+  /// Each is fixed when it is first needed, so that new work cannot delay the erasure.
+  struct replica_targets {
+    std::optional<std::uint64_t> next_id;  ///< of a shard
+    std::optional<raft::log_index> last;   ///< the log must start after it
+  };
+
+  [[nodiscard]] std::string path_of(const char* name) const {
+    return parts_.options.data_directory + '/' + name;
+  }
+
+  bool pause() {
+    constexpr std::chrono::milliseconds interval{200};
+    if (loop_.is_stopped() || waited_ >= wanted_.wait) return false;
+    std::this_thread::sleep_for(interval);
+    waited_ += interval;
+    return true;
+  }
+
+  bool is_deleting(const group_status& replica, replica_targets& targets) const {
+    if (!parts_.apps->find(codec::app_of_shard(replica.name))) return false;
+    const auto entry = parts_.groups->find(replica.name);
+    if (!entry) return true;
+    const auto state = parts_.states->pin(entry->id());
+    if (!state) return state.error().code() != persistence::status_code::absent;
+    const std::string space(1, static_cast<char>(persistence::state_space::data));
+    const auto shard = durable::find_row<durable::shard_record>(
+        *state->records, space + durable::row_key(durable::row_kind::shard));
+    if (!shard) return false;
+    if (!targets.next_id) targets.next_id = shard->status.next_id;
+    return durable::has_pending_deletions(*state->records, space, *targets.next_id);
+  }
+
+  std::string compact_logs() {
+    awaited<std::optional<node_status>> asked;
+    node_.status(asked.taker());
+    const auto now = asked.wait(std::nullopt);
+    if (!now) return "its replicas do not respond";
+    std::string obstacle;
+    std::vector<awaited<error>> compactions;
+    for (const auto& replica : now->groups) {
+      auto& targets = targets_[replica.name];
+      if (!replica.available) {
+        obstacle = "group " + replica.name + " is not running";
+      } else if (!targets.last && is_deleting(replica, targets)) {
+        obstacle = "shard " + replica.name + " is still deleting rows; is its app running?";
+      } else {
+        // A new leader may have shortened the log.
+        targets.last = std::min(targets.last.value_or(replica.core.last), replica.core.last);
+        if (replica.core.first > *targets.last) continue;
+        obstacle = "group " + replica.name + " still needs its log, because a replica is behind";
+        node_.snapshot(replica.name, compactions.emplace_back().taker());
+      }
+    }
+    // The next status shows their results.
+    for (auto& one : compactions) static_cast<void>(one.wait({}));
+    return obstacle;
+  }
+
+  /// Transfers and restores delete their own files.
+  [[nodiscard]] std::string find_copy() const {
+    for (const auto* name : {"snapshots", "restore/incoming", "restore/accepted",
+                             "restore/share/incoming", "restore/share/accepted"}) {
+      const auto folder = path_of(name);
+      if (!std::filesystem::exists(folder)) continue;
+      std::error_code failed;
+      std::filesystem::recursive_directory_iterator at(folder, failed);
+      for (; !failed && at != std::filesystem::end(at); at.increment(failed)) {
+        if (at->is_directory(failed)) continue;
+        return at->path().string() + " belongs to an unfinished snapshot transfer or restore";
+      }
+      if (failed) return folder + ": " + failed.message();
+    }
+    return {};
+  }
+
+  persistence::status rewrite_files() {
+    for (const auto last = parts_.log->newest_segment();;) {
+      if (loop_.is_stopped()) return {persistence::status_code::fenced, "the node is stopping"};
+      const auto has_more = parts_.log->retire(last);
+      if (!has_more) return has_more.error();
+      if (!*has_more) break;
+    }
+    auto done = parts_.states->scrub([this] { return pause(); });
+    // Otherwise a power loss could bring the deleted files back.
+    for (const auto* name : {"log", "state"}) {
+      if (done.ok()) done = persistence::sync_directory(path_of(name));
+    }
+    if (done.ok()) actors::log_info("deleted data was erased from the data directory");
+    return done;
+  }
+
+  node& node_;
+  node::internals& parts_;
+  const actors::loop_actor& loop_;
+  erasure_request wanted_;
+  std::chrono::milliseconds waited_{};
+  std::map<std::string, replica_targets> targets_;
+};
+
+}  // namespace
+
+std::optional<erasure_progress> node_erasure::begin(const erasure_request& wanted) {
+  const std::lock_guard lock(guard_);
+  if (progress_.is_running) return std::nullopt;
+  loop_.start(node_->inside().system(), [this](auto /*now*/) {
+    run();
+    return actors::loop_actor::idle;
+  });
+  if (!requests_.post([&wanted](auto& next) { next = wanted; })) return std::nullopt;
+  // The time keeps an ID from recurring after a restart.
+  progress_ = {.id = std::max<std::uint64_t>(progress_.id + 1, system_now_ms()),
+               .is_running = true};
+  return progress_;
+}
+
+erasure_progress node_erasure::progress() const {
+  const std::lock_guard lock(guard_);
+  return progress_;
+}
+
+void node_erasure::run() {
+  const auto wanted = requests_.take();
+  if (!wanted) return;
+  std::string failure;
+  try {
+    failure = erasure_run(*node_, loop_, *wanted).carry_out();
+  } catch (const std::exception& thrown) {
+    failure = thrown.what();
+  }
+  const std::lock_guard lock(guard_);
+  progress_.is_running = false;
+  progress_.failure = std::move(failure);
+}
+
+}  // namespace troupe::groups

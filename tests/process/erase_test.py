@@ -1,0 +1,86 @@
+"""troupectl erase leaves deleted data in no file of any node: docs/how-to/erase-data.md."""
+
+import contextlib
+import pathlib
+import unittest
+
+from cluster import Cluster
+from ctl import ctl, ctl_json
+from waiting import wait_until
+from worker_operations_test import ManualWorker, call, final
+
+MARKER = "Zq8xK3vN7wRb5TgY"  # Nothing in it repeats, so compression cannot hide it.
+
+
+def files_with_marker(folder: pathlib.Path) -> list[pathlib.Path]:
+    found = []
+    for path in folder.rglob("*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            if MARKER.encode() in path.read_bytes():
+                found.append(path)
+    return found
+
+
+class EraseTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(3))
+        self.cluster.start()
+        self.first, _, self.last = self.cluster.nodes
+        self.at = self.first.http_address
+        self.wait_for_level_5()
+
+    def wait_for_level_5(self) -> None:
+        wait_until(lambda: all(group["level"] >= 5 for group in
+                               self.first.get_json("/admin/v1/groups")["groups"]), "level 5")
+
+    def assert_incomplete(self, code: int, why: str) -> None:
+        done = ctl(self.at, "erase", "--wait", "5s")
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertIn(why, done.stderr.decode())
+
+    def assert_erased(self) -> None:
+        self.assertEqual(ctl_json(self.at, "erase"), {"erased": True, "nodes": [1, 2, 3]})
+        for node in self.cluster.nodes:
+            self.assertEqual(files_with_marker(node.data), [])
+
+    def test_a_deleted_actor_and_key_are_erased_also_on_a_node_that_was_down(self) -> None:
+        worker = ManualWorker(self.first, "crm", shards=2)
+        self.wait_for_level_5()
+        queued = {"Prefer": "respond-async", "Idempotency-Key": "1"}
+        self.assertEqual(call(self.first, "crm", f"{MARKER}/add", {"by": 1}, queued).status, 202)
+        worker.finish(worker.take(), {"do": "publish", "event": 1})
+        self.assertEqual(final(self.first, "GET", "/kv/v1?watch=true&wait_ms=0").status, 200)
+        ctl_json(self.at, "kv", "put", MARKER, MARKER)
+        ctl_json(self.at, "kv", "put", "kept", "value")
+        wait_until(lambda: all(files_with_marker(node.data / "state")
+                               for node in self.cluster.nodes), "the marker in every state")
+        self.last.terminate()
+        self.cluster.wait_ready(self.cluster.running())
+        ctl_json(self.at, "actor", "delete", "crm", "Counter", MARKER)
+        ctl_json(self.at, "kv", "delete", MARKER)
+        self.assert_incomplete(3, "node 3")
+        self.last.start()
+        self.cluster.wait_ready()
+        self.assert_erased()
+        self.cluster.kill_all()
+        self.cluster.start()
+        self.assertEqual(ctl(self.at, "kv", "get", "kept").stdout.strip(), b"value")
+
+    def test_an_old_copy_of_the_data_fails_the_command_until_it_is_gone(self) -> None:
+        ctl_json(self.at, "kv", "put", "key", MARKER)
+        copy = final(self.first, "POST", "/admin/v1/groups/kv/copies").json()["copy"]
+        ctl_json(self.at, "kv", "delete", "key")
+        self.assert_incomplete(1, "a backup")
+        final(self.first, "DELETE", f"/admin/v1/copies/{copy}")
+        for folder in "state.damaged", "snapshots/left":
+            path = self.last.data / folder / "table"
+            path.parent.mkdir(parents=True)
+            path.write_text(MARKER)
+            self.assert_incomplete(1, folder)
+            path.unlink()
+            path.parent.rmdir()
+        self.assert_erased()
+
+
+if __name__ == "__main__":
+    unittest.main()
