@@ -9,6 +9,7 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "backup/awaited.hpp"
+#include "codec/backup_format.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"

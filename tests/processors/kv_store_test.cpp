@@ -2,6 +2,7 @@
 
 #include "groups/index_margin.hpp"
 #include "persistence/memory_state.hpp"
+#include "processors/kv/messages.hpp"
 #include "processors/kv/store.hpp"
 #include "tests/processors/applied_group.hpp"
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "codec/group_name.hpp"
+#include "codec/backup_format.hpp"
 
 namespace troupe::apps {
 namespace {
