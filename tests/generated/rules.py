@@ -152,7 +152,7 @@ def letters_are_resolved(h: History) -> Violations:
                     if each.subject["id"] == letter["id"]]
         done = [each.name for each in commands if not each.error]
         remains = any(each["id"] == letter["id"] for each in h.dead_letters)
-        if not remains and not commands:
+        if not (remains or commands or h.sent("delete", run=key)):
             yield Violation("a dead letter disappears", key)
         if len(done) + remains > 1:
             yield Violation("a resolved dead letter remains", key)

@@ -158,6 +158,12 @@ class Rules(unittest.TestCase):
         with self.breaks("a dead letter disappears"):
             self.h.commands.clear()
 
+    def test_a_dead_letter_goes_with_its_deleted_run(self):
+        self.h.listed_letters.append({"id": 1, "actor": {"key": "a1"}, "can_retry": False})
+        self.command("delete", "a1")
+        with self.breaks("a dead letter disappears"):
+            self.h.commands.clear()
+
     def test_a_dropped_letter_is_not_listed(self):
         letter = self.resolve("drop letter")
         with self.breaks("a resolved dead letter remains"):
