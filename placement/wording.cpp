@@ -66,6 +66,10 @@ phrase phrase_of(rejection_code code) {
       return {"cooldown", "GROUP was moved within the last 30 minutes"};
     case rejection_code::move_limit:
       return {"move_limit", "NODE has too many moves in progress; try again when one has finished"};
+    case rejection_code::resharding_in_progress:
+      return {"resharding_in_progress", "an app is being resharded; try again when that has ended"};
+    case rejection_code::stale_resharding:
+      return {"stale_resharding", "this attempt to reshard the app has ended"};
     case rejection_code::too_many_worker_apps:
       return {"too_many_worker_apps",
               "a cluster can have at most 100 worker apps; remove one with `troupectl app remove`"};

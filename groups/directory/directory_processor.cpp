@@ -56,6 +56,11 @@ class directory_processor final : public processor {
     if (entry.level < codec::group_level::level_3 && needs_level_3(decoded->command)) {
       return reply::refused("the directory is not at feature level 3 yet");
     }
+    // The other commands of resharding act only on what this one has stored.
+    if (entry.level < codec::group_level::level_5 &&
+        std::holds_alternative<placement::begin_resharding>(decoded->command)) {
+      return reply::refused("the directory is not at feature level 5 yet");
+    }
 
     // Restored only once it matches the batch again, so an exception leaves no partial state.
     auto working = working_ ? std::move(working_) : load_directory(batch);

@@ -40,6 +40,11 @@ outcome apply(directory& state, const entry_stamp& entry, const confirm_deletion
 outcome apply(directory& state, const entry_stamp& entry, const reset_after_rescue& asked);
 outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& asked);
 
+outcome apply(directory& state, const entry_stamp& entry, const begin_resharding& asked);
+outcome apply(directory& state, const entry_stamp& entry, const report_built& asked);
+outcome apply(directory& state, const entry_stamp& entry, const cancel_resharding& asked);
+outcome apply(directory& state, const entry_stamp& entry, const report_thawed& asked);
+
 inline outcome apply(directory& state, const entry_stamp& entry, const command& asked) {
   return std::visit([&](const auto& one) { return apply(state, entry, one); }, asked);
 }

@@ -19,10 +19,6 @@ std::string shard_name(const create_app& app, std::size_t shard) {
                                  static_cast<std::uint32_t>(app.shards.size()));
 }
 
-bool is_used(const directory& state, group_id id) {
-  return state.groups.contains(id) || state.removed.contains(id);
-}
-
 outcome check_new_group(const directory& state, const std::string& name, const new_group& group) {
   if (name.empty() || group.id.is_none()) return reject(rejection_code::invalid_argument);
   if (state.groups.size() >= groups_max) return reject(rejection_code::too_many_groups);
@@ -76,16 +72,6 @@ outcome check_shards(const directory& state, const create_app& asked) {
   return {};
 }
 
-group_record& insert_group(directory& state, group_id id, const std::string& name,
-                           const std::string& app) {
-  state.group_ids[name] = id;
-  auto& group = state.groups[id];
-  group.id = id;
-  group.name = name;
-  group.app = app;
-  return group;
-}
-
 void found_group(directory& state, group_record& group, const node_list& voters, generation now) {
   for (const node_id id : voters) {
     group.initial_voters[id] = state.nodes.at(id).description.storage_id;
@@ -97,25 +83,6 @@ void found_group(directory& state, group_record& group, const node_list& voters,
   }
 }
 
-/// A rescue may have rolled the directory back, so a retiring node may be a member again. It gets a
-/// new order when the group next converges without it.
-void withdraw_orders(directory& state, group_record& group) {
-  end_move(state, group);
-  for (const auto& [id, order] : std::exchange(group.retiring, {})) {
-    group.leaving = with(std::move(group.leaving), id);
-    group.is_converged = false;
-  }
-}
-
-void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
-                     generation now) {
-  withdraw_orders(state, group);
-  for (const node_id id : peers.learners) group.leaving = with(std::move(group.leaving), id);
-  group.settled_voters = peers.voters;
-  group.possible_voters.clear();
-  set_desired(group, state.placement_of(group, peers.voters), now);
-}
-
 outcome check_unregistered(const directory& state, const std::string& name) {
   for (const auto& [id, node] : state.nodes) {
     if (!node.is_down() && node.description.supported.contains(name)) {
@@ -123,18 +90,6 @@ outcome check_unregistered(const directory& state, const std::string& name) {
     }
   }
   return {};
-}
-
-void erase_group(directory& state, group_id id) {
-  auto& group = state.groups.at(id);
-  end_move(state, group);
-  state.group_ids.erase(group.name);
-  state.groups.erase(id);
-}
-
-void replace_with_tombstone(directory& state, group_id id, generation now) {
-  erase_group(state, id);
-  state.removed[id] = now;
 }
 
 }  // namespace
@@ -220,6 +175,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_app& aske
   }
   for (const group_id id : shards) replace_with_tombstone(state, id, entry.position);
   state.apps.erase(asked.name);
+  state.reshardings.erase(asked.name);
   return {};
 }
 
@@ -243,6 +199,10 @@ outcome apply(directory& state, const entry_stamp& entry, const reset_after_resc
   }
   // The generations stay. A new one would make leaders act on placements that may be outdated.
   for (auto& [id, group] : state.groups) withdraw_orders(state, group);
+  // The lost entries may have cancelled an attempt, and its shards may have been thawed since.
+  for (const auto& [app, attempt] : state.reshardings) {
+    abandon_resharding(state, app, "the directory was rescued");
+  }
   return {};
 }
 
@@ -259,6 +219,7 @@ outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& 
 
   const auto name = old->name;
   const auto app = old->app;
+  abandon_resharding(state, app, "a rescue has recreated shard " + name);  // it is not frozen
   replace_with_tombstone(state, asked.group, entry.position);
   found_group(state, insert_group(state, id, name, app), voters, entry.position);
   return {};

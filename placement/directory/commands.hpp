@@ -141,11 +141,43 @@ struct recreate_shard {
   new_group replacement;
 };
 
+// ---- resharding, from feature level 5 -----------------------------------------------------------
+
+/// Plans each new shard on the members of the old shard that has its first slot. Only one app
+/// builds at a time, because each needs the nodes' free space.
+struct begin_resharding {
+  std::string app;
+  std::uint64_t number = 0;  ///< above that of the app's last attempt
+  std::vector<group_id> shards;
+};
+
+/// From a node that has stored its new shards durably. The last report replaces the app's shards.
+/// One whose hashes differ from another node's cancels the attempt.
+struct report_built {
+  std::string app;
+  std::uint64_t number = 0;
+  node_id node;
+  std::vector<std::uint64_t> hashes;  ///< by shard; 0 if the node is no member of it
+};
+
+/// Rejected once the shards have been replaced.
+struct cancel_resharding {
+  std::string app;
+  std::uint64_t number = 0;
+  std::string reason;
+};
+
+/// Ends a cancelled attempt: no old shard is frozen, or can still be frozen, with its number.
+struct report_thawed {
+  std::string app;
+  std::uint64_t number = 0;
+};
+
 /// The position of each alternative is its number in the log: only append.
-using command =
-    std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
-                 adopt_group, activate_version, remove_app, remove_group, enable_placement,
-                 set_paused, move_group, cancel_move, report_converged, confirm_deletion,
-                 reset_after_rescue, recreate_shard>;
+using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
+                             create_group, adopt_group, activate_version, remove_app, remove_group,
+                             enable_placement, set_paused, move_group, cancel_move,
+                             report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
+                             begin_resharding, report_built, cancel_resharding, report_thawed>;
 
 }  // namespace troupe::placement

@@ -47,4 +47,56 @@ void end_move(directory& state, group_record& group) {
   group.move.reset();
 }
 
+bool is_used(const directory& state, group_id id) {
+  return state.groups.contains(id) || state.removed.contains(id);
+}
+
+group_record& insert_group(directory& state, group_id id, const std::string& name,
+                           const std::string& app) {
+  state.group_ids[name] = id;
+  auto& group = state.groups[id];
+  group.id = id;
+  group.name = name;
+  group.app = app;
+  return group;
+}
+
+/// A rescue may have rolled the directory back, so a retiring node may be a member again. It gets a
+/// new order when the group next converges without it.
+void withdraw_orders(directory& state, group_record& group) {
+  end_move(state, group);
+  for (const auto& [id, order] : std::exchange(group.retiring, {})) {
+    group.leaving = with(std::move(group.leaving), id);
+    group.is_converged = false;
+  }
+}
+
+void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
+                     generation now) {
+  withdraw_orders(state, group);
+  for (const node_id id : peers.learners) group.leaving = with(std::move(group.leaving), id);
+  group.settled_voters = peers.voters;
+  group.possible_voters.clear();
+  set_desired(group, state.placement_of(group, peers.voters), now);
+}
+
+void erase_group(directory& state, group_id id) {
+  auto& group = state.groups.at(id);
+  end_move(state, group);
+  state.group_ids.erase(group.name);
+  state.groups.erase(id);
+}
+
+void replace_with_tombstone(directory& state, group_id id, generation now) {
+  erase_group(state, id);
+  state.removed[id] = now;
+}
+
+void abandon_resharding(directory& state, const std::string& app, std::string reason) {
+  auto* attempt = lookup(state.reshardings, app);
+  if (attempt == nullptr || attempt->phase != resharding_phase::building) return;
+  attempt->phase = resharding_phase::cancelling;
+  attempt->reason = std::move(reason);
+}
+
 }  // namespace troupe::placement

@@ -30,6 +30,11 @@ bool directory::is_lost(const node_record& node, std::uint64_t now_ms) const {
   return node.is_down() && has_passed(repair_after_ms, *node.down_since_ms, now_ms);
 }
 
+bool directory::is_resharding(const std::string& app) const {
+  const auto* last = lookup(reshardings, app);
+  return last != nullptr && last->is_in_progress();
+}
+
 std::size_t directory::down_count() const {
   return std::ranges::count_if(nodes, [](const auto& node) { return node.second.is_down(); });
 }

@@ -150,6 +150,38 @@ struct group_record {
   friend bool operator==(const group_record&, const group_record&) = default;
 };
 
+/// The values are stored: never renumber them.
+enum class resharding_phase : std::uint8_t {
+  building,    ///< nodes freeze the app's shards, and build the new ones from them
+  done,        ///< the new shards have replaced the old ones
+  cancelling,  ///< the old shards stay, but may still be frozen
+  cancelled,
+};
+
+struct planned_shard {
+  group_id id;
+  raft::configuration peers;  ///< each member builds the shard's first state
+  std::uint64_t hash = 0;     ///< of that state; 0 until a member has reported it
+  friend bool operator==(const planned_shard&, const planned_shard&) = default;
+};
+
+inline constexpr std::size_t resharding_reason_bytes_max = 1024;
+
+/// The last attempt to change an app's shard count; see docs/internals/resharding.md.
+struct resharding_record {
+  std::uint64_t number = 0;  ///< rises with each attempt; the old shards are frozen with it
+  resharding_phase phase = resharding_phase::building;
+  std::vector<planned_shard> shards{};
+  std::map<node_id, std::uint64_t> storage_ids{};  ///< of all nodes, when it began
+  node_list awaited{};                             ///< members that have not built their shards
+  std::string reason{};                            ///< why it was cancelled
+
+  [[nodiscard]] bool is_in_progress() const {
+    return phase == resharding_phase::building || phase == resharding_phase::cancelling;
+  }
+  friend bool operator==(const resharding_record&, const resharding_record&) = default;
+};
+
 enum class placement_mode : std::uint8_t {
   disabled,  ///< every group is on every node, and leaders do not reconcile
   running,
@@ -168,8 +200,11 @@ struct directory {
   std::map<group_id, group_record> groups;
   std::map<std::string, group_id> group_ids;  ///< `groups` by name
   std::map<group_id, generation> removed;     ///< tombstones; these ids are never used again
+  /// By app; from feature level 5.
+  std::map<std::string, resharding_record> reshardings{};
 
   [[nodiscard]] bool is_lost(const node_record& node, std::uint64_t now_ms) const;
+  [[nodiscard]] bool is_resharding(const std::string& app) const;
   [[nodiscard]] std::size_t down_count() const;
   /// The configuration with these voters and the learners that the group needs.
   [[nodiscard]] raft::configuration placement_of(const group_record& group, node_list voters) const;

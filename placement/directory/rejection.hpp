@@ -37,6 +37,8 @@ enum class rejection_code : std::uint8_t {
   move_limit,
   too_many_worker_apps,
   too_many_worker_shards,
+  resharding_in_progress,
+  stale_resharding,  ///< the command is for another attempt or phase
 };
 
 struct rejection {

@@ -116,8 +116,32 @@ void fields(auto& f, codec::is<recreate_shard> auto& m) {
   f("replacement", m.replacement);
 }
 
+void fields(auto& f, codec::is<begin_resharding> auto& m) {
+  f("app", m.app, name_rule);
+  f("number", m.number);
+  f("shards", m.shards, as::list<>{shards_max, "shard"});
+}
+
+void fields(auto& f, codec::is<report_built> auto& m) {
+  f("app", m.app, name_rule);
+  f("number", m.number);
+  f("node", m.node);
+  f("hashes", m.hashes, as::list<>{shards_max, "hash"});
+}
+
+void fields(auto& f, codec::is<cancel_resharding> auto& m) {
+  f("app", m.app, name_rule);
+  f("number", m.number);
+  f("reason", m.reason, as::binary{resharding_reason_bytes_max});
+}
+
+void fields(auto& f, codec::is<report_thawed> auto& m) {
+  f("app", m.app, name_rule);
+  f("number", m.number);
+}
+
 void fields(auto& f, codec::is<rejection> auto& m) {
-  f("code", m.code, up_to(rejection_code::too_many_worker_shards));
+  f("code", m.code, up_to(rejection_code::stale_resharding));
   f("node", m.node);
   f("group", m.group);
 }

@@ -45,6 +45,21 @@ void fields(auto& f, codec::is<group_record> auto& m) {
   f("retiring", m.retiring, map_rule<as::plain, as::tuple>{nodes_max, {}, {2}});
 }
 
+void fields(auto& f, codec::is<planned_shard> auto& m) {
+  f("id", m.id);
+  f("peers", m.peers, configuration_rule{});
+  f("hash", m.hash);
+}
+
+void fields(auto& f, codec::is<resharding_record> auto& m) {
+  f("number", m.number);
+  f("phase", m.phase, up_to(resharding_phase::cancelled));
+  f("shards", m.shards, as::list{shards_max, "shard", as::tuple{3}});
+  f("storage_ids", m.storage_ids, map_rule<>{nodes_max});
+  f("awaited", m.awaited, node_list_rule);
+  f("reason", m.reason, as::binary{resharding_reason_bytes_max});
+}
+
 void fields(auto& f, codec::is<generation> auto& m) {
   f("term", m.term);
   f("index", m.index);
@@ -111,12 +126,7 @@ class row_scope {
     add_group(asked.id);
   }
   void operator()(const activate_version& asked) { add(row_kind::app, asked.app); }
-  void operator()(const remove_app& asked) {
-    add(row_kind::app, asked.name);
-    for (const auto& [id, group] : state_->groups) {
-      if (group.app == asked.name) add_removal(id);
-    }
-  }
+  void operator()(const remove_app& asked) { add_app_with_shards(asked.name); }
   void operator()(const remove_group& asked) { add_group(asked.group); }
   void operator()(const enable_placement& /*asked*/) { add(row_kind::settings); }
   void operator()(const set_paused& /*asked*/) { add(row_kind::settings); }
@@ -130,12 +140,23 @@ class row_scope {
   void operator()(const reset_after_rescue& asked) {
     add(row_kind::settings);
     for (const node_id id : asked.lost) add_node(id);
+    add_reshardings();
     add_all_groups();
   }
   void operator()(const recreate_shard& asked) {
     add_removal(asked.group);
     add_group(asked.replacement.id);
+    add_reshardings();
   }
+  void operator()(const begin_resharding& asked) { add(row_kind::resharding, asked.app); }
+  void operator()(const report_built& asked) {
+    add_app_with_shards(asked.app);  // first, because new shards take the names of old ones
+    if (const auto* attempt = lookup(state_->reshardings, asked.app)) {
+      for (const auto& shard : attempt->shards) add_group(shard.id);
+    }
+  }
+  void operator()(const cancel_resharding& asked) { add(row_kind::resharding, asked.app); }
+  void operator()(const report_thawed& asked) { add(row_kind::resharding, asked.app); }
 
   std::vector<std::string> keys;
 
@@ -146,6 +167,16 @@ class row_scope {
   void add_removal(group_id id) {
     add_group(id);
     keys.push_back(key_of(row_kind::removed, id.value()));
+  }
+  void add_app_with_shards(const std::string& app) {
+    add(row_kind::app, app);
+    add(row_kind::resharding, app);
+    for (const auto& [id, group] : state_->groups) {
+      if (group.app == app) add_removal(id);
+    }
+  }
+  void add_reshardings() {
+    for (const auto& [app, attempt] : state_->reshardings) add(row_kind::resharding, app);
   }
   void add_all_groups() {
     for (const auto& [id, group] : state_->groups) add_group(id);
@@ -220,6 +251,8 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
   switch (kind_of(key)) {
     case row_kind::app:
       return encode_record(lookup(state.apps, std::string(key.substr(1))));
+    case row_kind::resharding:
+      return encode_record(lookup(state.reshardings, std::string(key.substr(1))));
     case row_kind::node:
       return encode_record(lookup(state.nodes, node_id{id_in(key)}));
     case row_kind::group:
@@ -243,6 +276,8 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
   switch (kind_of(key)) {
     case row_kind::app:
       return load_record(state.apps, std::string(key.substr(1)), value);
+    case row_kind::resharding:
+      return load_record(state.reshardings, std::string(key.substr(1)), value);
     case row_kind::node:
       return load_node(state, node_id{id_in(key)}, value);
     case row_kind::group:
@@ -268,6 +303,7 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
 void unload_row(directory& state, std::string_view key) {
   const auto kind = kind_of(key);
   if (kind == row_kind::app) state.apps.erase(std::string(key.substr(1)));
+  if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
   if (kind == row_kind::node) state.nodes.erase(node_id{id_in(key)});
   if (kind == row_kind::group) unload_group(state, group_of(key));
 }

@@ -17,6 +17,7 @@ namespace troupe::placement {
 enum class row_kind : char {
   app = 'a',
   clock = 'c',
+  resharding = 'h',
   load_moved = 'l',
   node = 'n',
   group = 'p',

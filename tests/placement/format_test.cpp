@@ -45,7 +45,11 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
        "95050e09920204920607"},
       {confirm_deletion{group_9, node_3, entry_4}, "95050f0903920204"},
       {reset_after_rescue{ids({3})}, "9305109103"},
-      {recreate_shard{group_9, {group_id{10}, ids({1})}}, "950511090a9101"}};
+      {recreate_shard{group_9, {group_id{10}, ids({1})}}, "950511090a9101"},
+      {begin_resharding{"s", 7, {group_9}}, "950512a173079109"},
+      {report_built{"s", 7, node_3, {1}}, "960513a17307039101"},
+      {cancel_resharding{"s", 7, "r"}, "950514a17307c40172"},
+      {report_thawed{"s", 7}, "940515a17307"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
@@ -81,6 +85,8 @@ TEST_CASE("the directory's rows have fixed bytes") {
             {"700000000000000009", "9da173a17381030780959103909090c2920205c29103910390909080"},
             {"720000000000000008", "920205"},
             {"73", "940203649105"}});
+  given(begin_resharding{"s", 7, {group_id{10}, group_id{11}}});
+  CHECK(rows.at("6873") == "96070092930a959103909090c200930b959103909090c2008103079103c400");
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
 }
 
