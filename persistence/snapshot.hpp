@@ -31,6 +31,9 @@ struct snapshot_manifest {
   friend bool operator==(const snapshot_manifest&, const snapshot_manifest&) = default;
 };
 
+/// Tables that a node builds for itself need not be read back, like those of a compaction.
+enum class table_origin : std::uint8_t { unknown, this_node };
+
 constexpr std::uint32_t snapshot_files_max = 4'096;
 constexpr std::uint64_t snapshot_bytes_max = 1ULL << 40U;
 

@@ -197,7 +197,7 @@ class state_store::impl {
     const auto flushed = flush();
     return flushed.ok() ? deleted_.scrub(wait) : flushed;
   }
-  status install_snapshot(raft::group_id group, const std::string& directory);
+  status install_snapshot(raft::group_id group, const std::string& directory, table_origin origin);
   [[nodiscard]] raft::expected<content, status> content_of(raft::group_id group) const;
   [[nodiscard]] std::uint64_t estimated_bytes(raft::group_id group) const;
 
@@ -337,7 +337,8 @@ raft::expected<pinned_state, status> state_store::impl::pin(raft::group_id group
   return pinned_state{*point, make_stored_view(std::move(moment), generation_prefix(generation))};
 }
 
-status state_store::impl::install_snapshot(raft::group_id group, const std::string& directory) {
+status state_store::impl::install_snapshot(raft::group_id group, const std::string& directory,
+                                           table_origin origin) {
   const auto owner = find(group);
   const auto reader = snapshot_reader::open(directory);
   if (!reader) {
@@ -347,7 +348,7 @@ status state_store::impl::install_snapshot(raft::group_id group, const std::stri
   if (!owner || manifest.group != group) {
     return {status_code::corrupt, directory + " is not a snapshot of group " + to_string(group)};
   }
-  if (auto fine = reader->verify(); !fine.ok()) {
+  if (auto fine = origin == table_origin::this_node ? status() : reader->verify(); !fine.ok()) {
     return fine;
   }
   const std::lock_guard turn(owner->installing);
@@ -355,7 +356,7 @@ status state_store::impl::install_snapshot(raft::group_id group, const std::stri
     return fits;
   }
   // Nobody sees the new generation yet: the group, and the store, go on while it is taken in.
-  if (auto taken = ingest_generation(*db_, manifest, directory); !taken.ok()) {
+  if (auto taken = ingest_generation(*db_, manifest, directory, origin); !taken.ok()) {
     return taken;
   }
   if (auto done = switch_to(*owner, manifest.point); !done.ok()) {
@@ -586,8 +587,9 @@ status state_store::erase_all(std::span<const raft::group_id> groups) {
   return impl_->erase(groups);
 }
 
-status state_store::install_snapshot(raft::group_id group, const std::string& directory) {
-  return impl_->install_snapshot(group, directory);
+status state_store::install_snapshot(raft::group_id group, const std::string& directory,
+                                     table_origin origin) {
+  return impl_->install_snapshot(group, directory, origin);
 }
 
 raft::expected<content, status> state_store::content_of(raft::group_id group) const {

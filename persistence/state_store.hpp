@@ -88,7 +88,8 @@ class state_store {
   /// crash at any point leaves the old state or the new one. Who opened the group before is fenced;
   /// views that are held stay what they are. corrupt: the snapshot is damaged or of another group;
   /// mismatch: it is not ahead of the state. Then nothing was changed.
-  status install_snapshot(raft::group_id group, const std::string& directory);
+  status install_snapshot(raft::group_id group, const std::string& directory,
+                          table_origin origin = table_origin::unknown);
   /// What the group holds is not what its entries make: the next snapshot that is installed may be
   /// of the very entry that was applied last.
   void distrust(raft::group_id group);

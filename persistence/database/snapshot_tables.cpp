@@ -32,10 +32,11 @@ rocksdb::Options options_of_tables() {
 // ---- writing -----------------------------------------------------------------------------------
 
 table_writer::table_writer(const rocksdb::Options& options, std::string directory,
-                           std::uint64_t table_bytes)
+                           std::uint64_t table_bytes, table_origin origin)
     : options_(std::make_unique<rocksdb::Options>(options)),
       directory_(std::move(directory)),
-      table_bytes_(table_bytes) {}
+      table_bytes_(table_bytes),
+      origin_(origin) {}
 
 table_writer::~table_writer() = default;
 
@@ -52,8 +53,9 @@ status table_writer::put(const std::string& key, std::string_view value) {
 status table_writer::end() {
   if (!open_) return {};
   auto done = to_status(open_->Finish(), "write", path_);
+  files_.back().bytes = open_->FileSize();
   open_.reset();
-  if (!done.ok()) return done;
+  if (!done.ok() || origin_ == table_origin::this_node) return done;
   // Older receivers would install a damaged table. Not `corrupt`, because the state is intact.
   rocksdb::SstFileReader written(*options_);
   auto read_back = written.Open(path_);
@@ -79,13 +81,14 @@ status table_writer::begin() {
 }
 
 snapshot_maker::snapshot_maker(std::string directory, raft::group_id group,
-                               raft::snapshot_point point)
+                               raft::snapshot_point point, table_origin origin)
     : directory_(std::move(directory)),
       manifest_{group, std::move(point), {}},
-      tables_(options_of_tables(), directory_, made_table_bytes) {}
+      tables_(options_of_tables(), directory_, made_table_bytes, origin) {}
 
 raft::expected<std::unique_ptr<snapshot_maker>, status> snapshot_maker::begin(
-    const std::string& directory, raft::group_id group, raft::snapshot_point point) {
+    const std::string& directory, raft::group_id group, raft::snapshot_point point,
+    table_origin origin) {
   std::error_code failed;
   std::filesystem::remove_all(directory, failed);
   std::filesystem::create_directories(directory, failed);
@@ -93,7 +96,8 @@ raft::expected<std::unique_ptr<snapshot_maker>, status> snapshot_maker::begin(
     return unexpected(
         status(status_code::io_error, "create " + directory + ": " + failed.message()));
   }
-  std::unique_ptr<snapshot_maker> made(new snapshot_maker(directory, group, std::move(point)));
+  std::unique_ptr<snapshot_maker> made(
+      new snapshot_maker(directory, group, std::move(point), origin));
   // The configuration sorts before everything else.
   const auto key = state_key({group, made->manifest_.point.index}, state_space::configuration);
   const auto& at = made->manifest_.point;

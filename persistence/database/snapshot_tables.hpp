@@ -23,7 +23,8 @@ namespace troupe::persistence {
 /// Writes a sequence of tables, each up to the maximum size.
 class table_writer {
  public:
-  table_writer(const rocksdb::Options& options, std::string directory, std::uint64_t table_bytes);
+  table_writer(const rocksdb::Options& options, std::string directory, std::uint64_t table_bytes,
+               table_origin origin = table_origin::unknown);
   ~table_writer();
   table_writer(const table_writer&) = delete;
   table_writer& operator=(const table_writer&) = delete;
@@ -38,6 +39,7 @@ class table_writer {
   std::unique_ptr<rocksdb::Options> options_;
   std::string directory_;
   std::uint64_t table_bytes_;
+  table_origin origin_;
   std::string path_;
   std::unique_ptr<rocksdb::SstFileWriter> open_;
   std::vector<snapshot_file> files_;
@@ -70,14 +72,17 @@ class snapshot_records {
 /// Builds a snapshot of the group at `point` in `directory` from sorted records. Not thread-safe.
 class snapshot_maker {
  public:
-  static raft::expected<std::unique_ptr<snapshot_maker>, status> begin(const std::string& directory,
-                                                                       raft::group_id group,
-                                                                       raft::snapshot_point point);
+  static raft::expected<std::unique_ptr<snapshot_maker>, status> begin(
+      const std::string& directory, raft::group_id group, raft::snapshot_point point,
+      table_origin origin = table_origin::unknown);
   status put(const codec::backup_record& r);
+  /// The next record may sort before the last one, provided that no two tables overlap.
+  status end_table() { return tables_.end(); }
   status finish();
 
  private:
-  snapshot_maker(std::string directory, raft::group_id group, raft::snapshot_point point);
+  snapshot_maker(std::string directory, raft::group_id group, raft::snapshot_point point,
+                 table_origin origin);
   status put_point();
 
   std::string directory_;

@@ -212,7 +212,7 @@ raft::expected<snapshot_manifest, status> export_generation(rocksdb::DB& db,
 }
 
 status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
-                         const std::string& directory) {
+                         const std::string& directory, table_origin origin) {
   const state_generation fresh{manifest.group, manifest.point.index};
   const auto prefix = generation_prefix(fresh);
   // This also caches the blocks that RocksDB reads under its mutex when it takes the files.
@@ -222,6 +222,7 @@ status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
   std::vector<std::string> paths;
   for (const auto& file : manifest.files) {
     paths.push_back(directory + "/" + file.name);
+    if (origin == table_origin::this_node) continue;
     if (auto fine = check_table(db, paths.back(), prefix); !fine.ok()) return fine;
   }
   if (!paths.empty()) {

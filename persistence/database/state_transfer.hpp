@@ -29,7 +29,7 @@ raft::expected<snapshot_manifest, status> export_generation(rocksdb::DB& db,
 /// current yet. What is left of an attempt that was cut short is removed first. Moves the files.
 /// corrupt when they hold anything but that state.
 status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
-                         const std::string& directory);
+                         const std::string& directory, table_origin origin = table_origin::unknown);
 
 /// Makes `generation` the group's current one, durably: the point of no return.
 status switch_generation(rocksdb::DB& db, const state_generation& generation);

@@ -80,7 +80,7 @@ raft::expected<snapshot_manifest, status> state_store::export_snapshot(raft::gro
                                                                        const std::string&) {
   return raft::unexpected(without_snapshots());
 }
-status state_store::install_snapshot(raft::group_id, const std::string&) {
+status state_store::install_snapshot(raft::group_id, const std::string&, table_origin) {
   return without_snapshots();
 }
 raft::expected<pinned_state, status> state_store::pin(raft::group_id group) const {
