@@ -160,6 +160,7 @@ struct app_definition {
   std::uint32_t shard_count = 1;
   /// Its handlers run in workers. It then has only a name and a shard count.
   bool has_workers = false;
+  std::uint32_t shards_max = 0;  ///< see app::shards_max(); 0 if only `shard_count` is allowed
 
   /// Null if there is none.
   [[nodiscard]] const actor_definition* find_actor(std::string_view type) const;

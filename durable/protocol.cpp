@@ -383,6 +383,8 @@ codec::group_level level_of(const shard_command& command) {
   if (control != nullptr && control->action >= actor_action::terminate_run) {
     return codec::group_level::level_4;
   }
+  const auto* const restore = std::get_if<restore_command>(&command);
+  if (restore != nullptr && restore->mark.is_resharding) return codec::group_level::level_5;
   const auto is_new_kind = [](const channel_message& message) {
     return message.item && (message.item->kind > work_kind::effect ||
                             message.item->has_deadline() || optional_fields_of(*message.item) > 1);

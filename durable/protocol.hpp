@@ -361,8 +361,14 @@ struct resolve_all_command {
 struct restore_mark {
   std::uint64_t number = 0;  ///< rises with each restore; 0 if there was none
   bool is_unfinished = false;
+  /// The number is that of a resharding, which has frozen the shard. In a command that is not
+  /// `is_unfinished`, it thaws the shard.
+  bool is_resharding = false;
+
+  [[nodiscard]] bool is_restoring() const { return is_unfinished && !is_resharding; }
 };
-/// Begins or finishes a restore in one of several shards; see restore_mark.hpp. Needs level 3.
+/// Begins or finishes a restore in one of several shards, from level 3. Freezes or thaws any shard,
+/// from level 5. See restore_mark.hpp.
 /// Reply: shard_status.
 struct restore_command {
   restore_mark mark{};
@@ -649,7 +655,7 @@ struct shard_status {
   [[nodiscard]] bool has_deliveries() const {
     return has_level_3() ? backlogs.has_deliveries : messages.count > 0;
   }
-  /// Whether the shard is being restored, or was restored and has not been started.
+  /// Whether the shard is frozen or being restored, or was restored and has not been started.
   [[nodiscard]] bool is_stopped(std::uint64_t own_origin) const {
     return restore.is_unfinished || (position > 1 && origin != own_origin);
   }

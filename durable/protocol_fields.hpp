@@ -170,6 +170,9 @@ void fields(auto& f, codec::is<restore_mark> auto& m) {
   f("restore", m.number);
   f("is_unfinished", m.is_unfinished);
   f.require(m.number != 0, "restore: must not be 0");
+  if (!final_part(f, m.is_resharding)) return;
+  f("is_resharding", m.is_resharding);
+  f.require(m.is_resharding, "is_resharding: must be left out if it is false");
 }
 
 void fields(auto& f, codec::is<workflow_runs> auto& m) {

@@ -95,6 +95,7 @@ class node::internals : public groups::registry_options,
   error add_to_registry(groups::group_spec spec);
   void start_replica_keeper();
   void update_worker_apps();
+  void update_shard_counts();
   void stop_for_name_conflict(const std::string& name);
   void start_shard(groups::group_spec spec);
   bool stop_shards(const std::set<raft::group_id>& ids);

@@ -20,6 +20,14 @@ groups::replica_start start_of_shard(const raft::configuration& initial, bool is
   return {.initial = initial, .may_have_lost_all = is_copy, .joins_first_election = true};
 }
 
+void replace_app(groups::app_table& table, const groups::app_spec& former, groups::app_spec next) {
+  if (next.registration == former.registration && !table.is_adding()) {
+    next.resharded_at = actors::clock::now();
+  }
+  table.replace(former.name, std::make_shared<groups::app_spec>(std::move(next)));
+  former.stop();
+}
+
 }  // namespace
 
 error node::internals::add_app(groups::app_spec app) {
@@ -36,6 +44,7 @@ error node::internals::add_app(groups::app_spec app) {
   }
   stored->claim(name);
   apps->add(std::move(app));
+  update_shard_counts();
   replicas->app_added();
   if (const auto to = keeper->get()) actors::send(*to, groups::groups_added{});
   return {};
@@ -67,15 +76,34 @@ void node::internals::update_worker_apps() {
       continue;
     }
     const auto former = apps->find(name);
-    if (!make || (former && former->registration == record.registration)) continue;
+    const bool is_current = former && former->registration == record.registration &&
+                            former->shard_count == record.shard_count;
+    if (!make || is_current) continue;
     auto app = (*make)(record);
     app.registration = record.registration;
     if (former) {
-      apps->replace(name, std::make_shared<groups::app_spec>(std::move(app)));
-      former->stop();
+      replace_app(*apps, *former, std::move(app));
     } else {
       apps->add(std::move(app));
     }
+  }
+}
+
+/// Gives each of the program's apps the count that it has in the cluster, if the program allows it.
+void node::internals::update_shard_counts() {
+  const std::lock_guard turn(updating_apps_);
+  for (const auto& app : apps->all()) {
+    if (app->shard_count_max == 0) continue;
+    auto count = app->shard_count;
+    // After a restart, the node runs its replicas before it has loaded the directory.
+    for (const auto& [id, record] : log->replicas()) {
+      if (record->app == app->name && record->is_live()) count = record->shard_count;
+    }
+    cluster->read([&](const placement::directory& state) {
+      if (const auto* known = placement::lookup(state.apps, app->name)) count = known->shard_count;
+    });
+    if (count == app->shard_count || !app->allows(count)) continue;
+    replace_app(*apps, *app, app->with_shard_count(count));
   }
 }
 
@@ -104,7 +132,10 @@ void node::internals::start_replica_keeper() {
     void read_directory(const std::function<void(const placement::directory&)>& reader) override {
       node_.cluster->read(reader);
     }
-    void update_apps() override { node_.update_worker_apps(); }
+    void update_apps() override {
+      node_.update_worker_apps();
+      node_.update_shard_counts();
+    }
     bool supports(const persistence::replica_record& shard) override {
       const auto app = node_.apps->find(shard.app);
       return app && app->shard_count == shard.shard_count &&
@@ -116,6 +147,7 @@ void node::internals::start_replica_keeper() {
     bool start(raft::group_id id, const persistence::replica_record& shard) override {
       if (node_.groups->find(shard.name())) return false;
       const auto app = node_.apps->find(shard.app);
+      if (app->shard_count != shard.shard_count) return false;  // add_app() has just changed it
       node_.monitors->declare(id, {app->versions.first, app->versions.last});
       if (has_unknown_shards()) mark_as_copies({id});
       const auto start = start_of_shard(shard.initial, is_copy(id));

@@ -26,7 +26,7 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
       .is_leading = shard.is_leading,
       .position = status.position,
       .is_stopped = shard.is_stopped,
-      .is_restore_unfinished = status.restore.is_unfinished,
+      .is_restore_unfinished = status.restore.is_restoring(),
       .cluster_time_ms = shard.clock.time_ms,
       .time_ms = status.now_ms,
       .oldest_message_ms = status.oldest_message_ms,

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -119,9 +120,16 @@ class app {
   }
 
   /// Spreads the actors over this many Raft groups: a power of two from 1, the default, to 256. To
-  /// change it later, restore a backup into a new cluster.
+  /// change it later, see shards_max().
   app& shards(int count) {
     shard_count_ = count;
+    return *this;
+  }
+
+  /// Lets `troupectl app reshard` give the app any count up to this one, which is a power of two
+  /// from shards() to 256. shards() is then only the count with which the app is created.
+  app& shards_max(int count) {
+    shards_max_ = count;
     return *this;
   }
 
@@ -167,6 +175,7 @@ class app {
   std::string name_;
   app_options options_;
   int shard_count_ = 1;
+  std::optional<int> shards_max_;
   std::vector<durable::actor_definition> actors_;
   std::vector<durable::effect_definition> effects_;
   std::vector<durable::schema_start> starts_;

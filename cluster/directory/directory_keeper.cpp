@@ -88,8 +88,7 @@ clock::time_point directory_keeper::step(clock::time_point now) {
   for (const auto& [id, outcome] : nodes.reaches(now)) {
     if (outcome > reach::responds) unreachable.push_back(id);
   }
-  const auto app_count = apps_->all().size() + (apps_->maker_of_worker_apps() ? 1 : 0);
-  const inputs current{nodes.groups_version(), app_count, is_adding_(), unreachable};
+  const inputs current{nodes.groups_version(), apps_->revision(), is_adding_(), unreachable};
   if (std::exchange(seen_, current) != current) {
     is_dirty_ = true;
     check_at_ = now;

@@ -5,6 +5,7 @@
 #include "cluster/planning/worker_app_rules.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
+#include "groups/requests/shard_names.hpp"
 #include "groups/tables/app_table.hpp"
 #include "placement/planner/app_plan.hpp"
 
@@ -18,6 +19,13 @@ constexpr int timeouts_to_find_leader = 5;
 /// A replica that is still being added, or is on its way out, serves nobody.
 bool is_settled_voter(const placement::group_record& group, raft::node_id node) {
   return group.desired.is_voter(node) && placement::has(group.settled_voters, node);
+}
+
+/// All nodes start an app's new shards at once. If that made them unready, a load balancer would
+/// cut off the other apps too.
+bool is_just_resharded(const app_spec_ptr& app) {
+  constexpr std::chrono::seconds start_time_max{30};
+  return app && app->resharded_at && clock::now() < *app->resharded_at + start_time_max;
 }
 
 /// False while the app waits for a rolling upgrade or for an operator: an upgrade in turn waits for
@@ -66,10 +74,10 @@ void list_missing_apps(const node_parts& node, const placement::directory& state
     if (created == nullptr && is_directory_expected &&
         can_be_created(state, *node.facts, app->name)) {
       missing.push_back(app->name + ": waits to be created");
-    } else if (created != nullptr && created->shard_count != app->shard_count) {
+    } else if (created != nullptr && !app->allows(created->shard_count)) {
       missing.push_back(app->name + ": was created with " + std::to_string(created->shard_count) +
                         " shards, but this program has " + std::to_string(app->shard_count) +
-                        "; to change the count, restore a backup into a new cluster");
+                        "; allow that count with shards() or shards_max()");
     }
   }
 }
@@ -80,7 +88,8 @@ void list_missing_shards(const node_parts& node, const placement::directory& sta
     if (!group.is_shard() || !is_settled_voter(group, node.facts->self)) continue;
     if (node.groups->find(id)) continue;
     const auto app = node.apps->find(group.app);
-    if (app && app->shard_count == state.apps.at(group.app).shard_count) {
+    if (app && app->shard_count == state.apps.at(group.app).shard_count &&
+        !is_just_resharded(app)) {
       missing.push_back(group.name + ": starting");
     }
   }
@@ -108,6 +117,7 @@ readiness_scope scope_of_readiness(const node_parts& node,
         return state.mode == placement::placement_mode::disabled;
       }
       if (!entry->is_shard()) return false;
+      if (is_just_resharded(node.apps->find(app_named_by(entry->name())))) return true;
       if (const auto* group = placement::lookup(state.groups, entry->id())) {
         return !is_settled_voter(*group, node.facts->self);
       }

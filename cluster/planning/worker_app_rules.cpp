@@ -45,13 +45,14 @@ raft::expected<std::uint64_t, error> find_registration(const placement::director
   };
   const auto* app = placement::lookup(state.apps, wanted.name);
   if (app != nullptr && app->has_workers()) {
-    if (app->shard_count == wanted.shard_count) return app->registration;
+    // Once an operator has chosen a count, that of the workers no longer matters.
+    if (app->shard_count == wanted.shard_count || state.reshardings.contains(wanted.name)) {
+      return app->registration;
+    }
     const auto count = std::to_string(app->shard_count);
     return refuse("its shard count is " + count + ", not " + std::to_string(wanted.shard_count) +
                   ". Use " + count + ". To change the count and keep the data, run troupectl " +
-                  "backup, troupectl app remove " + wanted.name +
-                  " (deletes the data), this worker, then troupectl restore --replace --group " +
-                  wanted.name);
+                  "app reshard " + wanted.name + ' ' + std::to_string(wanted.shard_count));
   }
   if (state.removed.contains(raft::group_id{wanted.registration})) {
     return not_registered(wanted, error_code::unknown_group,

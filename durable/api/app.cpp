@@ -65,11 +65,11 @@ void check_effect_options(const durable::effect_definition& effect) {
           "retry_period", options.retry_period.count(), " ms; it must be from 0 to 30 days");
 }
 
-std::uint32_t checked_shard_count(int count) {
-  if (count < 1 || !durable::is_valid_shard_count(static_cast<std::uint32_t>(count))) {
-    throw std::invalid_argument("shards is " + std::to_string(count) +
-                                "; it must be a power of two from 1 to " +
-                                std::to_string(durable::shard_count_max));
+std::uint32_t checked_shard_count(const std::string& name, int count, int least) {
+  if (count < least || !durable::is_valid_shard_count(static_cast<std::uint32_t>(count))) {
+    throw std::invalid_argument(name + " is " + std::to_string(count) +
+                                "; it must be a power of two from " + std::to_string(least) +
+                                " to " + std::to_string(durable::shard_count_max));
   }
   return static_cast<std::uint32_t>(count);
 }
@@ -148,7 +148,10 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     defined->version = options_.version;
     defined->oldest_version = options_.oldest_version;
     defined->idempotency_key_ttl = options_.idempotency_key_ttl;
-    defined->shard_count = checked_shard_count(shard_count_);
+    defined->shard_count = checked_shard_count("shards", shard_count_, 1);
+    if (shards_max_) {
+      defined->shards_max = checked_shard_count("shards_max", *shards_max_, shard_count_);
+    }
     defined->actors = index_definitions("actor type", actors_);
     defined->effects = index_definitions("effect", effects_);
     defined->schema = schema_of_app(*defined);

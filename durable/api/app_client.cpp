@@ -63,18 +63,19 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
     auto owner = shards_->find(app_, std::get<call_command>(command_).actor);
     const bool is_recounted =
         std::exchange(to_.shard_count, owner.shard_count) != owner.shard_count;
-    // The earlier group may have been the actor's shard until a restore changed the count.
+    // The earlier group may have been the actor's shard until the count changed.
     if (is_recounted && has_lane() && has_lost_attempt_ && id().position != 0) {
-      may_have_run_before_restore_ = true;
+      may_have_run_in_old_shard_ = true;
     }
     to_.separator = owner.separator;
     // A wrong assumption can lead to the right shard.
     if (owner.shard.name() == to_.shard.name()) return attempt();
-    if (may_have_run_before_restore_) {
-      return give_up("an attempt was lost, and the app's shard count has changed since");
-    }
     to_ = std::move(owner);
-    if (has_lane()) {
+    if (may_have_run_in_old_shard_) {
+      // A resharding moves the lane with its reply. No shard reaches this position, so without the
+      // lane the attempt is stale, and does not run.
+      id().position = UINT64_MAX;
+    } else if (has_lane()) {
       id() = to_.lanes->begin(retries_.now());
       has_lost_attempt_ = false;
     }
@@ -120,7 +121,7 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   reading_callback done_;
   bool has_lost_attempt_ = false;
   /// Lasts, because the separator may be corrected only after the count.
-  bool may_have_run_before_restore_ = false;
+  bool may_have_run_in_old_shard_ = false;
 };
 
 struct pending_query {

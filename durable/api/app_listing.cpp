@@ -52,11 +52,23 @@ struct pending_list : std::enable_shared_from_this<pending_list> {
   }
 
   void attempted(const shard_target& used, gathered_pages pages) {
-    if (pages.replies == used.shard_count) return actors::call_back(done, std::move(pages.total));
+    if (pages.replies == used.shard_count) return confirm_count(used, std::move(pages.total));
     if (!used.may_be_wrong(pages.failure.code)) return failed(pages.failure);
     shards->correct(app, used, pages.failure, attempts.begin_attempt(),
                     [self = shared_from_this()](const error& still) {
                       still.code == error_code::ok ? self->attempt() : self->failed(still);
+                    });
+  }
+
+  /// After an app has grown from two shards to four, the first two still respond.
+  void confirm_count(const shard_target& used, actors_reply page) {
+    if (used.shard_count == 1) return actors::call_back(done, std::move(page));
+    const error unchanged{error_code::unknown_group, {}, {}};
+    shards->correct(app, used, unchanged, attempts.begin_attempt(),
+                    [self = shared_from_this(), page = std::move(page)](const error& why) mutable {
+                      if (why.code == error_code::ok) return self->attempt();
+                      if (is_retriable(why.code)) return self->failed(why);
+                      actors::call_back(self->done, std::move(page));
                     });
   }
 

@@ -36,8 +36,8 @@ void shard_map::correct(const group& app, const shard_target& used, error why,
   auto learn = [self = shared_from_this(), assumed = used.shard_count, why = std::move(why),
                 done = std::move(done)](const result& r) {
     if (!r) {
-      const bool is_undecided =
-          why.code == error_code::unknown_group && is_retriable(r.error().code);
+      const bool is_misrouted = why.code == error_code::unknown_group || separator_named_by(why);
+      const bool is_undecided = is_misrouted && is_retriable(r.error().code);
       return done(is_undecided ? r.error() : why);
     }
     const auto text = r->data.view();

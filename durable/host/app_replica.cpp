@@ -223,6 +223,10 @@ bool app_replica::may_apply_late(const raft::entries& committed) const {
          });
 }
 
+std::string app_replica::cluster_key_prefix() const {
+  return row_key(row_kind::restore);
+}
+
 bool app_replica::is_unused() const {
   const auto s = view().status;
   return s && s->actors == 0 && s->timers == 0 && s->messages.count == 0 && s->effects.count == 0 &&
@@ -273,7 +277,9 @@ shard_report app_replica::report() {
   r.is_stopped = !r.status.restore.is_unfinished && r.status.is_stopped(replica.agreement.lineage);
   r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;
   r.problem = check_level(replica.agreement).message;
-  if (r.status.restore.is_unfinished) r.problem = unfinished_restore(app()->name).message;
+  if (r.status.restore.is_unfinished) {
+    r.problem = unfinished_restore(app()->name, r.status.restore).message;
+  }
   if (r.problem.empty()) r.problem = not_ready();
   if (r.problem.empty() && r.status.schema_version == 0 && app()->has_workers) {
     r.problem = "waits for a worker to store the schema";

@@ -36,6 +36,7 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   // request_gate
   [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
   [[nodiscard]] bool may_apply_late(const raft::entries& committed) const override;
+  [[nodiscard]] std::string cluster_key_prefix() const override;
   [[nodiscard]] bool is_unused() const override;
   [[nodiscard]] std::string not_ready() const override;
   bool hold_query(const raft::bytes& request, const query_options& options,

@@ -14,6 +14,7 @@
 #include "durable/host/app_replica.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
 #include "durable/turns.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -59,6 +60,13 @@ const actor_address* actor_in(const shard_query& query) {
   return inspect == nullptr ? nullptr : &inspect->actor;
 }
 
+/// With too low a count, such a list would lack some shards' items.
+bool lists_across_shards(const shard_query& query) {
+  return std::holds_alternative<actors_query>(query) ||
+         std::holds_alternative<effects_query>(query) ||
+         std::holds_alternative<dead_letters_query>(query);
+}
+
 std::optional<actor_address> run_in(const shard_query& query) {
   const auto* const turns = std::get_if<turns_query>(&query);
   if (turns == nullptr) return std::nullopt;
@@ -75,8 +83,10 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   /// The host of a new replica. It runs until its stop(), or until that of this object.
   [[nodiscard]] std::shared_ptr<app_replica> start_shard(std::uint32_t shard,
                                                          caf::actor_system& system);
-  /// Waits for the effects that are running.
+  /// Waits for the effects that are running, unless a successor has them.
   void stop();
+  /// The host for another shard count. It takes over the counters and the running effects.
+  [[nodiscard]] std::shared_ptr<app_on_node> successor(std::uint32_t count);
 
   [[nodiscard]] const app_definition& definition() const override { return *app_; }
   [[nodiscard]] std::shared_ptr<worker_host> workers() const override { return shared_.workers; }
@@ -117,6 +127,10 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   [[nodiscard]] std::shared_ptr<app_replica> serving(std::uint32_t shard,
                                                      groups::group_entry::service needs) const;
   [[nodiscard]] std::string problem() const;
+  /// Whether the app may have another shard count than this object by now.
+  [[nodiscard]] bool may_be_outdated() const;
+  /// A request that has missed its shard for that reason fails with an error that is retried.
+  [[nodiscard]] completion across_resharding(completion done);
 
   void watch_effects(caf::actor_system& system);
   void note_late_attempts();
@@ -139,6 +153,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   app_counters own_counters_;      ///< those of former shards, and those that belong to no shard
   std::shared_ptr<node_clock> clock_;  ///< null until the first shard starts
   bool is_stopped_ = false;
+  std::atomic<bool> has_successor_ = false;
 };
 
 app_on_node::app_on_node(std::shared_ptr<const app_definition> app, host_services node)
@@ -192,7 +207,17 @@ void app_on_node::stop() {
   remote_polls_->release();
   for (const auto& shard : local_shards()) shard->stop();
   if (shared_.workers) shared_.workers->stop();
-  shared_.effects->stop();
+  if (!has_successor_) shared_.effects->stop();
+}
+
+std::shared_ptr<app_on_node> app_on_node::successor(std::uint32_t count) {
+  auto recounted = std::make_shared<app_definition>(*app_);
+  recounted->shard_count = count;
+  auto next = std::make_shared<app_on_node>(std::move(recounted), node_);
+  next->shared_.effects = shared_.effects;
+  next->own_counters_ = report().counters;
+  has_successor_ = true;
+  return next;
 }
 
 std::vector<std::shared_ptr<app_replica>> app_on_node::local_shards() const {
@@ -293,6 +318,31 @@ std::uint32_t app_on_node::shard_of(const actor_address& actor) const {
                            known_separator(actor.type).value_or(""));
 }
 
+bool app_on_node::may_be_outdated() const {
+  bool may_differ = false;
+  if (const auto directory = node_.directory.lock()) {
+    directory->read([&](const placement::directory& known) {
+      if (!known.reshardings.contains(app_->name)) return;
+      may_differ =
+          known.is_resharding(app_->name) || known.apps.at(app_->name).shard_count != shard_count();
+    });
+  }
+  return may_differ;
+}
+
+completion app_on_node::across_resharding(completion done) {
+  return [weak = weak_from_this(), done = std::move(done)](result r) {
+    if (r || (r.error().code != error_code::unknown_group && !separator_named_by(r.error()))) {
+      return done(std::move(r));
+    }
+    const auto self = weak.lock();
+    // Without `self`, the app was resharded or removed, and the next attempt finds out which.
+    if (self && !self->may_be_outdated()) return done(std::move(r));
+    done(raft::unexpected(
+        error{error_code::no_leader, "the app's shards have changed; try again", {}}));
+  };
+}
+
 template <class Options, class Send>
 void app_on_node::send_to_owner(std::uint32_t shard, const actor_address* actor,
                                 const Options& options, completion done, Send send) {
@@ -332,7 +382,11 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
     return done(
         raft::unexpected(error{error_code::refused, level_5_message("a start with a signal"), {}}));
   }
-  send_to_owner(shard, actor_in(command), options, std::move(done),
+  // It is meant for every shard, so it must not succeed on only some.
+  if (actor_in(command) == nullptr && may_be_outdated()) {
+    return done(raft::unexpected(being_resharded(app_->name)));
+  }
+  send_to_owner(shard, actor_in(command), options, across_resharding(std::move(done)),
                 [this, bytes = raft::bytes(encode(command))](
                     std::uint32_t owner, const propose_options& given, completion then) {
                   node_.propose(groups_.at(owner), bytes, given, std::move(then));
@@ -341,8 +395,11 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
 
 void app_on_node::query(std::uint32_t shard, const shard_query& query, const query_options& options,
                         completion done) {
+  if (lists_across_shards(query) && may_be_outdated()) {
+    return done(raft::unexpected(being_resharded(app_->name)));
+  }
   const auto run = run_in(query);
-  send_to_owner(shard, run ? &*run : actor_in(query), options, std::move(done),
+  send_to_owner(shard, run ? &*run : actor_in(query), options, across_resharding(std::move(done)),
                 [this, bytes = raft::bytes(encode(query))](
                     std::uint32_t owner, const query_options& given, completion then) {
                   node_.query(groups_.at(owner), bytes, given, std::move(then));
@@ -354,7 +411,7 @@ std::function<void()> app_on_node::poll(const poll_query& query, const query_opt
   const bool is_known = known_separator(query.actor.type).has_value();
   const auto shard = shard_of(query.actor);
   if (const auto local = is_known ? serving(shard, groups::group_entry::service::all) : nullptr) {
-    return local->poll(query, options, std::move(done));
+    return local->poll(query, options, across_resharding(std::move(done)));
   }
   const auto send = [&](completion then) { this->query(shard, query, options, std::move(then)); };
   if (query.wait_ms != 0) return remote_polls_->add(query, send, std::move(done));
@@ -395,10 +452,13 @@ std::string app_on_node::problem() const {
     });
   }
   if (created_with == app_->shard_count) return {};
+  if (created_with != 0 && (app_->has_workers || created_with <= app_->shards_max)) {
+    return being_resharded(app_->name).message;
+  }
   if (created_with != 0) {
     return "the app was created with " + std::to_string(created_with) +
            " shards, but this program has " + std::to_string(app_->shard_count) +
-           "; to change the count, restore a backup into a new cluster";
+           "; allow that count with shards() or shards_max()";
   }
   auto why = groups::below_level_2(*node_.facts, "app '" + app_->name + "'");
   return why.code == error_code::refused ? std::move(why.message) : obstacle;
@@ -569,9 +629,8 @@ void serve_app_reports(node::internals& parts) {
   parts.others->serve(std::string(app_part), std::move(respond));
 }
 
-groups::app_spec spec_of_app(const std::shared_ptr<const app_definition>& app,
-                             node::internals& parts, host_services services) {
-  const auto host = std::make_shared<app_on_node>(app, std::move(services));
+groups::app_spec spec_of_app(const std::shared_ptr<app_on_node>& host, node::internals& parts) {
+  const auto* const app = &host->definition();
   auto make_replica = [host, &parts](std::uint32_t index, raft::group_id id) {
     const auto shard = host->start_shard(index, parts.system());
     return groups::group_spec{
@@ -590,7 +649,12 @@ groups::app_spec spec_of_app(const std::shared_ptr<const app_definition>& app,
           .host = host,
           .drain = [host] { host->release_polls(); },
           .stop = [host] { host->stop(); },
-          .may_wait = app->has_workers ? may_wait_for_worker : is_waiting_poll};
+          .may_wait = app->has_workers ? may_wait_for_worker : is_waiting_poll,
+          .shard_count_max = app->shards_max,
+          .with_shard_count =
+              [host, &parts](std::uint32_t count) {
+                return spec_of_app(host->successor(count), parts);
+              }};
 }
 
 }  // namespace
@@ -602,7 +666,7 @@ void host_worker_apps(node& on) {
     app->name = registered.name;
     app->shard_count = registered.shard_count;
     app->has_workers = true;
-    return spec_of_app(app, parts, services);
+    return spec_of_app(std::make_shared<app_on_node>(app, services), parts);
   });
 }
 
@@ -626,8 +690,9 @@ error node::add(const app& added) {
   const auto definition = added.definition();
   if (!definition) return definition.error();
   durable::log_warnings(**definition);
-  return internals_->add_app(
-      durable::spec_of_app(*definition, *internals_, durable::host_services::of(*this)));
+  const auto host =
+      std::make_shared<durable::app_on_node>(*definition, durable::host_services::of(*this));
+  return internals_->add_app(durable::spec_of_app(host, *internals_));
 }
 
 }  // namespace troupe

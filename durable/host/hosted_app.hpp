@@ -137,8 +137,8 @@ inline constexpr std::size_t waiting_polls_max = 32'768;  ///< per app and node
 /// once, after the program has added its own groups and apps.
 void host_worker_apps(node& on);
 
-/// Null if the node has no such app. It need not hold any of its shards. A worker app gets a new
-/// object when it is removed and registered again, so look it up for each request.
+/// Null if the node has no such app. It need not hold any of its shards. An app gets a new object
+/// when it is resharded, or removed and registered again, so look it up for each request.
 std::shared_ptr<hosted_app> find_app(node& on, const std::string& name);
 /// Sorted by name.
 std::vector<std::shared_ptr<hosted_app>> apps_of(node& on);

@@ -9,7 +9,6 @@
 #include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "durable/shard/storage/rows.hpp"
 #include "groups/requests/level_check.hpp"
 
 namespace troupe::durable {
@@ -168,10 +167,6 @@ bool shard_gate::finishes_deletion(std::string_view command) const {
   const auto replica = view();
   return !replica.is_leading ||
          (replica.status && replica.status->next_tick_ms == replica.status->now_ms);
-}
-
-std::string shard_gate::cluster_key_prefix() const {
-  return app_->shard_count > 1 ? row_key(row_kind::restore) : std::string();
 }
 
 error shard_gate::check_level(const codec::agreement& agreement) const {

@@ -58,7 +58,6 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] error stamp(std::vector<raft::bytes>& commands) override;
   [[nodiscard]] bool frees_space(std::string_view command) const override;
   [[nodiscard]] bool finishes_deletion(std::string_view command) const override;
-  [[nodiscard]] std::string cluster_key_prefix() const override;
   void agreed(const codec::agreement& on) override;
   void configured(const raft::configuration& members) override;
   void drain() override { polls_->release(); }

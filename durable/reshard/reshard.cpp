@@ -3,13 +3,15 @@
 #include <algorithm>
 #include <deque>
 #include <map>
-#include <set>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "durable/reshard/bulk_rows.hpp"
+#include "durable/reshard/client_rows.hpp"
 #include "durable/shard/handlers/table_types.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
@@ -20,73 +22,9 @@
 #include "durable/shard/types/type_options.hpp"
 #include "durable/type_pauses.hpp"
 #include "durable/workflow/live_schema.hpp"
-#include "persistence/big_endian.hpp"
 
 namespace troupe::durable {
 namespace {
-
-/// The kind and the number that many keys start with.
-constexpr std::size_t numbered_key_bytes = 1 + sizeof(std::uint64_t);
-
-/// Removes `bytes` from the start of a key, and returns them.
-std::string_view take_from_key(std::string_view& key, std::size_t bytes) {
-  if (key.size() < bytes) throw std::runtime_error("a shard row's key is corrupt");
-  return std::exchange(key, key.substr(bytes)).substr(0, bytes);
-}
-
-std::uint16_t take_u16(std::string_view& key) {
-  return persistence::read_big_endian<std::uint16_t>(take_from_key(key, sizeof(std::uint16_t)), 0);
-}
-
-std::string take_sized(std::string_view& key) {
-  return std::string(take_from_key(key, take_u16(key)));
-}
-
-/// The reverse of row_key(kind, actor), for any key that starts like that.
-actor_address owner_in(std::string_view key) {
-  take_from_key(key, 1);
-  return {take_sized(key), take_sized(key)};
-}
-
-template <class Visit>
-void for_each_row(const state_view& view, std::string_view prefix, const Visit& visit) {
-  view.scan(prefix, {}, [&](std::string_view key, std::string_view value) {
-    visit(key, value);
-    return true;
-  });
-}
-
-struct old_shard {
-  const state_view& rows;
-  shard_record record;
-  /// The key prefixes of cleared tables and dropped indexes. None starts with another.
-  std::set<std::string, std::less<>> discarded{};
-
-  /// Whether it has only the rows that a start_command writes.
-  [[nodiscard]] bool is_unused() const {
-    bool is_expected = true;
-    rows.scan({}, {}, [&](std::string_view key, auto /*value*/) {
-      is_expected = key == row_key(row_kind::shard) || key.starts_with(row_key(row_kind::epoch));
-      return is_expected;
-    });
-    return is_expected;
-  }
-
-  [[nodiscard]] bool is_discarded(std::string_view key) const {
-    const auto after = discarded.upper_bound(key);
-    return after != discarded.begin() && key.starts_with(*std::prev(after));
-  }
-};
-
-old_shard read_old_shard(const state_view& rows) {
-  old_shard shard{rows, load_shard(rows)};
-  for_each_row(rows, row_key(row_kind::garbage), [&](auto /*key*/, std::string_view value) {
-    // The other kind starts with a key, and names the tables of a destroyed actor.
-    codec::field_reader r(value);
-    if (const auto prefix = r.binary("prefix"); r.ok()) shard.discarded.emplace(prefix);
-  });
-  return shard;
-}
 
 /// What all new shards start from. Every number that clients or actors may have seen only rises.
 shard_record first_record(const std::vector<old_shard>& from) {
@@ -105,14 +43,14 @@ shard_record first_record(const std::vector<old_shard>& from) {
     raise(status.level, old.status.level);
     raise(status.next_id, old.status.next_id);
     raise(first.last_revision, old.last_revision);
-    // No earlier epoch is stored, so every cursor expires.
+    // No earlier epoch is stored, so every cursor expires, unless split_events() follows.
     raise(first.cursor.epoch, old.cursor.epoch + 1);
     raise(first.cursor.event, old.cursor.event);
     raise(first.has_options, old.has_options);
     merge_type_pauses(status.type_pauses, old.status.type_pauses);
     status.options_version = std::min(status.options_version, old.status.options_version);
   }
-  // A lane does not name its actor, so all are forgotten, and their delayed attempts are stale.
+  // A delayed attempt whose lane is not moved is stale.
   first.forgotten_position = status.position;
   return first;
 }
@@ -120,8 +58,8 @@ shard_record first_record(const std::vector<old_shard>& from) {
 class resharding {
  public:
   resharding(std::vector<old_shard> from, std::span<state_batch* const> to, bool has_workers,
-             std::uint64_t origin, codec::group_level level)
-      : from_(std::move(from)), count_(static_cast<std::uint32_t>(to.size())) {
+             std::uint64_t origin, codec::group_level level, const reshard_options& wanted)
+      : wanted_(wanted), from_(std::move(from)), count_(static_cast<std::uint32_t>(to.size())) {
     auto first = first_record(from_);
     first.status.origin = origin;
     first.status.level = std::max(first.status.level, level);
@@ -140,17 +78,24 @@ class resharding {
 
   void run() {
     merge_options();
+    merge_row_types();
+    const auto is_wanted = [this](std::uint32_t index) { return !wanted_.unwanted[index]; };
     for (const auto& shard : from_) {
-      for_each_row(shard.rows, {}, [&](auto key, auto value) { move_row(shard, key, value); });
-      move_indexes(shard);
-      move_key_periods(shard);
+      move_other_rows(shard);  // its waiting work may be charged to an actor of any shard
+      if (std::ranges::any_of(shard.successors(count_), is_wanted)) {
+        move_bulk_rows(shard, to_, options_);
+        if (is_live()) move_recent_lanes(shard, to_);
+        if (is_live() && count_ >= from_.size()) split_events(shard, to_);
+      }
       // Any shard will do, because only the sum is shown.
       to_.front().record.status.dead_letters_dropped += shard.record.status.dead_letters_dropped;
     }
     // Last, because a sender's earlier messages may be in the receiver's inbox.
     for (const auto& shard : from_) move_channels(shard);
     for (auto& w : to_) {
-      for (const auto& [key, type] : row_types_) w.batch.put(key, encode_fields(type));
+      // A delayed freeze, or an old shard's batch, may reach a new shard of the same name.
+      if (is_live())
+        w.batch.put(row_key(row_kind::restore), encode_fields(restore_mark{wanted_.number}));
       renumber_dead_letters(w);
       w.record.status.next_tick_ms = next_tick_ms(w.record);
       w.batch.put(row_key(row_kind::shard), encode_fields(w.record));
@@ -158,6 +103,28 @@ class resharding {
   }
 
  private:
+  [[nodiscard]] bool is_live() const { return wanted_.number != 0; }
+
+  /// Seeks past the kinds with many rows that other steps read.
+  void move_other_rows(const old_shard& shard) {
+    auto skipped = std::string(bulk_row_kinds);
+    for (const auto kind : {row_kind::lane, row_kind::response, row_kind::event,
+                            row_kind::event_index, row_kind::inbox, row_kind::outgoing}) {
+      skipped.push_back(static_cast<char>(kind));
+    }
+    for (std::optional<std::string> next = ""; next;) {
+      const auto start = *std::exchange(next, std::nullopt);
+      shard.rows.scan({}, start, [&](std::string_view key, std::string_view value) {
+        if (!key.empty() && skipped.find(key.front()) != std::string::npos) {
+          next = std::string(1, static_cast<char>(key.front() + 1));
+        } else {
+          move_row(shard, key, value);
+        }
+        return !next;
+      });
+    }
+  }
+
   shard_write& shard_for(const actor_address& actor) {
     return to_[shard_of(active_, actor, count_)];
   }
@@ -187,8 +154,6 @@ class resharding {
   /// Has no default, so that the compiler reports a new kind of row.
   void move_row(const old_shard& shard, std::string_view key, std::string_view value) {
     switch (static_cast<row_kind>(key.empty() ? '\0' : key.front())) {
-      case row_kind::actor:
-        return move_actor(shard, key, value);
       case row_kind::backlog:
         return move_backlog(shard, decode_row<backlog>(value));
       case row_kind::message:
@@ -226,9 +191,6 @@ class resharding {
         return;
       case row_kind::expiry_index:
         return move_expiry(key, value);
-      case row_kind::table_type:
-        if (number_in(key) == 0) merge_row_type(key, decode_row<row_type_record>(value));
-        return;
       case row_kind::versions:
         return to_.front().batch.put(key, value);
       case row_kind::schema:
@@ -238,6 +200,8 @@ class resharding {
         return;
       // Other steps move these, or write them again.
       case row_kind::shard:
+      case row_kind::actor:
+      case row_kind::table_type:
       case row_kind::table:
       case row_kind::type_options:
       case row_kind::index:
@@ -246,7 +210,7 @@ class resharding {
       case row_kind::turn:
       case row_kind::pause_index:
       case row_kind::outgoing:
-      // These end with the old shard.
+      // These end with the old shard, apart from what client_rows.hpp moves.
       case row_kind::channel:
       case row_kind::garbage:
       case row_kind::dead_letter_index:
@@ -266,27 +230,16 @@ class resharding {
     time_ms = std::min(time_ms, to_ms);
   }
 
-  // ---- actors, tables and indexes --------------------------------------------------------------
+  // ---- row types and options -------------------------------------------------------------------
 
-  void move_actor(const old_shard& shard, std::string_view key, std::string_view value) {
-    auto address = key.substr(1);
-    const auto type = take_sized(address);
-    auto& w = shard_for({type, std::string(address)});
-    auto actor = decode_row<actor_record>(value);
-    const auto tables_id = actor.tables_id;
-    if (tables_id != 0) actor.tables_id = w.take_id();  // see require_new_row()
-    w.batch.put(key, encode_fields(actor));
-    ++w.record.status.actors;
-    if (actor.run != counted_run::none) {
-      auto& runs = runs_of_version(w.record.status.runs, actor.run_version);
-      ++(actor.run == counted_run::stuck ? runs.stuck : runs.running);
-    }
-    if (tables_id == 0) return;
-    for (const auto kind : {row_kind::table, row_kind::table_type}) {
-      for_each_row(shard.rows, row_key(kind, tables_id), [&](auto row, auto content) {
-        if (shard.is_discarded(row)) return;
-        w.batch.put(row_key(kind, actor.tables_id).append(row.substr(numbered_key_bytes)), content);
+  void merge_row_types() {
+    for (const auto& shard : from_) {
+      for_each_row(shard.rows, row_key(row_kind::table_type, 0), [&](auto key, auto value) {
+        merge_row_type(key, decode_row<row_type_record>(value));
       });
+    }
+    for (auto& w : to_) {
+      for (const auto& [key, type] : row_types_) w.batch.put(key, encode_fields(type));
     }
   }
 
@@ -326,23 +279,6 @@ class resharding {
     }
   }
 
-  void move_indexes(const old_shard& shard) {
-    for (const auto& [options_key, merged] : options_) {
-      const auto type = options_key.substr(1);
-      const auto own = load_options(shard.rows, shard.record, type);
-      for (const auto& index : merged.indexes) {
-        const auto old = std::ranges::find(own.indexes, index.field, &field_index::field);
-        if (old == own.indexes.end()) continue;
-        for_each_row(shard.rows, row_key(row_kind::index, old->id), [&](auto key, auto value) {
-          take_from_key(key, numbered_key_bytes);
-          const auto moved = row_key(row_kind::index, index.id).append(key);
-          if (take_sized(key).empty()) take_from_key(key, sizeof(std::uint64_t));  // a hash
-          put_row({type, std::string(key)}, moved, value);
-        });
-      }
-    }
-  }
-
   // ---- waiting work ----------------------------------------------------------------------------
 
   /// Writes the changed backlogs. A charge goes straight to its payer, not through a channel.
@@ -374,18 +310,23 @@ class resharding {
     backlog_of(w, old.actor);
     auto& moved = w.backlogs.at(old.actor);
     moved.is_changed = true;
-    moved.row.awaited = old.awaited;
-    moved.row.destroyed_id = old.destroyed_id;
-    moved.row.is_revived = old.is_revived;
+    // An actor of a removed type may have a backlog in several shards. All its items fail.
+    moved.row.awaited += old.awaited;
+    moved.row.destroyed_id = std::max(moved.row.destroyed_id, old.destroyed_id);
+    moved.row.is_revived = moved.row.is_revived || old.is_revived;
     const auto renumbered = [&](std::uint64_t end) {
       return old.inbox.count > 0 && end > old.first ? status.backlogs.items_added + end - old.first
                                                     : 0;
     };
-    moved.row.purged_to = renumbered(old.purged_to);
-    moved.row.deleted_to = renumbered(old.deleted_to);
+    if (moved.row.inbox.count == 0) {
+      moved.row.purged_to = renumbered(old.purged_to);
+      moved.row.deleted_to = renumbered(old.deleted_to);
+    }
     if (old.pause == pause_reason::by_operator) keep_pause(w, old);
     for (std::uint64_t offset = 0; offset < old.inbox.count; ++offset) {
-      deliver(item_in_inbox(shard.rows, old, offset));
+      const auto item = item_in_inbox(shard.rows, old, offset);
+      if (is_live()) move_pending_lane(shard, item, w);
+      deliver(item);
     }
     if (old.turn != 0) add_turn(w, old.actor);  // to discard items, even while it is paused
     settle(w);
@@ -403,17 +344,20 @@ class resharding {
   }
 
   void move_channels(const old_shard& shard) {
-    for (std::uint32_t peer = 0; peer < from_.size(); ++peer) {
-      const auto received =
-          load_channel(from_[peer].rows, shard.record.status.place.index).received;
-      for_each_row(shard.rows, row_key(row_kind::outgoing, peer), [&](auto /*key*/, auto value) {
-        auto message = decode_row<channel_message>(value);
-        auto& item = message.item;
-        if (message.sequence <= received || !item || item->kind >= work_kind::charge) return;
-        if (to_.front().mode.has_workers) item->effect_key = travelling_key(message);
-        deliver(*item);
-      });
-    }
+    std::map<std::uint64_t, std::uint64_t> received_by_peer;
+    for_each_row(shard.rows, row_key(row_kind::outgoing), [&](auto key, auto value) {
+      const auto [known, is_first] = received_by_peer.try_emplace(number_in(key));
+      if (is_first) {
+        if (known->first >= from_.size()) throw std::runtime_error("a shard row's key is corrupt");
+        const auto& peer = from_[known->first].rows;
+        known->second = load_channel(peer, shard.record.status.place.index).received;
+      }
+      auto message = decode_row<channel_message>(value);
+      auto& item = message.item;
+      if (message.sequence <= known->second || !item || item->kind >= work_kind::charge) return;
+      if (to_.front().mode.has_workers) item->effect_key = travelling_key(message);
+      deliver(*item);
+    });
   }
 
   void move_timer(const old_shard& shard, std::string_view key, work_item item) {
@@ -468,29 +412,8 @@ class resharding {
     lower(w.record.next_expiry_ms, number_in(key));
   }
 
-  static key_period& period_ending(shard_write& w, std::uint64_t end_ms) {
-    auto& periods = w.record.key_periods;
-    const auto at = std::ranges::lower_bound(periods, end_ms, {}, &key_period::end_ms);
-    if (at != periods.end() && at->end_ms == end_ms) return *at;
-    return *periods.insert(at, {.end_ms = end_ms, .id = w.take_id()});
-  }
-
-  void move_key_periods(const old_shard& shard) {
-    for (const auto& old : shard.record.key_periods) {
-      for_each_row(shard.rows, row_key(row_kind::period_key, old.id), [&](auto key, auto value) {
-        const auto bytes = key.size() + value.size();
-        take_from_key(key, numbered_key_bytes);
-        auto slot = key;
-        auto& w = to_[(take_u16(slot) * count_) >> 16U];  // as in shard_of()
-        auto& period = period_ending(w, old.end_ms);
-        w.batch.put(row_key(row_kind::period_key, period.id).append(key), value);
-        add_to(period.keys, bytes);
-        add_to(w.record.status.idempotency_keys, bytes);
-      });
-    }
-  }
-
   const shard_limits limits_{};
+  const reshard_options wanted_;
   const std::vector<old_shard> from_;
   schema active_;
   const std::uint32_t count_;
@@ -504,7 +427,8 @@ class resharding {
 }  // namespace
 
 error reshard(std::span<const state_view* const> from, std::span<state_batch* const> to,
-              bool has_workers, std::uint64_t origin, codec::group_level level) {
+              bool has_workers, std::uint64_t origin, codec::group_level level,
+              const reshard_options& options) {
   try {
     std::vector<old_shard> shards;
     shards.reserve(from.size());
@@ -512,6 +436,7 @@ error reshard(std::span<const state_view* const> from, std::span<state_batch* co
     const auto schema_hash = shards.front().record.schema_hash;
     for (const auto& shard : shards) {
       if (shard.record.schema_hash == schema_hash) continue;
+      if (options.number != 0) throw std::runtime_error("a new version was being activated");
       throw std::runtime_error(
           "its shards were saved at different versions. Back it up again, or restore it with the "
           "same shard count, start it, and back that up");
@@ -521,7 +446,7 @@ error reshard(std::span<const state_view* const> from, std::span<state_batch* co
       if (std::ranges::all_of(shards, &old_shard::is_unused)) return {};
       throw std::runtime_error("the saved group of that name is not an app");
     }
-    resharding(std::move(shards), to, has_workers, origin, level).run();
+    resharding(std::move(shards), to, has_workers, origin, level, options).run();
     return {};
   } catch (const std::runtime_error& e) {
     return {error_code::refused, e.what(), {}};

@@ -1,24 +1,42 @@
-// reshard: turns the saved states of an app's shards into the states of another number of shards
+// reshard: turns the states of an app's shards into the states of another number of shards
 // (docs/specification/actor-format.md#another-shard-count). Independent of handlers, of backups and
 // of where the states are stored.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 #include "codec/group_level.hpp"
+#include "durable/protocol.hpp"
 #include "troupe/error.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::durable {
 
-/// `from` has all shards of one backup and `to` empty states, both by index. The new shards need
-/// level 3, and are stopped in every cluster whose origin is not `origin`. Deterministic, and holds
-/// only a few rows in memory. `level` is that of the backup, which an idle shard may not have
-/// stored yet. Error: refused; `to` is then incomplete.
+/// The first bytes of the *bulk rows*, in order: index rows, idempotency keys, actors and tables.
+/// reshard() writes each once and never reads it back. Unless the count falls, a new shard gets
+/// those of one kind in key order, so they can go straight into sorted files.
+inline constexpr std::string_view bulk_row_kinds = "IKTat";
+
+struct reshard_options {
+  /// The number of the resharding that has frozen the old shards; 0 if they are from a backup.
+  /// Clients continue after a resharding, so it also keeps their lanes, and events in a split.
+  std::uint64_t number = 0;
+  /// New shards that the caller discards. They may be incomplete, and the others do not change.
+  std::bitset<shard_count_max> unwanted{};
+};
+
+/// `from` has all shards of one moment and `to` empty states, both by index. The new shards need
+/// level 3, and are stopped in every cluster whose origin is not `origin`. Deterministic. It reads
+/// each bulk row once, and holds 24 bytes in memory for each actor of one old shard that has
+/// tables. `level` is that of the cluster or backup, which an idle shard may not have stored yet.
+/// Error: refused, also if a state throws std::runtime_error; `to` is then incomplete.
 [[nodiscard]] error reshard(std::span<const state_view* const> from,
                             std::span<state_batch* const> to, bool has_workers,
                             std::uint64_t origin,
-                            codec::group_level level = codec::group_level::level_3);
+                            codec::group_level level = codec::group_level::level_3,
+                            const reshard_options& options = {});
 
 }  // namespace troupe::durable

@@ -33,13 +33,20 @@ error check_running(const app_definition& defined, const shard_status& status,
   if (sent.stamp.time_ms == 0) {
     return {error_code::no_leader, "the leader of app " + app + " has no cluster time yet", {}};
   }
-  if (status.restore.is_unfinished) return unfinished_restore(app);
+  if (status.restore.is_unfinished) return unfinished_restore(app, status.restore);
   if (std::holds_alternative<start_command>(sent.command)) return {};
   if (status.is_stopped(sent.stamp.origin)) {
     return {error_code::refused,
             "app " + app + " was restored and is stopped; run: troupectl app start " + app,
             {},
             error_reason::app_stopped};
+  }
+  // From a node that still has the count from before a resharding. It must not pass for a conflict
+  // with the program, which would hold up the log.
+  const auto* const declare = std::get_if<declare_command>(&sent.command);
+  if (declare != nullptr && status.level >= codec::group_level::level_5 &&
+      status.restore.number != 0 && status.schema_version != 0 && declare->place != status.place) {
+    return being_resharded(app);
   }
   if (status.schema_version == 0 && !std::holds_alternative<declare_command>(sent.command)) {
     if (defined.has_workers) {
@@ -56,7 +63,8 @@ error check_running(const app_definition& defined, const shard_status& status,
 
 /// A stopped shard may have accepted this call before, and must not say that it was not applied.
 error refusal_of(const call_command& call, shard_write& w, error why) {
-  if (!w.mode.has_level_5 || why.reason != error_reason::app_stopped) return why;
+  const bool is_stopped = w.mode.has_level_5 && why.reason == error_reason::app_stopped;
+  if (!is_stopped && !w.record.status.restore.is_resharding) return why;
   const auto known = call_record(w, call, w.mode.has_workers ? w.active : nullptr).find_reply();
   if (!known || !known->success || decode_row<call_reply>(known->data).is_stale) return why;
   why.code = error_code::outcome_unknown;
@@ -72,7 +80,11 @@ bool is_for_backup(const shard_status& status, const shard_command& sent) {
 }
 
 /// Whether the reply would pass on the actors' data. The other queries are for diagnosis.
-bool acts_on_state(const shard_query& sent) {
+bool acts_on_state(const shard_query& sent, const restore_mark& mark) {
+  // A frozen shard cannot know whether its successors have accepted writes.
+  if (std::holds_alternative<inspect_query>(sent) || std::holds_alternative<actors_query>(sent)) {
+    return mark.is_resharding;
+  }
   return std::holds_alternative<actor_query>(sent) || std::holds_alternative<batches_query>(sent) ||
          std::holds_alternative<turns_query>(sent);
 }
@@ -192,7 +204,7 @@ marked_entry read_marks(const command& entry) {
 
 struct shard::entry_memory {
   entry_memory(const shard_limits& limits, std::uint32_t shard_count)
-      : cache(limits.cache_bytes_max / shard_count, shard_count > 1),
+      : cache(limits.cache_bytes_max / shard_count),
         decoded(limits.decoded_bytes_max / shard_count) {}
 
   shard_cache cache;
@@ -241,7 +253,9 @@ reply shard::apply(const command& entry, state_batch& rows) {
                           applied_->has_live_runs);
   // Before the conflict, which a restore may be meant to end.
   const auto* const restore = std::get_if<restore_command>(&sent->command);
-  if (restore != nullptr && place_.count > 1) {
+  if (restore != nullptr && (place_.count > 1 || restore->mark.is_resharding)) {
+    auto why = check_mark(app_->name, w.record.status, restore->mark, sent->stamp.origin);
+    if (why.code != error_code::ok) return failed_reply(std::move(why));
     mark_restore(w, restore->mark);
     has_written_ = true;
     uncommitted_.status = w.record.status;
@@ -318,8 +332,8 @@ reply shard::query(std::string_view request, const state_view& view) const {
         "changes or an operator resumes the actor");
   }
   auto record = load_record(view);
-  if (record.status.restore.is_unfinished && acts_on_state(*sent)) {
-    return failed_reply(unfinished_restore(app_->name));
+  if (record.status.restore.is_unfinished && acts_on_state(*sent, record.status.restore)) {
+    return failed_reply(unfinished_restore(app_->name, record.status.restore));
   }
   if (query_clock_ &&
       (std::holds_alternative<actor_query>(*sent) || std::holds_alternative<turns_query>(*sent))) {
@@ -415,7 +429,7 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
 
 shard_record shard::load_record(const state_view& view) const {
   auto record = load_shard(view);
-  if (place_.count > 1) record.status.restore = load_restore_mark(view);
+  record.status.restore = load_restore_mark(view);
   return record;
 }
 
@@ -433,7 +447,7 @@ error shard::conflict_with(const schema& declared, const shard_place& place) con
   return {error_code::refused,
           "app " + app_->name + ": the data is " + describe(place) +
               ", but this program runs it as " + describe(place_) +
-              "; to change the number of shards, restore a backup into a new cluster",
+              "; to change the number of shards, use troupectl app reshard",
           {}};
 }
 

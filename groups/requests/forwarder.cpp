@@ -341,10 +341,12 @@ bool check_name(self_pointer self, const routed_ptr& p) {
   const bool is_adding = o.apps->is_adding();
   bool has_directory = is_remote && below_level_2(*o.facts, {}).code != error_code::refused;
   bool is_listed = false;
+  bool is_resharding = false;
   o.cluster->read([&](const placement::directory& known) {
     if (const auto* record = placement::lookup(known.apps, app)) shard_count = record->shard_count;
     has_directory = has_directory || !known.nodes.empty();
     is_listed = known.group_ids.contains(app);
+    is_resharding = known.is_resharding(app);
   });
   if (const auto added = shard_count == 0 ? o.apps->find(app) : nullptr) {
     shard_count = added->shard_count;
@@ -354,7 +356,10 @@ bool check_name(self_pointer self, const routed_ptr& p) {
     }
   }
   if (names_a_shard(p->group, app, shard_count)) return true;
-  if (shard_count != 0 && p->group == shard_count_name(app)) {
+  if (is_resharding) {
+    // Other nodes may have the new count already.
+    p->done->fail(error_code::no_leader, "app " + app + " is being resharded; try again");
+  } else if (shard_count != 0 && p->group == shard_count_name(app)) {
     p->done->answer(response{raft::bytes(std::to_string(shard_count)), {}, {}});
   } else if (shard_count == 0 && is_remote &&
              (o.groups->find(p->group) ||

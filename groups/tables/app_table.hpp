@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,16 @@ struct app_spec {
   /// Whether a shard's gate may hold this query for a long time.
   std::function<bool(std::string_view query)> may_wait = [](std::string_view) { return false; };
   std::uint64_t registration = 0;  ///< see placement::app_record
+  /// A program's app may also run with any other count up to this one.
+  std::uint32_t shard_count_max = 0;
+  /// Returns the app that replaces this one, which must then be stopped.
+  std::function<app_spec(std::uint32_t shard_count)> with_shard_count{};
+  /// When it replaced an app with another count, unless the node was starting.
+  std::optional<clock::time_point> resharded_at{};
+
+  [[nodiscard]] bool allows(std::uint32_t count) const {
+    return registration != 0 || count == shard_count || count <= shard_count_max;
+  }
 };
 
 using app_spec_ptr = std::shared_ptr<const app_spec>;
@@ -47,6 +58,7 @@ class app_table {
     const bool is_new =
         changed->try_emplace(std::move(name), std::make_shared<app_spec>(std::move(app))).second;
     apps_.store(std::move(changed));
+    ++revision_;
     return is_new;
   }
   /// Replaces the app of that name in one step, or with null removes it.
@@ -56,6 +68,7 @@ class app_table {
     changed->erase(name);
     if (app) changed->emplace(name, std::move(app));
     apps_.store(std::move(changed));
+    ++revision_;
   }
   [[nodiscard]] app_spec_ptr find(std::string_view name) const {
     const auto apps = apps_.load();
@@ -74,11 +87,15 @@ class app_table {
   using worker_app_maker = std::function<app_spec(const placement::app_record&)>;
   void set_worker_app_maker(worker_app_maker make) {
     make_worker_app_.store(std::make_shared<const worker_app_maker>(std::move(make)));
+    ++revision_;
   }
   /// Null unless the program runs worker apps.
   [[nodiscard]] std::shared_ptr<const worker_app_maker> maker_of_worker_apps() const {
     return make_worker_app_.load();
   }
+
+  /// Rises with each change of the apps or of that function.
+  [[nodiscard]] std::size_t revision() const { return revision_; }
 
   /// Whether the program may still add groups and apps; see node::finish_adding().
   [[nodiscard]] bool is_adding() const { return is_adding_; }
@@ -91,6 +108,7 @@ class app_table {
   std::mutex writing_;
   /// Replaced as a whole, because every request to an actor reads it.
   std::atomic<std::shared_ptr<const by_name>> apps_{std::make_shared<const by_name>()};
+  std::atomic<std::size_t> revision_{0};
   std::atomic<bool> is_adding_{true};
 };
 

@@ -24,7 +24,7 @@ void add_report(nlohmann::ordered_json& out, const durable::shard_report& report
   const auto& status = report.status;
   out["version"] = status.schema_version;
   out["stopped"] = report.is_stopped;
-  out["restore_unfinished"] = status.restore.is_unfinished;
+  out["restore_unfinished"] = status.restore.is_restoring();
   out["problem"] = nullptr;
   if (!report.problem.empty()) out["problem"] = report.problem;
   out["schema_conflict"] = report.has_schema_conflict;

@@ -100,7 +100,7 @@ TEST_CASE("shard lifecycle: a node that is ready runs the shards of the app that
   restart(nodes, 1);
   REQUIRE(add_shop(nodes.at(1), 8).code == error_code::ok);
   const std::string reason =
-      "shop: was created with 4 shards, but this program has 8; to change the count, restore";
+      "shop: was created with 4 shards, but this program has 8; allow that count";
   CHECK(eventually([&] { return has_reason(nodes.at(1), reason); }));
   CHECK_FALSE(nodes.at(1).inside().groups->find("shop:3"));
 }

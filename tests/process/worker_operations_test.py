@@ -192,7 +192,7 @@ class WorkerOperationsTest(unittest.TestCase):
             worker.finish(worker.take())
             self.assertEqual(worker.result_of(1000), 1011)
 
-        self.assert_refused(register(node, "shop", shards=2), "keep the data, run troupectl backup")
+        self.assert_refused(register(node, "shop", shards=2), "run troupectl app reshard shop 2")
         cluster.ctl("app", "remove", "shop", "--yes")
         self.assertEqual(register(node, "shop", shards=2).status, 200)
         self.assertIn("shop changed from 4 to 2",

@@ -63,10 +63,16 @@ std::uint64_t oldest_event(const shard_record& shard) {
 void drop_oldest_event(shard_write& w) {
   const auto number = oldest_event(w.record);
   const auto index_key = row_key(row_kind::event_index, number);
-  const auto index = get_row<event_index_record>(w.batch, index_key);
-  w.batch.erase(event_key(index.actor, number));
-  w.batch.erase(index_key);
-  remove_from(w.record.status.events, index.bytes);
+  // After a split, the numbers of the other shards' events have no row.
+  const auto index = find_row<event_index_record>(w.batch, index_key);
+  if (!index && (!w.mode.has_level_5 || w.record.status.events.count == 0)) {
+    throw std::runtime_error("a shard row is missing");
+  }
+  if (index) {
+    w.batch.erase(event_key(index->actor, number));
+    w.batch.erase(index_key);
+  }
+  remove_from(w.record.status.events, index ? index->bytes : 0);
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ cached_batch::cached_batch(state_batch& stored, shard_cache& cache, raft::log_in
     cache.record = row ? decode_row<shard_record>(*row) : shard_record{};
   }
   // It changes without the shard row.
-  if (cache.has_restore_mark) cache.record.status.restore = load_restore_mark(stored);
+  cache.record.status.restore = load_restore_mark(stored);
   cache.is_valid = row.has_value();
 }
 

@@ -21,10 +21,8 @@ namespace troupe::durable {
 
 /// What a shard keeps between entries. Not thread-safe, so queries do not use it.
 struct shard_cache {
-  explicit shard_cache(std::size_t bytes_max, bool is_one_of_several = false)
-      : has_restore_mark(is_one_of_several), rows(bytes_max) {}
+  explicit shard_cache(std::size_t bytes_max) : rows(bytes_max) {}
 
-  const bool has_restore_mark;
   /// False if the rest belongs to no state, such as in the middle of an entry.
   bool is_valid = false;
   std::uint64_t last_index = 0;  ///< of the last entry, whether or not it wrote

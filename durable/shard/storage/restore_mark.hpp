@@ -1,5 +1,5 @@
-// restore_mark: the row in which one of several shards records its last restore, and the rules that
-// depend on it (docs/internals/backup.md). Independent of how a state is replaced.
+// restore_mark: the row in which a shard records its last restore or resharding, and the rules that
+// depend on it (docs/internals/backup.md, resharding.md). Independent of how a state is replaced.
 #pragma once
 
 #include <string>
@@ -10,6 +10,10 @@ namespace troupe::durable {
 
 restore_mark load_restore_mark(const state_view& view);
 
+/// A restore and a resharding exclude each other, and only a shard that runs under `origin` can be
+/// frozen: its successors will run.
+error check_mark(const std::string& app, const shard_status& status, const restore_mark& wanted,
+                 std::uint64_t origin);
 /// Begins a later restore, or finishes the one that has begun. Any other mark is a repeated or
 /// delayed command, and changes nothing. Writes no other row, so the state keeps its content hash.
 void mark_restore(shard_write& w, const restore_mark& wanted);
@@ -19,7 +23,9 @@ bool is_from_discarded_history(const shard_status& receiver, const receive_comma
 /// A shard that a rescue has recreated or rolled back learns the number from the others' batches.
 void adopt_restore(shard_write& w, const receive_command& batch);
 
-/// For whatever would act on an unfinished restore; names the remedy.
-error unfinished_restore(const std::string& app);
+/// For whatever would act on a shard whose mark is unfinished. Retriable if the shard is frozen.
+error unfinished_restore(const std::string& app, const restore_mark& mark);
+/// Retriable, by released clients too.
+error being_resharded(const std::string& app);
 
 }  // namespace troupe::durable

@@ -14,12 +14,12 @@ TEST_CASE("a shard reads an actor's row once after a restart") {
   s.call("a", {{verb::note, "1"}});
   s.restart(probe_app());
   s.call("a", {});
-  CHECK(s.reads == 2);
+  CHECK(s.reads == 3);
   s.call("a", {{verb::note, "2"}});
   CHECK(s.reads == 0);
   ++s.index;  // an entry without a command
   s.call("a", {{verb::note, "3"}});
-  CHECK(s.reads == 1);  // the shard row
+  CHECK(s.reads == 2);  // the shard row and the restore mark
 }
 
 TEST_CASE("a shard forgets the lane of a call that was not committed") {

@@ -91,6 +91,7 @@ TEST_CASE("a restore's number ends its command, a batch and a status, and needs 
   const auto header = std::string(32, '0');
   const receive_command batch{.from = {1, 2}, .restore = 9};
   CHECK(hex_of(encode(restore_command{{9, true}})) == "0111" + header + "09c3");
+  CHECK(hex_of(encode(restore_command{{9, true, true}})) == "0111" + header + "09c3c3");
   CHECK(hex_of(encode(batch)) == "0109" + header + "0102000100009009");
   CHECK(level_of(batch) == codec::group_level::level_3);
   // A state from an earlier release is below level 3 until its next entry.

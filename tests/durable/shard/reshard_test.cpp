@@ -72,7 +72,7 @@ struct sharded_app {
     }
   }
 
-  error move_into(sharded_app& next) const {
+  error move_into(sharded_app& next, const reshard_options& options = {}) const {
     std::vector<std::unique_ptr<state_view>> views;
     std::vector<const state_view*> from;
     from.reserve(all.size());
@@ -81,7 +81,9 @@ struct sharded_app {
     std::vector<state_batch*> to;
     to.reserve(next.all.size());
     for (auto& one : next.all) to.push_back(&batches.emplace_back(one.state));
-    auto why = reshard(from, to, false, 1);
+    auto why = options.number == 0 ? reshard(from, to, false, 1)
+                                   : reshard(from, to, false, all.front().stamp.origin,
+                                             codec::group_level::level_5, options);
     for (std::size_t i = 0; auto& one : next.all) {
       one.state.apply(batches[i++].take_changes());
       one.stamp = all.front().stamp;
@@ -89,6 +91,13 @@ struct sharded_app {
       one.restart(next.defined);
     }
     return why;
+  }
+  /// Frozen with the number 9, and resharded on a running cluster.
+  [[nodiscard]] sharded_app live_into(std::uint32_t new_count, std::uint64_t unwanted = 0) {
+    for (auto& one : all) REQUIRE(one.apply(restore_command{{9, true, true}}).success);
+    sharded_app next(defined, new_count, limits, codec::newest_group_level, false);
+    REQUIRE(move_into(next, {9, unwanted}).message.empty());
+    return next;
   }
   /// Restored and started.
   [[nodiscard]] sharded_app into(std::uint32_t new_count) const {
@@ -439,6 +448,105 @@ TEST_CASE("delayed messages, deadlines and purges continue in another shard coun
   CHECK(notes("2") == "outcome_unknown from 1;");
   CHECK(notes("3") == "late");
   CHECK(next.rows('b') + next.rows('D') == 0);
+}
+
+TEST_CASE("a frozen shard changes nothing until it is thawed, and its errors are retriable") {
+  test_shard s;
+  auto stored = test_shard::call_of("a", {{verb::note, "1"}});
+  stored.idempotency_key = "k";
+  s.call(stored);
+  REQUIRE(s.apply(restore_command{{9, true, true}}).success);
+  const auto frozen = s.state.keys();
+  s.restart(probe_app());
+  for (const auto& sent : std::vector<shard_command>{test_shard::call_of("a", {}), tick_command{},
+                                                     start_command{}, hold_command{}}) {
+    CHECK(s.apply(sent).code == error_code::no_leader);
+  }
+  CHECK(s.apply(stored).code == error_code::outcome_unknown);
+  CHECK(s.query(inspect_query{stored.actor}).code == error_code::no_leader);
+  s.apply(restore_command{{8, false, true}});
+  CHECK(s.state.keys() == frozen);
+
+  s.apply(restore_command{{9, false, true}});
+  s.apply(restore_command{{9, true, true}});  // delayed
+  s.call("a", {{verb::note, "2"}});
+  CHECK(s.notes("a") == "1 2");
+}
+
+TEST_CASE("a shard is frozen only while it runs at level 5, and is then not restored") {
+  const restore_command freeze{{9, true, true}};
+  sharded_app app(probe_app(), 4, {}, codec::group_level::level_4);
+  CHECK(app.all[0].apply(freeze).code == error_code::no_leader);
+  for (auto& one : app.all) one.level = codec::group_level::level_5;
+  ++app.all[1].stamp.origin;
+  CHECK(app.all[1].apply(freeze).code == error_code::refused);
+  app.all[2].apply(restore_command{{5, true}});
+  CHECK(app.all[2].apply(freeze).code == error_code::refused);
+  app.all[2].apply(restore_command{{9, false, true}});
+  CHECK(app.all[2].status().restore.is_restoring());
+  REQUIRE(app.all[3].apply(freeze).success);
+  CHECK_FALSE(app.all[3].apply(restore_command{{10, true}}).success);
+}
+
+TEST_CASE("a new shard ignores the delayed commands for an old shard of its name") {
+  sharded_app old(probe_app(), 2);
+  auto next = old.live_into(4);
+  auto& first = next.all[0];
+  first.apply(restore_command{{9, true, true}});
+  CHECK(first.apply(declare_command{encode_schema(old.defined->schema), {0, 2}}).code ==
+        error_code::no_leader);
+  CHECK(first.apply(tick_command{}).success);
+}
+
+TEST_CASE("a resharding keeps the replies in lanes, and a split keeps the events") {
+  const auto [from, to] = GENERATE(count_changes());
+  sharded_app old(probe_app(), from, {.event_bytes_max = 4'000});
+  std::vector<call_command> calls;
+  std::vector<call_reply> replies;
+  for (int n = 0; n < actor_count; ++n) {
+    auto& call = calls.emplace_back(test_shard::call_of(
+        key_of(n), {{verb::note, "x"}, {verb::respond, "", n % 2 == 0 ? 1 : 600}}));
+    call.id = {std::string(lane_bytes, static_cast<char>(n)), 1,
+               old.of(key_of(n)).status().position};
+    replies.push_back(old.of(key_of(n)).call(call));
+    old.call(key_of(n), {{verb::publish, "before"}});
+  }
+
+  auto next = old.live_into(to);
+  const auto poll = [&](int n) {
+    return next.of(key_of(n)).read<poll_reply>(poll_query{calls[n].actor, replies[n].cursor});
+  };
+  for (int n = 0; n < actor_count; ++n) {
+    auto& shard = next.of(key_of(n));
+    CHECK(shard.call(calls[n]).value == replies[n].value);
+    ++calls[n].id.sequence;
+    CHECK(shard.call(calls[n]).is_stale);
+    CHECK(shard.notes(key_of(n)) == "x");
+    next.call(key_of(n), {{verb::publish, "after"}});
+    CHECK(poll(n).is_expired == (to < from));
+    CHECK(poll(n).events.size() == (to < from ? 0U : 2U));
+  }
+  // The oldest events are dropped, past the numbers of those that went to other shards.
+  for (int i = 0; i < 100; ++i) next.call("0", {{verb::publish, "more"}});
+  CHECK(poll(0).is_expired);
+  CHECK(next.of("0").status().events.count == next.of("0").rows('n'));
+  next.settle(day_ms);
+  CHECK(next.rows('c') + next.rows('r') == 0);
+}
+
+TEST_CASE("a new shard is the same whichever other shards its node builds") {
+  sharded_app old(probe_app(), 4);
+  for (int n = 0; n < actor_count; ++n) {
+    old.call(key_of(n),
+             {{verb::send, key_of(n + 1), 0, {{verb::note, "m"}}}, {verb::publish, "e"}});
+  }
+  const auto to = GENERATE(2U, 8U);
+  const auto whole = old.live_into(to);
+  for (std::uint32_t i = 0; i < to; ++i) {
+    const auto part = old.live_into(to, ~(std::uint64_t{1} << i));
+    CHECK(part.all[i].state.keys() == whole.all[i].state.keys());
+    CHECK(part.rows('a') < whole.rows('a'));
+  }
 }
 
 TEST_CASE("an app that has never started stays empty, and unknown rows are rejected") {

@@ -45,6 +45,33 @@ TEST_CASE("a worker app keeps its pending calls and its messages in another shar
   CHECK(next.status().backlogs.rows == 0);
 }
 
+TEST_CASE("a call in a lane that waits for a worker gets its result after a resharding") {
+  worker_shard old;
+  auto call = old.call_of("a", "x");
+  call.id = {std::string(lane_bytes, 'l'), 1, old.status().position};
+  const auto pending_key = old.call(call).pending_key;
+
+  const auto view = old.state.view();
+  std::array<persistence::memory_space, 2> moved;
+  persistence::memory_batch first(moved[0]);
+  persistence::memory_batch second(moved[1]);
+  REQUIRE(reshard(std::array<const state_view*, 1>{view.get()},
+                  std::array<state_batch*, 2>{&first, &second}, true, old.status().origin,
+                  codec::group_level::level_5, {9})
+              .message.empty());
+  moved[0].apply(first.take_changes());
+  moved[1].apply(second.take_changes());
+  const auto owner = shard_of("Log", "a", 2);
+  CHECK_FALSE(moved.at(1 - owner).keys().contains('c' + call.id.lane));
+  worker_shard next(registered(described_app(1, 2)), owner);
+  next.roll_back(moved.at(owner).keys());
+
+  call.id.position = 0;  // as a node sends it if the client has the old count
+  CHECK(next.call(call).pending_key == pending_key);
+  next.finish(next.turn_of("a"), R"([{"value":"ok"}])");
+  CHECK(next.call(call).value == encode_value(std::string("ok")));
+}
+
 TEST_CASE("a worker's shard separator is checked, and a message waits for its receiver's type") {
   auto described = described_app(1, 2);
   worker_shard behind(registered(described), 1);

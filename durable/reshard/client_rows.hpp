@@ -1,0 +1,21 @@
+// client_rows: moves what lets clients continue across a resharding: the lanes of their calls, and
+// the events that they watch. A restore needs neither. Independent of the other rows.
+#pragma once
+
+#include <deque>
+
+#include "durable/reshard/old_shard.hpp"
+#include "durable/shard/storage/shard_write.hpp"
+
+namespace troupe::durable {
+
+/// A lane does not name its actor, so each successor gets the replies that a client may still miss.
+void move_recent_lanes(const old_shard& from, std::deque<shard_write>& to);
+/// If `item` is a call that waits for a worker, its lane follows it into `owner`.
+void move_pending_lane(const old_shard& from, const work_item& item, shard_write& owner);
+
+/// Only if the count does not fall. The successors continue the numbers and epochs of `from`, so
+/// its cursors stay valid in each.
+void split_events(const old_shard& from, std::deque<shard_write>& to);
+
+}  // namespace troupe::durable
