@@ -71,7 +71,7 @@ channels_reply pinned_group::channels() const {
   const pinned_rows rows(*state_.records);
   // The hold has checked this, unless no node runs the app or the restore began after it.
   if (load_restore_mark(rows).is_unfinished) {
-    throw std::runtime_error("the restore of the app is unfinished");
+    throw std::runtime_error("the restore of the app is unfinished, or it is being resharded");
   }
   return read_channels(rows);
 }

@@ -24,6 +24,7 @@ const group_status* find_group(const node_status& in, const std::string& name) {
 std::string objection_to_app(const placement::directory& cluster, const placement::app_record& app,
                              std::size_t shards_chosen, const codec::backup_app& saved,
                              std::uint32_t level) {
+  if (cluster.is_resharding(app.name)) return "is being resharded: wait until that has ended";
   // An earlier troupectl saves a worker app without its mark, and records no level.
   if (level != 0 && saved.has_workers != app.has_workers()) {
     return std::string("runs in workers ") +

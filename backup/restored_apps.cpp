@@ -1,8 +1,10 @@
 #include "backup/restored_apps.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 #include "backup/awaited.hpp"
+#include "backup/cluster_survey.hpp"
 #include "codec/group_name.hpp"
 #include "durable/protocol.hpp"
 #include "groups/directory/cluster_directory.hpp"
@@ -68,6 +70,32 @@ raft::expected<std::vector<restored_group>, error> shards_to_create(
     }
   }
   return shards;
+}
+
+std::string check_not_resharded(node& on, const std::vector<std::string>& groups) {
+  const auto& cluster = on.inside().cluster;
+  if (!cluster) return {};
+  const auto is_shard = [state = cluster->snapshot()](const std::string& group) {
+    return state->apps.contains(std::string(codec::app_of_shard(group)));
+  };
+  if (agreed_level(on) < codec::group_level::level_5 || std::ranges::none_of(groups, is_shard)) {
+    return {};
+  }
+  awaited<error> caught_up;
+  cluster->catch_up(caught_up.taker());
+  if (const auto why = caught_up.wait(no_response()); why.code != error_code::ok) {
+    return "the directory cannot be read: " + why.message;
+  }
+  const auto state = cluster->snapshot();
+  const auto recounted = apps_to_reshard(*state, groups);
+  for (const auto& group : groups) {
+    const std::string app(codec::app_of_shard(group));
+    if (state->is_resharding(app) ||
+        std::ranges::count(recounted, app, &codec::backup_app::name) > 0) {
+      return "a resharding of app " + app + " has begun meanwhile: try again when it has ended";
+    }
+  }
+  return {};
 }
 
 error register_apps(node& on, const std::vector<codec::backup_app>& apps,

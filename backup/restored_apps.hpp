@@ -20,6 +20,10 @@ namespace troupe::groups {
 raft::expected<std::vector<restored_group>, error> shards_to_create(
     node& on, const std::vector<codec::backup_app>& apps);
 
+/// Empty unless an app of these groups is being resharded, or has got another count since they were
+/// chosen. A resharding that begins later finds the restore; see check_not_being_restored().
+std::string check_not_resharded(node& on, const std::vector<std::string>& groups);
+
 /// Safe to repeat. Returns once every shard is running. `pause` waits between two attempts, and
 /// returns false to give up.
 error register_apps(node& on, const std::vector<codec::backup_app>& apps,

@@ -507,6 +507,7 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     if (target != wanted_.end()) groups.push_back({*target, (*saved)->index, (*saved)->term});
   }
   if (!placed_) return groups;  // a share, whose apps are registered
+  if (auto why = check_not_resharded(*node_, wanted_); !why.empty()) return raft::unexpected(why);
   auto why = register_apps(*node_, worker_apps_in(head->apps, wanted_), [this] { return pause(); });
   if (why.code != error_code::ok) return raft::unexpected(std::move(why.message));
   return groups;

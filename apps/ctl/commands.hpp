@@ -42,6 +42,7 @@ void add_actor_commands(CLI::App& app, command& selected);
 void add_workflow_commands(CLI::App& app, command& selected);
 void add_app_commands(CLI::App& app, command& selected);
 void add_app_removal(CLI::App& parent, command& selected);
+void add_app_resharding(CLI::App& parent, command& selected);
 void add_kv_commands(CLI::App& app, command& selected);
 void add_config_commands(CLI::App& app, command& selected);
 void add_service_commands(CLI::App& app, command& selected);

@@ -9,6 +9,7 @@
 #include "http/admin/control_routes.hpp"
 #include "http/admin/erasure_routes.hpp"
 #include "http/admin/rescue_routes.hpp"
+#include "http/admin/resharding_routes.hpp"
 #include "http/admin/view_routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
@@ -139,6 +140,8 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   const auto placed = std::make_shared<groups::placed_restore>(running, states);
   const auto restorer = std::make_shared<groups::restorer>(
       running, states, "", placed, std::make_shared<durable::shard_marks>(running));
+  // After the restorer, so that a resharding finds a restore that this node resumes.
+  const auto stop_resharding = add_resharding_routes(routes, running, work);
   routes.add("DELETE", "/admin/v1/groups/{group}",
              [running](const exchange_ptr& call, const std::string& group) {
                running->remove_group(group, [call](const error& e) {
@@ -187,12 +190,13 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(shown(restorer->progress())));
   });
-  return [work, rescuer, stop_views, stop_erasure, copies, placed, restorer] {
+  return [work, rescuer, stop_views, stop_erasure, copies, placed, restorer, stop_resharding] {
     work->stop();
     rescuer->stop();
     stop_views();
     stop_erasure();
     copies->stop();
+    stop_resharding();
     placed->stop();
     restorer->stop();
   };

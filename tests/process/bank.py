@@ -57,13 +57,15 @@ def audit(node):
 
 @contextlib.contextmanager
 def transfers(cluster):
-    """Clients move money between the accounts meanwhile."""
+    """Clients move money between the accounts meanwhile. Yields a list, which afterwards has a
+    line for each failed call and one with the number of transfers."""
     addresses = ",".join(node.peer_address for node in cluster.running())
     with subprocess.Popen([program("sharded_bank"), "load", addresses, str(len(ACCOUNTS)), "8"],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as load:
         try:
             assert load.stdout.readline() == b"running\n"
-            yield
-            load.communicate(timeout=90)
+            lines = []
+            yield lines
+            lines += load.communicate(timeout=90)[0].decode().splitlines()
         finally:
             load.kill()

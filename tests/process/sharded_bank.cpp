@@ -1,5 +1,5 @@
 // A server with the app `bank`, whose shard count is the environment variable BANK_SHARDS (default
-// 4; 0 leaves the app out).
+// 4; 0 leaves the app out). BANK_SHARDS_MAX allows other counts.
 // Over HTTP: POST /actors/v1/bank/account/KEY/{deposit,transfer,balance,audit}.
 //
 // `sharded_bank load ADDRESSES ACCOUNTS CALLERS` is a native client. Each caller moves money
@@ -113,7 +113,7 @@ int main(int argc, char** argv) {
   const char* const shards = std::getenv("BANK_SHARDS");
   const int count = shards == nullptr ? 4 : std::stoi(shards);
   if (count == 0) return troupe::server{troupe::without_nacos}.run(argc, argv);
-  return troupe::server{troupe::without_nacos}
-      .add(troupe::app("bank").actors<account>().shards(count))
-      .run(argc, argv);
+  auto bank = troupe::app("bank").actors<account>().shards(count);
+  if (const char* const most = std::getenv("BANK_SHARDS_MAX")) bank.shards_max(std::stoi(most));
+  return troupe::server{troupe::without_nacos}.add(bank).run(argc, argv);
 }

@@ -404,6 +404,7 @@ void add_app_commands(CLI::App& app, command& selected) {
   }
   add("start", "start an app after a restore", start_app);
   add("reset-time", "set an app's time back to cluster time", reset_app_time);
+  add_app_resharding(*parent, selected);
   add_app_removal(*parent, selected);
 }
 

@@ -1,0 +1,138 @@
+"""troupectl app reshard on running clusters. TROUPE_RESHARDINGS sets the rounds with kills."""
+
+import contextlib
+import json
+import os
+import random
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+
+import bank
+import minimal_worker
+from cluster import Cluster, Node
+from ctl import ctl_json, start_ctl
+from sharded_cluster import ShardedCluster
+from waiting import wait_until
+
+ROUNDS = int(os.environ.get("TROUPE_RESHARDINGS", "3"))
+RESHARDING = "/admin/v1/apps/bank/resharding"
+
+
+def wait_for_level_5(cluster: Cluster) -> None:
+    wait_until(lambda: all(group["level"] >= 5 for node in cluster.nodes
+                           for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
+
+
+def progress(node: Node) -> dict:
+    return wait_until(lambda: node.get_json(RESHARDING), "the state of the resharding")
+
+
+class ReshardingTest(unittest.TestCase):
+    def begin(self, size: int, shards: int) -> ShardedCluster:
+        cluster = self.enterContext(ShardedCluster(size, shards, env={"BANK_SHARDS_MAX": 8}))
+        cluster.start()
+        wait_for_level_5(cluster)
+        self.total = bank.open_accounts(cluster.nodes[0])
+        return cluster
+
+    def assert_whole(self, cluster: ShardedCluster, lines: list[str], shards: int) -> None:
+        *failures, acknowledged = lines
+        self.assertEqual([line for line in failures if not line.startswith("outcome_unknown")], [])
+        sums = bank.audit(cluster.nodes[0])
+        self.assertEqual((sums["balance"], sums["received"], sums["out_of_order"]),
+                         (self.total, sums["sent"], 0))
+        self.assertIn(sums["sent"] - int(acknowledged), range(len(failures) + 1))
+        status = bank.status(cluster.nodes[0])
+        self.assertEqual((status["shard_count"], status["channel_gaps"]), (shards, 0))
+
+    def kill_during_resharding(self, cluster: ShardedCluster, count: int, seed: int) -> None:
+        choices = random.Random(seed)
+        first = cluster.nodes[0]
+        before = progress(first)["attempt"]
+        with start_ctl(cluster.endpoints(), "app", "reshard", "bank", str(count),
+                       stderr=subprocess.DEVNULL) as command:
+            wait_until(lambda: progress(first)["attempt"] != before or command.poll() is not None,
+                       "a new attempt")
+            time.sleep(choices.random() ** 3)  # chooses the step that is interrupted
+            command.kill()
+        victims = choices.sample(cluster.nodes, 1 + seed % len(cluster.nodes))
+        for node in victims:
+            node.kill()
+        for node in victims:
+            node.start()
+        cluster.wait_ready()
+        wait_until(lambda: progress(first)["state"] in ("done", "cancelled"), "its end")
+
+    def test_nothing_is_lost_or_repeated_under_load_and_kills(self) -> None:
+        cluster = self.begin(3, shards=1)
+        counts = [(2, 8, 4, 1)[number % 4] for number in range(ROUNDS)]
+        with bank.transfers(cluster) as lines:
+            for seed, count in enumerate(counts):
+                self.kill_during_resharding(cluster, count, seed)
+                cluster.ctl("app", "reshard", "bank", count)  # the attempt may have been cancelled
+        self.assert_whole(cluster, lines, counts[-1])
+        wait_until(lambda: not any((node.data / "new-shards").exists() for node in cluster.nodes),
+                   "no state without a replica")
+
+    def test_a_node_reads_the_shards_that_are_placed_on_other_nodes(self) -> None:
+        cluster = self.begin(4, shards=4)
+        cluster.enable_placement()
+        cluster.wait_settled()
+        cluster.ctl("placement", "pause")
+        with bank.transfers(cluster) as lines:
+            for count in 8, 1:
+                cluster.ctl("app", "reshard", "bank", count)
+        self.assert_whole(cluster, lines, 1)
+        cluster.wait_converged()
+
+    def test_an_app_keeps_its_count_if_a_check_or_a_node_fails(self) -> None:
+        cluster = self.begin(3, shards=2)
+        last = cluster.nodes[-1]
+
+        def assert_rejected(count: int, code: int, why: str) -> None:
+            done = cluster.try_ctl("app", "reshard", "bank", count)
+            self.assertEqual(done.returncode, code, done.stderr)
+            self.assertIn(why, done.stderr.decode())
+
+        assert_rejected(3, 2, "power of two")
+        assert_rejected(16, 1, "shards_max(16)")
+        self.assertIn("pauses for about", cluster.ctl("app", "reshard", "bank", 4, "--dry-run"))
+        self.assertEqual(progress(last)["state"], "none")
+        with bank.transfers(cluster) as lines:
+            # The node freezes the app, and then cannot create its files.
+            shutil.rmtree(last.data / "snapshots", ignore_errors=True)
+            (last.data / "snapshots").touch()
+            assert_rejected(4, 1, "keeps its 2 shards: node 3")
+        self.assert_whole(cluster, lines, 2)
+        self.assertIn("has 2 shards", cluster.ctl("app", "reshard", "bank", "--cancel"))
+        last.terminate()
+        assert_rejected(4, 1, "node 3 does not respond")
+
+    def test_a_worker_stays_up_and_the_start_message_is_not_repeated(self) -> None:
+        cluster = self.enterContext(Cluster(1))
+        cluster.start()
+        wait_for_level_5(cluster)
+        node, = cluster.nodes
+        start = {"type": "Counter", "key": "main", "name": "add", "params": {"by": 1}}
+        source = ("from minimal_worker import Worker\n"
+                  f"worker = Worker('shop', 1, [{node.http_address!r}])\n"
+                  f"worker.body['starts'] = [{start}]\nworker.run()")
+        worker = self.enterContext(subprocess.Popen(
+            [sys.executable, "-c", source], cwd=os.path.dirname(minimal_worker.__file__),
+            stdout=subprocess.DEVNULL))
+        self.addCleanup(worker.kill)
+        counter = "/actors/v1/shop/Counter/main"
+
+        def events() -> list:
+            return (node.get_json(f"{counter}/events?cursor=0-0-0") or {}).get("events", [])
+
+        wait_until(events, "the start message")
+        self.assertEqual(ctl_json(node.http_address, "app", "reshard", "shop", "8")["shards"], 8)
+        with contextlib.closing(node.client()) as client:
+            added = client.request("POST", f"{counter}/add?timeout_ms=20000", json.dumps({"by": 1}))
+        self.assertEqual(added.json(), 2)
+        self.assertEqual(len(events()), 2)
+        self.assertIsNone(worker.poll())
