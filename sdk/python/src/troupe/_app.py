@@ -81,7 +81,7 @@ def _released_step(workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> 
 
 class App(AppDefinition):
     """Raise `version` when the schema or the steps of a workflow change. `shards` is a power of
-    two, and only a restore can change it. `cancellation` is the default for its workflows."""
+    two, which `troupectl app reshard` changes. `cancellation` is the default for its workflows."""
 
     def __init__(self, name: str, *, version: int = 1, shards: int = 1,
                  idempotency_key_ttl: timedelta = timedelta(hours=24),

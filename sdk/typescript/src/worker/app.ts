@@ -20,7 +20,7 @@ import { Worker, type Program, type WorkerOptions } from "./worker.js";
 export interface AppOptions {
   /** Raise it when a declaration or a workflow's steps change. Default: 1. */
   version?: number;
-  /** A power of two up to 256, which only a restore can change. Default: 1. */
+  /** A power of two up to 256, which `troupectl app reshard` changes. Default: 1. */
   shards?: number;
   /** How long a caller's idempotency key is kept. Default: 24 hours. */
   idempotencyKeyTtlMs?: number;
