@@ -53,8 +53,8 @@ void add_status(shard_status& total, const shard_status& one) {
     auto& sum = runs_of_version(total.runs, runs.version);
     sum = {runs.version, sum.running + runs.running, sum.stuck + runs.stuck};
   }
-  total.restore.is_unfinished = total.restore.is_unfinished || one.restore.is_unfinished;
   total.restore.is_resharding = total.restore.is_resharding || one.restore.is_resharding;
+  total.restore.is_unfinished = total.restore.is_unfinished || one.restore.is_unfinished;
   total.permit_waits = {total.permit_waits.count + one.permit_waits.count,
                         earlier_of(total.permit_waits.oldest_ms, one.permit_waits.oldest_ms)};
   merge_type_pauses(total.type_pauses, one.type_pauses);

@@ -53,6 +53,7 @@ void worker_host::read_shard(pending_reads reads, consistency level) const {
     pending_reads failed{sent.all, sent.shard, {.bytes_max = sent.search.bytes_max}};
     for (std::size_t i = 0; i < sent.places.size(); ++i) {
       auto& one = (*found).reads[i];
+      if (separator_named_by(one.failure)) continue;  // the app has just been resharded
       const auto code = one.failure.code;
       // This replica may be behind the one that has read the turn.
       if (level == consistency::local && code != error_code::ok && code != error_code::overloaded) {

@@ -97,6 +97,7 @@ class resharding {
       if (is_live())
         w.batch.put(row_key(row_kind::restore), encode_fields(restore_mark{wanted_.number}));
       renumber_dead_letters(w);
+      settle(w);  // a shard may have work for its driver without any backlog
       w.record.status.next_tick_ms = next_tick_ms(w.record);
       w.batch.put(row_key(row_kind::shard), encode_fields(w.record));
     }
