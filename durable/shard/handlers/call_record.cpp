@@ -229,15 +229,15 @@ void complete_call_record(shard_write& w, const work_item& call, const std::stri
   store_in_lane(w, key, lane, lane->sequence, response);
 }
 
-std::optional<lane_call> read_lane(const state_view& view, std::string_view value) {
+std::optional<moved_lane> read_lane(const state_view& view, std::string_view value) {
   const auto lane = decode_row<lane_record>(value);
   auto response = lane.large_bytes == 0 ? std::optional(lane.response)
                                         : view.get(row_key(row_kind::response, lane.position));
   if (!response) return std::nullopt;
-  return lane_call{lane.sequence, lane.expires_ms, *std::move(response), pending_key_in(lane)};
+  return moved_lane{lane.sequence, lane.expires_ms, *std::move(response), pending_key_in(lane)};
 }
 
-void adopt_lane(shard_write& w, const std::string& key, const lane_call& call) {
+void adopt_lane(shard_write& w, const std::string& key, const moved_lane& call) {
   const auto before = find_row<lane_record>(w.batch, key);
   if (before && before->sequence >= call.sequence) return;
   ++w.record.status.position;  // under which a large response is stored

@@ -55,16 +55,16 @@ void complete_call_record(shard_write& w, const work_item& call, const std::stri
                           std::uint64_t key_ttl_ms);
 
 /// A lane's last call, as it moves to another shard.
-struct lane_call {
+struct moved_lane {
   std::uint64_t sequence = 0;
   std::uint64_t expires_ms = 0;
   std::string response{};
   std::string pending_key{};
 };
 /// `value` is that of a lane's row in `view`. Nullopt if its response is no longer stored.
-std::optional<lane_call> read_lane(const state_view& view, std::string_view value);
+std::optional<moved_lane> read_lane(const state_view& view, std::string_view value);
 /// Does nothing if the shard's lane with this row key has a later call.
-void adopt_lane(shard_write& w, const std::string& key, const lane_call& call);
+void adopt_lane(shard_write& w, const std::string& key, const moved_lane& call);
 
 /// Deletes expired lanes and idempotency keys, and returns how many rows it visited.
 std::uint64_t expire_call_records(shard_write& w, std::uint64_t rows_max);

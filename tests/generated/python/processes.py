@@ -86,11 +86,9 @@ class Stage:
         return await call
 
     async def reshard(self) -> None:
-        await self.stop_workers()
-        await self.troupectl("backup --group generated before", "app remove --yes generated")
+        link.ask("crash")  # Attempts in flight are repeated, as after a failover.
         self.program["shards"] = 2 if self.program["shards"] == 1 else 1
-        await self.start_worker(self.version)
-        await self.troupectl("restore --replace --group generated before", "app start generated")
+        await self.troupectl(f"app reshard generated {self.program['shards']}")
 
     async def rescue(self) -> None:
         """Loses no write: a commit in each shard without node 3 gives node 1 the whole log."""
