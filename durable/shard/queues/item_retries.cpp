@@ -1,7 +1,9 @@
 #include "durable/shard/queues/item_retries.hpp"
 
 #include <algorithm>
+#include <string>
 
+#include "codec/checksum.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 
@@ -11,7 +13,12 @@ void retry_first_item(shard_write& w, work_item first) {
   constexpr std::uint64_t shortest_ms = 100;
   constexpr std::uint64_t longest_ms = 60'000;
   const auto age_ms = w.now_ms() - std::min(w.now_ms(), first.time_ms);
-  first.failed_ms = w.now_ms() + std::clamp(age_ms, shortest_ms, longest_ms);
+  const auto nominal_ms = std::clamp(age_ms, shortest_ms, longest_ms);
+  const auto from_ms = std::max(nominal_ms / 2, shortest_ms);
+  const auto to_ms = std::min(nominal_ms * 3 / 2, longest_ms);
+  // A hash, because all replicas must choose the same pause.
+  const auto random = codec::checksum64(first.actor.key, std::to_string(w.now_ms()));
+  first.failed_ms = w.now_ms() + from_ms + (random % (to_ms - from_ms + 1));
   w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));
   set_pause(w, first.actor, pause_reason::none);
   add_delayed(w, {.kind = work_kind::timer,

@@ -8,6 +8,7 @@
 namespace troupe::durable {
 
 /// The pause is as long as the item's age, from 100 ms to a minute, so it doubles each time.
+/// Jitter changes it by up to half, within those bounds.
 void retry_first_item(shard_write& w, work_item first);
 [[nodiscard]] bool waits_for_retry(const shard_write& w, const work_item& first);
 

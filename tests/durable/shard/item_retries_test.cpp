@@ -1,5 +1,7 @@
 // C++ actors with TROUPE_RETRY_EXCEPTIONS.
+#include <algorithm>
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "tests/durable/shard/test_shard.hpp"
 
@@ -39,17 +41,31 @@ TEST_CASE("a message or timer whose handler throws runs again after growing paus
   s.call("a", {step{how, "a", 0, late_note()}});
   s.drain();
   s.call("b", {step{verb::send, "a", 0, {step{verb::note, "second"}}}});
-  for (const std::uint64_t pause_ms : {100, 100, 200, 400, 800}) {
+  for (std::uint64_t age_ms = 0; age_ms < 1000;) {
     s.drain();
     s.restart(retrying_probes());
     CHECK(s.notes("a").empty());
-    CHECK(s.status().next_tick_ms == s.stamp.time_ms + pause_ms);
+    const auto pause_ms = s.status().next_tick_ms - s.stamp.time_ms;
+    REQUIRE(pause_ms >= std::max<std::uint64_t>(age_ms / 2, 100));
+    REQUIRE(pause_ms <= std::max<std::uint64_t>(age_ms * 3 / 2, 150));
     s.tick(pause_ms);
+    age_ms += pause_ms;
   }
   s.drain();
   CHECK(s.notes("a") == "first second");
   CHECK(s.dead_letters().empty());
   CHECK(s.status().timers == 0);
+}
+
+TEST_CASE("actors whose handlers throw at the same time get different pauses") {
+  std::set<std::uint64_t> retries_ms;
+  for (int i = 0; i < 10; ++i) {
+    test_shard s({}, retrying_probes());
+    s.call("a", {step{verb::send, std::to_string(i), 0, late_note()}});
+    s.drain();
+    retries_ms.insert(s.status().next_tick_ms);
+  }
+  CHECK(retries_ms.size() > 4);
 }
 
 TEST_CASE("a rejection is not retried, nor is an exception below level 5") {
