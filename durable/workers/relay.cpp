@@ -45,6 +45,10 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   if (!request.finished.empty() && committing_bytes_ > committing_bytes_max) {
     return reject(error_code::overloaded, "too many results wait to commit");
   }
+  // A worker retries this error, because this node may be the last to learn of the level.
+  if (!request.served_types.empty() && !has_level_5_) {
+    return reject(error_code::unreachable, "types: needs feature level 5");
+  }
   auto& own = sessions_[request.worker];
   if (own.app && own.app->schema_hash != request.app->schema_hash) {
     leave(own);  // what was taken for one schema must not be converted by another
@@ -381,7 +385,7 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
     request.has_live_runs = own.app->has_live_runs;
     request.keeps_runs = own.keeps_runs;
   }
-  if (has_level_5_) request.served_types = own.served_types;
+  request.served_types = own.served_types;
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {
     request.capacity = std::max(own.waiting->capacity, 1U);

@@ -87,6 +87,12 @@ class WorkerStatusTest(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "no type Missing"):
             worker.exchange()
         worker.query = "?types=Other"
+        body = json.dumps({"worker": worker.name, "registration": worker.registration})
+        client = worker.node.client()
+        self.addCleanup(client.close)
+        wait_until(lambda: client.request("POST", f"{worker.path}/turns{worker.query}",
+                                          body).status == 200, "feature level 5")
+        self.assertTrue(worker.request("PUT", "", app)["filters_types"])
         with worker:
             wait_until(lambda: self.series("type_workers", type="Other") == [1]
                        and self.series("type_workers", type="Counter") == [0], "the worker")

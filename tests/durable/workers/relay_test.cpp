@@ -87,6 +87,20 @@ TEST_CASE("a worker that has closed its connections is gone, unless it opens ano
   CHECK((!takes.empty() && takes[0].request.is_gone) == !returns);
 }
 
+TEST_CASE("below feature level 5 a relay asks for no work for a worker with types") {
+  relaying_node n;
+  const auto is_new = GENERATE(false, true);
+  n.workers.set_level(is_new ? codec::group_level::level_5 : codec::group_level::level_4);
+  n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .served_types = "Log"}, 0);
+  const auto out = n.workers.take_output({1}, 0);
+  if (is_new) {
+    CHECK(out.takes.at(0).request.served_types == "Log");
+  } else {
+    CHECK(out.takes.empty());
+    CHECK(out.replies.at(0).second.error().code == error_code::unreachable);
+  }
+}
+
 TEST_CASE("below feature level 4 a relay sends nothing that a released node would reject") {
   relaying_node n;
   const auto is_new = GENERATE(false, true);

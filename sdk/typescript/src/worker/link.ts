@@ -41,6 +41,7 @@ export class Link {
   readonly #turnsPath: string;
   readonly #app: Registration;
   readonly #keepsRuns: boolean;
+  readonly #hasTypes: boolean;
   readonly #warn: (text: string) => void;
   readonly #allowancesMs = { small: ALLOWANCE_MS, large: ALLOWANCE_MS };
   #registration = "";
@@ -68,6 +69,7 @@ export class Link {
     this.#turnsPath = `${this.#path}/turns${hints && `?${hints}`}`;
     this.#app = app;
     this.#keepsRuns = options.keepRuns ?? false;
+    this.#hasTypes = Boolean(types);
     this.#warn = warn;
     this.node = this.#nodes[0] as Connection;
   }
@@ -122,6 +124,10 @@ export class Link {
         const { registration, warning, exact_json: isExact, live_runs: isLive = false } = json as {
           registration: string; warning?: string; exact_json?: boolean; live_runs?: boolean;
         };
+        if (this.#hasTypes && !(json as { filters_types?: boolean }).filters_types) {
+          throw new FatalError("refused", "types needs feature level 5. Upgrade every node, " +
+            "then run troupectl finish-upgrade");
+        }
         this.hasLiveRuns = isLive;
         if (warning) this.#warn(warning);
         if (!previous && !isExact && this.#app.hasNullish) {

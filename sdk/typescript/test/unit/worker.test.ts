@@ -70,9 +70,13 @@ test("a slow handler delays no other result, and a cancellation aborts it", asyn
   await stop();
 });
 
-test("a worker names the types that it serves, which must be those of its app", async (t) => {
+test("a worker names the types that it serves, which its app and cluster must support", async (t) => {
   const only = await node(t);
   for (const types of [[], ["Other"]]) await assert.rejects(start([only], { types }), /types/);
+  await assert.rejects(start([only], { types: [Job] }), /feature level 5/);
+  const { intercept } = only;
+  only.intercept = (request) => (request.url.pathname.endsWith("/turns") ? intercept(request)
+    : (request.respond({ registration: "r", filters_types: true }), true));
   const { stop } = await start([only], { types: [Job, "Job"] });
   const poll = await only.next();
   assert.equal(poll.url.searchParams.get("types"), "Job");

@@ -61,6 +61,13 @@ _RETIRING = ("in C++, with TROUPE_RETIRED_FIELDS", "with Annotated[T, troupe.Ret
 _GATHER_SECONDS = 0.002
 
 
+def _refusal(why: str) -> Error:
+    """Ends the worker, as a node's own would."""
+    error = Error("refused", why)
+    error._is_from_node = True
+    return error
+
+
 class _Request:
     """An exchange in flight. It times out when nothing arrives, however long the whole takes."""
 
@@ -434,6 +441,9 @@ class Worker:
         if first_error:
             log.warning("a generated default stays frozen, as an earlier SDK registered it; "
                         "replace that field with a new one: %s", first_error.message)
+        if "types" in self._hints and not response.get("filters_types"):
+            raise _refusal("types needs feature level 5. Upgrade every node, then run "
+                           "troupectl finish-upgrade")
         self._has_live_runs = bool(response.get("live_runs"))
         if is_first and not self._has_live_runs:
             self._check_released_engine()
@@ -463,9 +473,7 @@ class Worker:
         options = [f'cancellation="stop" of {each.name}' for each in workflows
                    if each._cancellation == "stop"] + ["keep_runs"] * self._keep_runs
         if options:
-            error = Error("refused", f"{options[0]} needs live runs, but {cause}")
-            error._is_from_node = True
-            raise error
+            raise _refusal(f"{options[0]} needs live runs, but {cause}")
         if workflows:
             log.warning("%s", cause)
 

@@ -39,7 +39,7 @@ export interface SimulationOptions {
 }
 
 export type SimulatedWorkerOptions =
-  Pick<WorkerOptions, "concurrency" | "maxBytes" | "graceMs" | "keepRuns">;
+  Pick<WorkerOptions, "concurrency" | "maxBytes" | "graceMs" | "keepRuns" | "types">;
 
 /** @internal What an exploration adds to a simulation. */
 export interface Exploration {
@@ -49,7 +49,7 @@ export interface Exploration {
 }
 
 const OPTIONS = ["seed", "nodes", "now", "simulator", "logger", "ioTimeoutMs", "busyMsMax"];
-const WORKER_OPTIONS = ["concurrency", "maxBytes", "graceMs", "keepRuns"];
+const WORKER_OPTIONS = ["concurrency", "maxBytes", "graceMs", "keepRuns", "types"];
 const SETTLE_MS = 100;
 const SETTLE_ROUNDS = 10;
 const LEADER_WAIT_MS = 30_000;

@@ -16,6 +16,7 @@ from ..._client.blocking import Client
 from ..._definitions.actors import type_of
 from ..._definitions.context import checked_key
 from ..._values.codecs import from_time_ms, milliseconds, text, time_ms
+from ..._worker.served_types import ServedTypes
 from ..._workflow.live.records import recorded_name
 from .clients import SimulatedAsyncClient, SimulatedClient
 from .faults import Fault
@@ -175,17 +176,20 @@ class Simulation:
         """Those that are running or paused, the oldest first."""
         return [worker for worker in self._workers if worker.is_running]
 
-    def start_worker(self, app: App | None = None, *, keep_runs: bool = False) -> SimulatedWorker:
+    def start_worker(self, app: App | None = None, *, keep_runs: bool = False,
+                     types: ServedTypes | None = None) -> SimulatedWorker:
         """Starts a worker of this version, by default the one that was last started. Returns when
         it has registered. Raises Error if the cluster rejects the app."""
-        worker = self._add_worker(app or self._app, keep_runs)
+        worker = self._add_worker(app or self._app, keep_runs, types)
         self._poll(lambda: worker._worker._registration or not worker.is_running)
         self._world.block_on(self._waits.settle())
         self._app = worker.app
         return worker
 
-    def _add_worker(self, app: App, keep_runs: bool) -> SimulatedWorker:
-        self._workers.append(SimulatedWorker(self._stage, app, len(self._workers) + 1, keep_runs))
+    def _add_worker(self, app: App, keep_runs: bool,
+                    types: ServedTypes | None = None) -> SimulatedWorker:
+        self._workers.append(
+            SimulatedWorker(self._stage, app, len(self._workers) + 1, keep_runs, types))
         return self._workers[-1]
 
     def _unpaused_workers(self) -> list[SimulatedWorker]:
@@ -202,7 +206,7 @@ class Simulation:
         worker = self._oldest_worker()
         worker.kill()
         if replace:
-            self._add_worker(worker.app, worker._keep_runs)
+            self._add_worker(worker.app, worker._keep_runs, worker._types)
 
     def pause_worker(self) -> SimulatedWorker:
         """Pauses the oldest worker that is not paused, and returns it for `resume`."""

@@ -14,6 +14,7 @@ from ..._definitions.app import AppDefinition
 from ..._definitions.rows import Reader, Rows
 from ..._network.connection import Connection
 from ..._variables import fresh_context
+from ..._worker.served_types import ServedTypes
 from ..._worker.table_reads import TableReads
 from ..._worker.turn import Turn
 from ..._worker.worker import Worker, _Request
@@ -139,9 +140,10 @@ class _Jobs:
 
 
 class _Worker(Worker):
-    def __init__(self, app: "App", stage: Stage, host: Host, keep_runs: bool) -> None:
+    def __init__(self, app: "App", stage: Stage, host: Host, keep_runs: bool,
+                 types: ServedTypes | None) -> None:
         super().__init__(app, SimulatedConnection(stage.world, host), _CONCURRENCY, 10, None,
-                         keep_runs)
+                         keep_runs, types)
         self._stage = stage
         self._reads: _Reads = _Reads(stage.world, host, self.loop, self._connection, self)
         self._name, self._ready_file = host.name, ""
@@ -196,15 +198,16 @@ class _Worker(Worker):
 class SimulatedWorker:
     """A worker of a simulation."""
 
-    def __init__(self, stage: Stage, app: "App", number: int, keep_runs: bool) -> None:
+    def __init__(self, stage: Stage, app: "App", number: int, keep_runs: bool,
+                 types: ServedTypes | None) -> None:
         self.app = app
         self._world = world = stage.world
         self._host = world.add_host(f"worker-{number}")
-        self._keep_runs = keep_runs
+        self._keep_runs, self._types = keep_runs, types
         before = asyncio._get_running_loop()
         asyncio._set_running_loop(self._host.loop)
         try:
-            self._worker = _Worker(app, stage, self._host, keep_runs)
+            self._worker = _Worker(app, stage, self._host, keep_runs, types)
         finally:
             asyncio._set_running_loop(before)
         task = fresh_context().run(self._worker.loop.create_task, self._worker._work())
