@@ -75,14 +75,14 @@ def outage(run: Run) -> None:
         run.found.add(f"stuck runs of {OUTAGE} after an outage", drain(cluster), at_most=0)
 
 
-def quiet_tenant(run: Run) -> None:
-    step_seconds = 0.5
-    with with_workers(run, 1, concurrency=4) as cluster:
-        start(cluster, "waiting", MANY, step_seconds)
+def quiet_tenant(run: Run, workflow: str, concurrency: int) -> None:
+    step_seconds = 0.25
+    with with_workers(run, 1, concurrency) as cluster:
+        start(cluster, workflow, MANY, step_seconds)
         asked = time.time()
-        start(cluster, "waiting", 1, step_seconds, "quiet")
+        start(cluster, workflow, 1, step_seconds, "quiet")
         cluster.wait_until(lambda: steps_of(run, "quiet"), "the quiet tenant's step has run")
-        run.found.add(f"wait of a quiet tenant behind {MANY:,} runs / one step",
+        run.found.add(f"wait of a quiet tenant behind {MANY:,} {workflow} runs / one step",
                       (steps_of(run, "quiet")[0][0] - asked) / step_seconds, at_most=3)
 
 
@@ -100,5 +100,6 @@ def sharing(run: Run) -> None:
         run.found.add("rate of a burst on four workers / one",
                       burst_seconds(run, 1) / burst_seconds(run, 4), at_least=3.2)
         outage(run)
-        quiet_tenant(run)
+        quiet_tenant(run, "serial", concurrency=4096)
+        quiet_tenant(run, "waiting", concurrency=4)
         waiting_steps(run)

@@ -195,9 +195,10 @@ class dispatcher {
   bool reserve(waiting_take& take, const work_class& work, supply& from);
   void begin_reads(led_shard& shard, std::uint64_t now_ms);
   lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
-  // Each hand_out_next needs a take that fits, and returns false if there is no such work.
+  // Each hand_out_next needs the result of take_for(), and returns false if there is no such work.
   bool hand_out_next_query(waiting_take& take, const work_audience& audience, std::uint64_t now_ms);
-  bool hand_out_next_turn(led_shard& shard, const work_audience& audience, std::uint64_t now_ms);
+  bool hand_out_next_turn(waiting_take& least, led_shard& shard, const work_audience& audience,
+                          std::uint64_t now_ms);
 
   // In dispatcher_report.cpp.
   void note_served(std::uint64_t now_ms);
@@ -212,7 +213,8 @@ class dispatcher {
                                                    std::uint64_t now_ms) const;
   [[nodiscard]] bool serves_runs(const take_request& request, const work_audience& audience) const;
   void end_run_slots(led_shard& shard, std::uint64_t now_ms);
-  bool hand_out_next_run(led_shard& shard, const work_audience& audience, std::uint64_t now_ms);
+  bool hand_out_next_run(waiting_take& least, led_shard& shard, const work_audience& audience,
+                         std::uint64_t now_ms);
   void hand_out_own_runs(led_shard& shard, std::uint64_t now_ms);
   void hand_out_run(waiting_take& take, led_shard& shard, run_schedule::offer next,
                     std::uint64_t now_ms);

@@ -143,8 +143,9 @@ bool dispatcher::deal_one(const work_audience& audience, supply& from, std::uint
                        hand_out_next_query(*take, audience, now_ms);
   while (!is_handed_out && !from.offering.empty()) {
     auto& shard = *from.offering.back();
-    is_handed_out = audience.work.queue == no_queue ? hand_out_next_turn(shard, audience, now_ms)
-                                                    : hand_out_next_run(shard, audience, now_ms);
+    is_handed_out = audience.work.queue == no_queue
+                        ? hand_out_next_turn(*take, shard, audience, now_ms)
+                        : hand_out_next_run(*take, shard, audience, now_ms);
     if (!is_handed_out) from.offering.pop_back();
   }
   if (is_handed_out) from.turns->last_lease = leases_;
@@ -240,8 +241,8 @@ bool dispatcher::hand_out_next_query(waiting_take& take, const work_audience& au
   return true;
 }
 
-bool dispatcher::hand_out_next_turn(led_shard& shard, const work_audience& audience,
-                                    std::uint64_t now_ms) {
+bool dispatcher::hand_out_next_turn(waiting_take& least, led_shard& shard,
+                                    const work_audience& audience, std::uint64_t now_ms) {
   for (auto& turns = shard.read.at(audience.work); !turns.empty();) {
     auto read = std::move(turns.front().read);
     turns.pop_front();
@@ -252,12 +253,13 @@ bool dispatcher::hand_out_next_turn(led_shard& shard, const work_audience& audie
       continue;
     }
     const auto last = shard.schedule.last_attempt_of(read.basis.actor);
-    auto& take = *take_for(audience, last.worker);
+    auto& take = least.worker->id == last.worker ? *take_for(audience, last.worker) : least;
     read.lease = ++leases_;
     shard.schedule.lease(read, take.worker->id, now_ms);
     auto& added = hand_out(take, std::move(read), now_ms);
     added.shard = shard.index;
-    added.slot = take.worker->begin_work(audience.work.type, last.timed_out_ms, now_ms);
+    added.slot = take.worker->begin_work(audience.work.type, worker_share::turn_result_ms,
+                                         last.timed_out_ms, now_ms);
     return true;
   }
   return false;

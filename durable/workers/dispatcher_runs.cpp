@@ -22,8 +22,10 @@ void dispatcher::note_runs(led_shard& shard, const std::vector<run_change>& chan
 }
 
 void dispatcher::end_run_slots(led_shard& shard, std::uint64_t now_ms) {
-  for (const auto& [id, how] : shard.runs.take_ended_slots()) {
-    end_slot(shard.run_slots.at(id), how, now_ms);
+  for (const auto& [id, how, steps] : shard.runs.take_ended_slots()) {
+    auto& slot = shard.run_slots.at(id);
+    slot.ticket.steps = std::max(steps, 1U);
+    end_slot(slot, how, now_ms);
     shard.run_slots.erase(id);
   }
 }
@@ -62,11 +64,12 @@ bool dispatcher::serves_runs(const take_request& request, const work_audience& a
 
 // ---- leases ------------------------------------------------------------------------------------
 
-bool dispatcher::hand_out_next_run(led_shard& shard, const work_audience& audience,
-                                   std::uint64_t now_ms) {
+bool dispatcher::hand_out_next_run(waiting_take& least, led_shard& shard,
+                                   const work_audience& audience, std::uint64_t now_ms) {
   auto next = shard.runs.next_for_any(audience.work);
   if (!next) return false;
-  auto& take = *take_for(audience, next->last.worker);
+  auto& take =
+      least.worker->id == next->last.worker ? *take_for(audience, next->last.worker) : least;
   hand_out_run(take, shard, *std::move(next), now_ms);
   return true;
 }
@@ -97,8 +100,8 @@ void dispatcher::hand_out_run(waiting_take& take, led_shard& shard, run_schedule
   const auto [replaced, begins_slot] = shard.runs.lease(read, take.worker->id, now_ms);
   if (const auto at = leased_.find(replaced); at != leased_.end()) end_lease(at);
   if (begins_slot) {
-    shard.run_slots[read.lease] =
-        take.worker->begin_work(read.basis.actor.type, next.last.timed_out_ms, now_ms);
+    shard.run_slots[read.lease] = take.worker->begin_work(
+        read.basis.actor.type, worker_share::run_result_ms, next.last.timed_out_ms, now_ms);
   }
   auto& added = hand_out(take, std::move(read), now_ms);
   added.shard = shard.index;

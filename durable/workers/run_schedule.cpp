@@ -18,7 +18,7 @@ constexpr std::uint64_t offered_to_owner_ms = 250;
 // ---- phases ------------------------------------------------------------------------------------
 
 void run_schedule::end_slot(run_work& work, work_outcome how) {
-  if (work.slot != 0) ended_slots_.push_back({std::exchange(work.slot, 0), how});
+  if (work.slot != 0) ended_slots_.push_back({std::exchange(work.slot, 0), how, work.slot_steps});
 }
 
 void run_schedule::enter(run_work& work, phase next) {
@@ -67,6 +67,7 @@ void run_schedule::note_failure(const run_change& change, std::uint64_t now_ms) 
 
 void run_schedule::note_attempts(run_work& work, const run_change& change, std::uint64_t now_ms) {
   const auto& attempts = change.attempts;
+  if (attempts.returned + attempts.rejected != 0) ++work.slot_steps;
   if (attempts.failed != 0 || !change.failure.empty()) {
     const auto failing = failing_.find(change.run);
     if (failing != failing_.end() && work.slot != 0) {
@@ -344,6 +345,7 @@ run_schedule::new_lease run_schedule::lease(const turn& read, std::uint64_t work
   const bool begins_slot = work.slot == 0;
   if (begins_slot) {
     work.slot = read.lease;
+    work.slot_steps = 0;
     work.progress_ms = now_ms;
   }
   return {std::exchange(work.lease, read.lease), begins_slot};

@@ -18,9 +18,8 @@
 //   5. A run that waits for any worker because the owner of its attempts is absent is also in
 //      `absent_owners_`, so that it needs no free capacity if that owner returns.
 //   6. Losses and strikes end when the run makes progress, and not when another worker takes it.
-//   7. A run keeps its *slot* in its worker's share between turns. The slot ends, exactly once,
-//   when
-//      an attempt fails, or the run needs no worker or waits for any.
+//   7. A run keeps its *slot* in its worker's share between turns. The slot ends exactly once:
+//      when an attempt fails, or the run needs no worker or waits for any.
 //
 //   bound   see waiting_work; failing_max runs are known as failing; offered_bytes_max of turns,
 //           and one read beyond it
@@ -68,6 +67,7 @@ class run_schedule {
   struct ended_slot {
     std::uint64_t id = 0;  ///< the lease with which it began
     work_outcome how = work_outcome::unknown;
+    std::uint32_t steps = 0;  ///< its appends with the result of an attempt
   };
   /// The leases that a commit has ended; 0 if none.
   struct ended_leases {
@@ -152,6 +152,7 @@ class run_schedule {
     std::uint32_t strikes = 0;  ///< the losses that it has caused
     failed_attempt last{};
     std::uint64_t slot = 0;
+    std::uint32_t slot_steps = 0;
     std::uint64_t worker = 0;       ///< of its last lease
     std::uint64_t progress_ms = 0;  ///< or when its slot began
   };

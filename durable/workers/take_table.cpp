@@ -20,7 +20,7 @@ void take_table::remove(const waiting_take& take) {
 
 void take_table::note_change(const known_worker& worker) {
   auto* const take = of(worker);
-  if (take == nullptr) return;
+  if (take == nullptr || take->change > searched_) return;
   auto entry = by_change_.extract(take->change);
   entry.key() = take->change = ++changes_;
   by_change_.insert(by_change_.end(), std::move(entry));
@@ -28,12 +28,17 @@ void take_table::note_change(const known_worker& worker) {
 
 waiting_take* take_table::least_loaded(const work_audience& audience, const condition& fits,
                                        std::uint64_t avoided) {
+  // The usual case while the workers are busy. It runs for every turn, and allocates nothing.
+  if (takes_.size() == 1) {
+    auto& only = takes_.begin()->second;
+    return fits(only) ? &only : nullptr;
+  }
   auto& [last_change, candidates] = searches_[audience];
   for (auto at = by_change_.upper_bound(last_change); at != by_change_.end(); ++at) {
     const auto& take = *at->second;
     candidates.insert({take.worker->work_count + take.reserved, take.worker->take, take.change});
   }
-  last_change = changes_;
+  searched_ = last_change = changes_;
   waiting_take* last_choice = nullptr;
   for (auto at = candidates.begin(); at != candidates.end();) {
     const auto found = by_change_.find(at->change);

@@ -85,6 +85,7 @@ class take_table {
   std::map<std::uint64_t, waiting_take*> by_change_;
   std::map<work_audience, search> searches_;
   std::uint64_t changes_ = 0;
+  std::uint64_t searched_ = 0;  ///< no search has seen a later change
 };
 
 }  // namespace troupe::durable

@@ -33,6 +33,9 @@ bool can_replace(const known_worker& one, const known_worker& other) {
 void work_slot::end(work_outcome how, std::uint64_t now_ms) {
   --std::exchange(worker, nullptr)->work_count;
   if (share != nullptr) share->end(ticket, how, now_ms);
+  if (first_attempts != nullptr && how == work_outcome::completed) {
+    first_attempts->note_completed_retry(now_ms);
+  }
 }
 
 bool known_worker::is_serving() const {
@@ -69,11 +72,12 @@ class_share& known_worker::share_of(const std::string& type, bool is_after_timeo
   return is_after_timeout ? own.after_timeout : own.first_attempts;
 }
 
-work_slot known_worker::begin_work(const std::string& type, std::uint64_t timed_out_ms,
-                                   std::uint64_t now_ms) {
+work_slot known_worker::begin_work(const std::string& type, std::uint64_t result_ms,
+                                   std::uint64_t timed_out_ms, std::uint64_t now_ms) {
   ++work_count;
   auto& share = share_of(type, timed_out_ms != 0).share;
-  return {this, &share, share.begin(timed_out_ms, now_ms)};
+  return {this, &share, share.begin(result_ms, timed_out_ms, now_ms),
+          timed_out_ms == 0 ? nullptr : &share_of(type, false).share};
 }
 
 work_slot known_worker::begin_query() {

@@ -28,6 +28,7 @@ struct work_slot {
   known_worker* worker = nullptr;  ///< null once it has ended
   worker_share* share = nullptr;   ///< null for a query
   worker_share::ticket ticket{};
+  worker_share* first_attempts = nullptr;  ///< of its type, if that is not `share`
 
   void end(work_outcome how, std::uint64_t now_ms);
 };
@@ -56,7 +57,7 @@ struct known_worker {
   std::size_t held_bytes_max = 0;
   blocked_loop blocked{};
   worker_load load{};
-  std::string checked_types{};  ///< see take_request
+  std::string checked_types{};                        ///< see take_request
   std::set<std::string, std::less<>> served_types{};  ///< empty for all
   std::map<std::string, type_shares> shares{};
   std::uint64_t work_count = 0;  ///< its work_slots
@@ -82,9 +83,9 @@ struct known_worker {
   void timed_out(const std::string& handler, std::uint64_t began_ms, std::uint64_t now_ms);
 
   [[nodiscard]] class_share& share_of(const std::string& type, bool is_after_timeout);
-  /// For `timed_out_ms`, see worker_share::begin().
-  [[nodiscard]] work_slot begin_work(const std::string& type, std::uint64_t timed_out_ms,
-                                     std::uint64_t now_ms);
+  /// For the times, see worker_share::begin().
+  [[nodiscard]] work_slot begin_work(const std::string& type, std::uint64_t result_ms,
+                                     std::uint64_t timed_out_ms, std::uint64_t now_ms);
   [[nodiscard]] work_slot begin_query();
 };
 

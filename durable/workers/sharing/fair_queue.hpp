@@ -18,6 +18,7 @@ class fair_queue {
   struct lane {
     std::string tenant;
     std::list<Item> items{};  ///< never empty
+    bool has_had_turn = false;
   };
   using lane_iterator = typename std::list<lane>::iterator;
 
@@ -48,15 +49,22 @@ class fair_queue {
       found = by_tenant_.emplace(lanes_.back().tenant, std::prev(lanes_.end())).first;
     }
     const auto in = found->second;
-    if (is_first) lanes_.splice(lanes_.begin(), lanes_, in);
+    if (is_first) {
+      lanes_.splice(lanes_.begin(), lanes_, in);
+      in->has_had_turn = false;
+    }
     ++size_;
     return {in, in->items.insert(is_first ? in->items.begin() : in->items.end(), std::move(item))};
   }
 
   /// The queue must not be empty.
   Item pop() {
+    // Only now, so that a tenant that has arrived since is ahead of the one that was served last.
+    while (std::exchange(lanes_.front().has_had_turn, false)) {
+      lanes_.splice(lanes_.end(), lanes_, lanes_.begin());
+    }
     const auto in = lanes_.begin();
-    lanes_.splice(lanes_.end(), lanes_, in);
+    in->has_had_turn = true;
     auto item = std::move(in->items.front());
     erase({in, in->items.begin()});
     return item;
@@ -82,7 +90,7 @@ class fair_queue {
     lanes_.erase(in);
   }
 
-  std::list<lane> lanes_;  ///< the first has the next turn
+  std::list<lane> lanes_;  ///< in the order of their turns
   std::map<std::string_view, lane_iterator> by_tenant_;
   std::size_t size_ = 0;
 };

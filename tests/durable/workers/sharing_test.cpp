@@ -121,7 +121,7 @@ TEST_CASE("a run keeps its place in a share between its turns, and the rest coun
     CHECK_FALSE(n.received[1].empty());
   }
   SECTION("so does time") {
-    n.now_ms += worker_share::doubling_ms;
+    n.now_ms += worker_share::run_result_ms;
     n.settle();
     CHECK(n.received[1].size() == worker_share::size_first);
   }

@@ -76,6 +76,17 @@ TEST_CASE("the tenants of a fair queue take turns, also after items have left it
   CHECK(order == "axcyd");
 }
 
+TEST_CASE("a new tenant is ahead of the one that was served last, but cannot starve it") {
+  fair_queue<char> queue;
+  for (const char item : {'a', 'b'}) queue.push("busy", item);
+  std::string order;
+  for (const char item : {'x', 'y', 'z'}) {
+    order += queue.pop();
+    queue.push(std::string(1, item), item);
+  }
+  CHECK(order == "axb");
+}
+
 TEST_CASE("a backlog that does not fit in memory hides no other tenant or type") {
   scanned_backlog b;
   const bool is_after_election = GENERATE(true, false);
