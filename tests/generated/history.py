@@ -139,6 +139,11 @@ class History:
         return [each for each in self.commands if each.name in names and each.may_be_applied
                 and (not run or each.key in (run, run.partition(".")[0]))]
 
+    def pauses_of_all_runs(self) -> list[Command]:
+        """Also those that have failed, because they may have reached some shards."""
+        return [each for each in self.commands
+                if each.name == "pause all" and each.subject.get("type", "job") == "job"]
+
     def purged(self, key: str) -> float:
         """How many items an operator may have removed from the inbox of this actor or run."""
         return sum(math.inf if each.error else each.value["count"]

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Set
 MINUTE_MS = 60_000
 SHORT_LIFE_MS, LONG_LIFE_MS = 1000, 365 * 86_400_000
 TIMER_MS = 2000
+RATE_PERIOD_MS = 4000
 LIMIT_KEYS = ["x", "y"]
 FLOWS = ["a", "b"]  # A client starts these. The other flows are children and restarts.
 
@@ -19,18 +20,20 @@ OPTIONS = {"retries": [0, 1, 2], "retry_delay_min": [200], "retry_delay_max": [1
            "retry_period": [2500], "timeout": [1000], "at_most_once": [True]}
 COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replace", "bad call",
             "error page", "upgrade", "go back", "outage", "start again", "timer", "cancel timer",
-            "cancel effect", "purge", "purge run", "retry letters", "drop letters"]
+            "cancel effect", "purge", "purge run", "retry letters", "drop letters", "pause type",
+            "pause app"]
 REAL_COMMANDS = ["restore", "reshard", "rescue", "pause node", "pin"]  # They need real processes.
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
             "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
             "expiry", "earlier form", "rejects", "cleanup", "give up", "named race", "progress",
-            "undo uncertain", "start and signal", "retry exceptions", "remove type", "rename"]
+            "undo uncertain", "start and signal", "retry exceptions", "remove type", "rename",
+            "rate", "served types"]
 # Most rules need one of these, so more programs have them.
 FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace",
             "undo uncertain", "await run", "give up", "cleanup"}
 # With these, a correct result depends on timing.
 TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry",
-          "cancel run"}
+          "cancel run", "rate"}
 
 
 class Generator:
@@ -78,6 +81,8 @@ class Generator:
                 "keep_runs": self.uses("upgrade", 0.2),
                 "retries_exceptions": "retry exceptions" in self.features,
                 "removes_type": "remove type" in self.features,
+                "splits_types": "served types" in self.features,
+                "period_ms": RATE_PERIOD_MS * self.uses("rate", 0.7),
                 "renames": "rename" in self.features,
                 "lifetimes_ms": [SHORT_LIFE_MS if self.uses("expiry", share) else LONG_LIFE_MS
                                  for share in (0.7, 0.2)],

@@ -246,7 +246,7 @@ def retries_end(h: History) -> Violations:
 def withdrawals(h: History) -> list[Note]:
     """The calls of `step.cancel` that no fault, bug or operator can have kept from committing."""
     return [note for note in h.noted("withdrawn") if not (
-        h.has_crash(note.time, note.time) or h.sent("go back")
+        h.has_crash(note.time, note.time) or h.sent("go back") or h.pauses_of_all_runs()
         or h.sent("resume", "cancel", "terminate", "delete", "pause", run=note.run))]
 
 
@@ -279,7 +279,8 @@ def steps_make_progress(h: History) -> Violations:
         activity += [each.time for each in h.notes if each.time <= time]
         activity += [each.replied for each in h.sent("resume", "retry") if each.sent <= time]
         if max(activity, default=0) < time - IDLE_MS and not (
-                h.sent("pause", run=run) or h.sent("go back") or h.has_crash(time, time)):
+                h.sent("pause", run=run) or h.pauses_of_all_runs() or h.sent("go back")
+                or h.has_crash(time, time)):
             yield Violation("a step waits although the service is idle", run)
 
 
@@ -443,15 +444,33 @@ def time_follows_a_repair(h: History) -> Violations:
             yield Violation("a resumed run's time stays behind", note.run, note.step)
 
 
+def pauses_hold(h: History) -> Violations:
+    for pause in [each for each in h.pauses_of_all_runs() if not each.error]:
+        ended = min((each.sent for each in h.sent("resume all")
+                     if each.subject == pause.subject and each.replied >= pause.sent),
+                    default=math.inf)
+        for each in h.attempts:
+            is_effect = "handler" not in h.statements[each.step]
+            if is_effect and pause.replied + LATENCY_MS < each.began < ended and not (
+                    h.has_crash(pause.sent, each.began)):
+                yield Violation("a step begins during a pause", each.run, each.step)
+
+
 def limits_hold(h: History) -> Violations:
+    period_ms = h.program.get("period_ms")
+
     def released(attempt: Attempt) -> float:
         """Cancelling an effect returns its permit at once, because its code may hang."""
+        if period_ms:
+            return attempt.began + period_ms - LATENCY_MS
         return min([attempt.ended, *(
             each.sent for each in h.sent("cancel effect")
             if each.subject["value"] == {"run": attempt.run, "step": attempt.step}
             and attempt.began <= each.replied + LATENCY_MS)])
 
     limited = [each for each in h.attempts if h.statements[each.step].get("limited")]
+    if period_ms and h.language == "cpp":  # Its retries do not wait for a rate.
+        limited = [each for each in limited if each is h.attempts_of(each.run, each.step)[0]]
     for count, new in enumerate(limited):
         key = h.statements[new.step].get("limit_key")
         running = [each for each in limited[:count] if released(each) > new.began
@@ -467,7 +486,7 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          steps_make_progress, time_follows_a_repair, limits_hold, repairs_are_announced,
          cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait, retries_end,
          withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored,
-         exceptions_are_retried, queries_succeed, awaits_give_the_outcome]
+         exceptions_are_retried, queries_succeed, awaits_give_the_outcome, pauses_hold]
 
 
 def summary_at_end(h: History, run: str) -> dict:

@@ -204,6 +204,27 @@ class Rules(unittest.TestCase):
         with self.breaks("a limit is exceeded"):
             self.attempt("text", run="a2")
 
+    def test_a_rate_counts_attempts_that_have_ended(self):
+        self.h.program = PROGRAM | {"period_ms": 4000}
+        self.attempt("mail")
+        self.h.now += 2000
+        self.attempt("mail", run="a2")
+        with self.breaks("a limit is exceeded"):
+            self.attempt("mail", run="a3")
+
+    def test_only_a_cpp_retry_may_exceed_a_rate(self):
+        self.h.program, self.h.language = PROGRAM | {"period_ms": 4000}, "cpp"
+        self.attempt("mail", "error")
+        self.attempt("mail")
+        with self.breaks("a limit is exceeded"):
+            self.h.language = "python"
+
+    def test_resuming_the_app_does_not_end_the_pause_of_a_type(self):
+        pause, _ = self.command("pause all", ""), self.command("resume all", "")
+        self.attempt("post")
+        with self.breaks("a step begins during a pause"):
+            pause.subject = {"type": "job"}
+
     def test_a_step_keeps_its_key(self):
         self.attempt("book", "lost")
         with self.breaks("a step changes its key"):

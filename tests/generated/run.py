@@ -19,7 +19,7 @@ BUILD = HERE.parents[1] / "build"
 CPP_STAGE = BUILD / "release/tests/generated/troupe_cpp_stage"
 SIMULATED = set(programs.FEATURES) - set(programs.REAL_COMMANDS)
 WORKERS = SIMULATED - {"cancel effect"}  # Only a C++ app lists its effects.
-PLAIN = WORKERS - programs.TIMING - {"earlier form"}
+PLAIN = WORKERS - programs.TIMING - {"earlier form", "served types"}
 # The command of each stage, and the features that it can run.
 STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], WORKERS),
@@ -29,7 +29,7 @@ STAGES = {
     "plain-python": ([sys.executable, HERE / "python/stand_in.py"], PLAIN),
     "plain-javascript": (["node", HERE / "typescript/stand-in.mjs"], PLAIN),
     "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches",
-                                      "remove type", "rename"}),
+                                      "remove type", "rename", "served types"}),
     "processes": ([sys.executable, HERE / "python/processes.py"],
                   {*programs.REAL_COMMANDS, "upgrade", "go back", "call", "send", "undo",
                    "undo call", "limit", "try", "parallel", "branches", "fail", "restart",

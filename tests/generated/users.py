@@ -58,11 +58,13 @@ class Users:
         self.starts = dict.fromkeys(FLOWS, 0)
 
     def opening(self) -> Task:
-        if "upgrade" in self.history.program["commands"]:  # The explorer's worker keeps its runs.
+        program = self.history.program
+        # The explorer's worker keeps its runs, and serves all types.
+        if "upgrade" in program["commands"] or program["splits_types"]:
             yield {"do": "kill workers"}
             yield {"do": "start worker", "version": 1}
             yield {"do": "wait", "ms": 100}
-        for line in self.history.program["script"]:
+        for line in program["script"]:
             yield from self.perform(*line.rsplit(" ", 1), LONG_PAUSE_MS)
 
     def perform(self, name: str, flow: str, pause_ms: int = PAUSE_MS) -> Task:
@@ -130,6 +132,10 @@ class Users:
                 yield {"do": "wait", "ms": pause_ms}
                 yield from self.find_waiting_runs()
                 yield from self.insist(admin("resume-actor", type="job", key=run))
+            case "pause type":
+                yield from self.pause_all(pause_ms, type="job" if number % 3 else "ledger")
+            case "pause app":
+                yield from self.pause_all(pause_ms)
             case _:
                 yield from self.control(name, run)
 
@@ -187,6 +193,15 @@ class Users:
         yield {"do": "wait", "ms": TIMER_MS + 500}
         yield from self.send("purge", admin("purge-actor", type=kind, key=key))
         yield from self.insist(admin("resume-actor", type=kind, key=key))
+
+    def pause_all(self, pause_ms: int, **scope: str) -> Task:
+        """Of one type, or of the app."""
+        yield from self.send("pause all", admin("pause", **scope), scope)
+        yield {"do": "wait", "ms": pause_ms}
+        resume = Command("resume all", "", {}, self.history.now, subject=scope)
+        self.history.commands.append(resume)
+        yield from self.insist(admin("resume", **scope))
+        resume.replied = self.history.now
 
     def look(self) -> Task:
         yield {"do": "wait", "ms": QUIET_MS}

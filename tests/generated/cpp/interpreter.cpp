@@ -296,7 +296,8 @@ class interpreter {
       return w_.result_of<Job>(s.value("run", w_.key() + '.' + s.value("child", "")));
     }
     if (kind == "cancel run") return w_.call<Job>(s.value("run", ""), workflow::cancel{});
-    const step_limit limit{"service", current_program->at("limit"), s.value("limit_key", "")};
+    const step_limit limit{"service", current_program->at("limit"), s.value("limit_key", ""),
+                           milliseconds(current_program->value("period_ms", 0))};
     const auto effect = [&](const auto& sent) {
       return s.value("limited", false) ? w_.effect(sent, limit) : w_.effect(sent);
     };

@@ -136,6 +136,9 @@ class stage final : public durable::simulation_hooks {
     if (kind == "call") return call(action, done);
     if (kind == "dead-letters") return list_work(durable::dead_letters_query{}, done);
     if (kind == "effects") return list_work(durable::effects_query{}, done);
+    if (kind == "pause" || kind == "resume") {
+      return control_type(kind == "pause", action.at("query").value("type", ""), done);
+    }
     if (action.at("do") == "admin" && kind != "activate") {
       const json& query = action.at("query");
       return query.contains("id") ? control_item(kind, query.at("id"), done)
@@ -188,6 +191,18 @@ class stage final : public durable::simulation_hooks {
     const durable::control_command command{
         routes.at(route), {query.at("type"), query.at("key")}, query.value("timer", "")};
     propose(durable::shard_of(schema_, command.actor, sim_.shards()), command, done);
+  }
+
+  /// In one shard after the other. An empty `type` stands for the app.
+  void control_type(bool pauses, const std::string& type, const continuation& done, int shard = 0) {
+    using enum durable::actor_action;
+    const auto ending = type.empty() ? resume : resume_type;
+    const auto proceed = [=, this](const json& last) {
+      if (last.contains("error") || shard + 1 == sim_.shards()) return done(last);
+      control_type(pauses, type, done, shard + 1);
+    };
+    propose(static_cast<std::uint32_t>(shard),
+            durable::control_command{pauses ? pause_type : ending, {type}}, proceed);
   }
 
   /// For an effect or a dead letter.

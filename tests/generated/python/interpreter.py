@@ -114,6 +114,7 @@ class Version:
             return await Run(self, w).flow(program["flows"][flow.name])
 
         self.app, self.signal, self.limit = app, Go, program["limit"]
+        self.period = program["period_ms"] * MS or None
         self.request, self.flow = keyed_request, Flow
         app.actor(name="cart", expiry=lifetime, retry_exceptions=retries)(list_type())
         self.ledger = app.actor(name="ledger", retry_exceptions=retries)(list_type())
@@ -205,8 +206,8 @@ class Run:
         w, code, name = self.w, self.code, s["id"]
         match s["do"]:
             case "effect":
-                limit = (troupe.Limit("service", code.limit, key=s.get("limit_key", ""))
-                         if s.get("limited") else None)
+                limit = (troupe.Limit("service", code.limit, key=s.get("limit_key", ""),
+                                      per=code.period) if s.get("limited") else None)
                 if s.get("earlier"):
                     step = w.run(name, code.request, w.key, name, limit=limit, **options_of(s))
                 else:

@@ -70,7 +70,10 @@ class Stage:
             self.fail(error)
 
     def start_worker(self) -> None:
-        self.t._add_worker(self.apps[self.version], self.program["keep_runs"])
+        has_spare = self.version == 1 and self.program["removes_type"]
+        actors = ["cart", "ledger", "desk", *["spare"] * has_spare]
+        for types in [["job"], actors] if self.program["splits_types"] else [None]:
+            self.t._add_worker(self.apps[self.version], self.program["keep_runs"], types)
 
     async def proxy(self, request: dict, seconds: float | None, receive=None) -> dict:
         """Replaces responses by error pages, and notices the faults of nodes."""

@@ -68,7 +68,7 @@ export function versionOf(program, version) {
   };
   const code = {
     version,
-    limit: { name: "service", max: program.limit },
+    limit: { name: "service", max: program.limit, perMs: program.period_ms || undefined },
     request: keyedRequest,
     app: new troupe.App("generated", {
       version, shards: program.shards, workflowRetentionMs: lifetimeMs,

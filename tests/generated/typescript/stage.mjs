@@ -107,7 +107,11 @@ class Stage {
 
   "start worker"({ version }) {
     this.version = version;
-    this.launch(this.codes[version - 1].app, { keepRuns: this.program.keep_runs });
+    const hasSpare = version === 1 && this.program.removes_type;
+    const actors = ["cart", "ledger", "desk", ...hasSpare ? ["spare"] : []];
+    for (const types of this.program.splits_types ? [["job"], actors] : [undefined]) {
+      this.launch(this.codes[version - 1].app, { keepRuns: this.program.keep_runs, types });
+    }
   }
 
   fix() {
