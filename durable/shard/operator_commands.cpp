@@ -53,8 +53,9 @@ reply entry_run::operator()(const control_command& control) {
   if (control.action == actor_action::resume && actor == actor_address{}) {
     begin_writing();
     w_.record.status.backlogs.retry_position = w_.record.status.position;
+    const control_reply resumed{.count = is_type_paused(w_.record.status, {}) ? 1U : 0U};
     set_type_paused(w_.record.status, {}, false);
-    return finish_with({});
+    return finish_with(resumed);
   }
   auto problem = check_own_address(scope_, active_, actor);
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));

@@ -345,8 +345,12 @@ outcome pause_app(session& s, const app_arguments& given) {
 
 outcome resume_app(session& s, const app_arguments& given) {
   if (!given.type.empty()) return operate_type(s, given, "resume");
-  return operate_app(s, given.target("resume"),
-                     "resumed " + given.app + "; the actors that its shards paused will try again");
+  const auto status = send_for_json(s, {"POST", given.target("resume"), {}, {}, true});
+  if (!status) return raft::unexpected<failure>(status.error());
+  return report(s, *status,
+                status->value("count", 0) > 0
+                    ? "resumed " + given.app
+                    : "the actors that the shards of " + given.app + " paused will try again");
 }
 
 outcome start_app(session& s, const app_arguments& given) {

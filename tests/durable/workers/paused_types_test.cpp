@@ -59,6 +59,15 @@ TEST_CASE("the pauses of an app, a type and an actor end separately") {
   CHECK(s.turn("b").is_null());
 }
 
+TEST_CASE("resuming an app reports whether it was paused") {
+  live_shard s;
+  for (const auto* const type : {"", "Flow"}) REQUIRE(pause_type(s, type));
+  for (const auto count : {1U, 0U}) {
+    const auto replied = s.apply(control_command{actor_action::resume});
+    CHECK(decode_reply<control_reply>(replied.data).value().count == count);
+  }
+}
+
 TEST_CASE("only a type of the app can be paused, and only from level 5") {
   live_shard s(codec::group_level::level_4);
   CHECK_FALSE(pause_type(s, "Flow"));
