@@ -1,17 +1,18 @@
 #include "durable/host/caller_gate.hpp"
 
-#include <algorithm>
-#include <array>
 #include <atomic>
-#include <string_view>
 #include <vector>
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
 #include "durable/host/clock_exchange.hpp"
+#include "durable/shard/handlers/admission.hpp"
 
 namespace troupe::durable {
 namespace {
+
+constexpr const char* late_turn_text =
+    "the call has timed out behind your other calls; send fewer at once";
 
 void reject_at_gate(const completion& done, std::string why) {
   actors::call_back(done, raft::unexpected(error{error_code::overloaded, std::move(why), {}}));
@@ -23,16 +24,9 @@ std::string largest_share_text(const std::string& what) {
 
 }  // namespace
 
-/// By the text, because the limit may be on another node, which may run an earlier release.
 bool is_shared_limit(const error& why) {
-  constexpr auto starts = std::to_array<std::string_view>({
-      "this node ",                // waiting polls, forwarded requests, and send_in_turn()
-      "group '",                   // a group's pending requests
-      "too many ",                 // queries for workers, and requests to a peer
-      "the client memory budget",  // of waiting polls
-  });
-  return why.code == error_code::overloaded &&
-         std::ranges::any_of(starts, [&](auto start) { return why.message.starts_with(start); });
+  return why.code == error_code::overloaded && !is_about_stored_state(why) &&
+         why.message != late_turn_text;
 }
 
 // ---- watches -----------------------------------------------------------------------------------
@@ -104,46 +98,52 @@ completion caller_gate::admit_call(const std::string& caller, completion done) {
   };
 }
 
-void caller_gate::send_in_turn(const std::string& caller, std::chrono::milliseconds timeout,
+void caller_gate::send_in_turn(const queue_id& id, std::chrono::milliseconds timeout,
                                call_sender send, completion done) {
   const auto deadline = deadline_after(std::chrono::steady_clock::now(), timeout);
   std::unique_lock lock(mutex_);
-  auto& own = queues_[caller];
-  if (own.in_flight >= turn_calls_max && queued_ >= queued_max) {
+  auto& own = queues_[id];
+  if (own.in_flight >= own.window.size() && queued_ >= queued_max) {
     lock.unlock();
     return reject_at_gate(done, "this node already holds " + std::to_string(queued_max) + " calls");
   }
   own.waiting.push_back({deadline, std::move(send), std::move(done)});
   ++queued_;
-  send_queued(caller, std::move(lock));
+  send_queued(id, std::move(lock));
 }
 
 /// Only one thread sends a caller's calls, which keeps their order, and keeps calls that fail at
 /// once from nesting.
-void caller_gate::send_queued(const std::string& caller, std::unique_lock<std::mutex> lock) {
-  auto& own = queues_.at(caller);
+void caller_gate::send_queued(const queue_id& id, std::unique_lock<std::mutex> lock) {
+  auto& own = queues_.at(id);
   if (std::exchange(own.is_sending, true)) return;
-  for (; !own.waiting.empty() && own.in_flight < turn_calls_max; lock.lock()) {
+  for (; !own.waiting.empty() && own.in_flight < own.window.size(); lock.lock()) {
     auto next = std::move(own.waiting.front());
     own.waiting.pop_front();
     --queued_;
     ++own.in_flight;
     lock.unlock();
-    completion ended = [self = shared_from_this(), caller, done = std::move(next.done)](result r) {
+    const auto sent = std::chrono::steady_clock::now();
+    completion ended = [self = shared_from_this(), id, sent,
+                        done = std::move(next.done)](result r) {
+      const bool has_run = r.has_value();
       actors::call_back(done, std::move(r));
       std::unique_lock ending(self->mutex_);
-      --self->queues_.at(caller).in_flight;
-      self->send_queued(caller, std::move(ending));
+      auto& queue = self->queues_.at(id);
+      --queue.in_flight;
+      if (has_run)
+        queue.window.note_call(std::chrono::steady_clock::now() - sent, !queue.waiting.empty());
+      self->send_queued(id, std::move(ending));
     };
-    const auto left = next.deadline - std::chrono::steady_clock::now();
+    const auto left = next.deadline - sent;
     if (left.count() > 0) {
       next.send(std::chrono::ceil<std::chrono::milliseconds>(left), std::move(ended));
     } else {
-      reject_at_gate(ended, "the call has timed out behind your other calls; send fewer at once");
+      reject_at_gate(ended, late_turn_text);
     }
   }
   own.is_sending = false;
-  if (own.in_flight == 0) queues_.erase(caller);
+  if (own.in_flight == 0) queues_.erase(id);
 }
 
 }  // namespace troupe::durable

@@ -22,15 +22,17 @@
 
 namespace troupe::durable {
 
-/// Whether the requests of other callers may be the cause, unlike with the limits of one actor.
+/// Whether other callers' pending requests may be the cause. That is assumed of any `overloaded`
+/// that is not known to have another cause, so a new limit needs no change here.
 [[nodiscard]] bool is_shared_limit(const error& why);
 
 /// Create it with std::make_shared.
 class caller_gate : public std::enable_shared_from_this<caller_gate> {
  public:
-  static constexpr std::size_t turn_calls_max = 32;
   static constexpr std::size_t queued_max = 65'536;
 
+  /// A caller and a shard.
+  using queue_id = std::pair<std::string, std::uint32_t>;
   using canceller = std::function<void()>;
   /// Sends a call with this timeout, from any thread.
   using call_sender = std::function<void(std::chrono::milliseconds, completion)>;
@@ -44,8 +46,8 @@ class caller_gate : public std::enable_shared_from_this<caller_gate> {
   /// Returns the completion with which to send the call. If that is empty, `done` has an error.
   [[nodiscard]] completion admit_call(const std::string& caller, completion done);
   /// For an admitted call to a shard that runs its handlers itself, one after another. A caller has
-  /// only turn_calls_max there, so others wait for no more than that. The rest wait here.
-  void send_in_turn(const std::string& caller, std::chrono::milliseconds timeout, call_sender send,
+  /// only its call_window there, so others wait for no more than that. The rest wait here.
+  void send_in_turn(const queue_id& id, std::chrono::milliseconds timeout, call_sender send,
                     completion done);
 
  private:
@@ -59,19 +61,20 @@ class caller_gate : public std::enable_shared_from_this<caller_gate> {
   struct call_queue {
     std::list<queued_call> waiting;
     std::size_t in_flight = 0;
+    call_window window;
     bool is_sending = false;
   };
 
   /// Returns whether another caller has had to make room.
   bool end_watch(const watch_id& id, const result& outcome);
-  void send_queued(const std::string& caller, std::unique_lock<std::mutex> lock);
+  void send_queued(const queue_id& id, std::unique_lock<std::mutex> lock);
 
   std::mutex mutex_;
   caller_shares watches_;
   std::map<watch_id, canceller> cancellers_;
   std::uint64_t last_watch_ = 0;
   caller_shares calls_;
-  std::map<std::string, call_queue> queues_;
+  std::map<queue_id, call_queue> queues_;
   std::size_t queued_ = 0;
 };
 

@@ -42,4 +42,8 @@ void caller_shares::set_held(const std::string& caller, std::size_t count) {
   }
 }
 
+void call_window::note_call(std::chrono::nanoseconds delay, bool is_full) {
+  size_ = is_full && delay <= delay_max ? size_ + 1 : std::max(size_ - 1, size_min);
+}
+
 }  // namespace troupe::durable

@@ -9,6 +9,7 @@
 //   bound   one entry for each caller that holds something
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -46,6 +47,21 @@ class caller_shares {
   std::set<std::pair<std::size_t, std::string_view>> by_size_;  ///< points into held_
   std::size_t ceiling_ = 0;
   std::uint64_t ceiling_end_ms_ = 0;
+};
+
+/// How many calls one caller may have at a shard: as many as the shard completes within delay_max.
+/// That keeps the shard busy, and is also how long another caller's first call waits behind them.
+class call_window {
+ public:
+  static constexpr std::size_t size_min = 32;
+  static constexpr std::chrono::milliseconds delay_max{500};
+
+  [[nodiscard]] std::size_t size() const { return size_; }
+  /// For a call that has returned. While `is_full`, quick calls double the size in each round trip.
+  void note_call(std::chrono::nanoseconds delay, bool is_full);
+
+ private:
+  std::size_t size_ = size_min;
 };
 
 }  // namespace troupe::durable

@@ -24,7 +24,7 @@ constexpr std::string_view unsent_response =
 struct called_handler {
   std::shared_ptr<const durable::schema> active;
   const durable::schema_handler* described;
-  std::optional<std::chrono::seconds> wait{};  ///< that the response confirms
+  std::optional<std::chrono::seconds> wait{};        ///< that the response confirms
   std::optional<durable::shard_place> lane_shard{};  ///< of a call with a lane
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
@@ -112,8 +112,8 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
 /// Calls `send(options, done)` unless the caller holds too much. Only end users take turns, because
 /// an account's batches need many calls in one commit. Workers' queues take turns by themselves.
 template <class Options, class Send>
-void send_for_caller(const exchange_ptr& call, const app_ptr& app, Options options, Send send,
-                     completion done) {
+void send_for_caller(const exchange_ptr& call, const app_ptr& app, std::uint32_t shard,
+                     Options options, Send send, completion done) {
   done = app->callers()->admit_call(call->user(), std::move(done));
   if (!done) return;
   if (!call->end_user() || app->definition().has_workers) return send(options, std::move(done));
@@ -122,7 +122,8 @@ void send_for_caller(const exchange_ptr& call, const app_ptr& app, Options optio
     options.timeout = left;
     send(options, std::move(then));
   };
-  app->callers()->send_in_turn(call->user(), options.timeout, std::move(in_turn), std::move(done));
+  app->callers()->send_in_turn({call->user(), shard}, options.timeout, std::move(in_turn),
+                               std::move(done));
 }
 
 void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
@@ -140,12 +141,12 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
     called.wait = *wait;
   }
   if (!called.wait) {
-    auto send = [app, query = std::move(query)](const query_options& options,
-                                                completion done) mutable {
-      const auto shard = app->shard_of(query.actor);
+    const auto shard = app->shard_of(path.actor);
+    auto send = [app, shard, query = std::move(query)](const query_options& options,
+                                                       completion done) mutable {
       app->query(shard, std::move(query), options, std::move(done));
     };
-    return send_for_caller(call, app, given->options, std::move(send),
+    return send_for_caller(call, app, shard, given->options, std::move(send),
                            respond_to_call(call, called, given->form));
   }
   wait_for_run(call, app, std::move(query), given->options, *called.wait, door,
@@ -182,15 +183,15 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   options = with_trace(call, options);
   // A call that this node does not log still passes its trace on. A worker always gets the
   // caller's span as its parent, because a collector does not know the node's.
-  command.trace = durable::first_trace_link(
-      options.trace == nullptr || has_workers
-          ? traceparent_of(call->request())
-          : codec::encode_traceparent(options.trace->context()));
+  command.trace =
+      durable::first_trace_link(options.trace == nullptr || has_workers
+                                    ? traceparent_of(call->request())
+                                    : codec::encode_traceparent(options.trace->context()));
   auto send = [app, active = called.active, shard, command = std::move(command)](
                   const propose_options& given, completion done) mutable {
     check_and_propose(app, *active, shard, std::move(command), given, std::move(done));
   };
-  send_for_caller(call, app, options, std::move(send),
+  send_for_caller(call, app, shard, options, std::move(send),
                   has_workers ? respond_by_newest_schema(call, app, path, called, *form)
                               : respond_to_call(call, called, *form));
 }

@@ -97,6 +97,15 @@ error check_shard(const shard_write& w) {
 
 }  // namespace
 
+/// Only the text tells, as a reply below level 5 has nothing else. Replicas of different releases
+/// compare their replies, so these texts cannot change.
+bool is_about_stored_state(const error& why) {
+  const auto starts = {
+      "an operator has paused ", "actor ", "shard ", "the app has more than ", "idempotency keys ",
+      "the group has its limit "};
+  return std::ranges::any_of(starts, [&](auto start) { return why.message.starts_with(start); });
+}
+
 error check_not_paused(shard_write& w, const actor_address& actor) {
   if (!w.mode.has_workers && is_paused_with_type(w.batch, w.record.status, actor)) {
     return {error_code::overloaded, "an operator has paused the app or its type " + actor.type, {}};

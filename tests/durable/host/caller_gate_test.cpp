@@ -73,13 +73,14 @@ TEST_CASE("at the limit on watches, those of the caller with the most make room"
   polls->release();
 }
 
-TEST_CASE("the limit of one actor makes no other caller give way") {
+TEST_CASE("the largest caller gives way at any limit, except that of one actor") {
   const auto gate = std::make_shared<caller_gate>();
   const completion ignore = [](const result&) {};
   for (int i = 0; i < 4; ++i) REQUIRE(gate->admit_call("ann", ignore));
   gate->admit_call("bo", ignore)(
       raft::unexpected(error{error_code::overloaded, "actor t/k has more than 8 bytes", {}}));
   CHECK(gate->admit_call("ann", ignore));
+  CHECK(is_shared_limit({error_code::overloaded, "more than 9 queries are waiting", {}}));
 }
 
 TEST_CASE("a call waits behind one turn of another caller's calls, which keep their order") {
@@ -88,22 +89,41 @@ TEST_CASE("a call waits behind one turn of another caller's calls, which keep th
   std::vector<std::size_t> order;
   const auto call = [&](const std::string& caller, std::size_t number) {
     gate->send_in_turn(
-        caller, 1h, [&](auto /*left*/, completion done) { shard.push_back(std::move(done)); },
+        {caller, 0}, 1h, [&](auto /*left*/, completion done) { shard.push_back(std::move(done)); },
         [&order, number](const result&) { order.push_back(number); });
   };
   for (std::size_t number = 1; number <= 5'000; ++number) call("ann", number);
   call("bo", 0);
   for (; !shard.empty(); shard.pop_front()) shard.front()(response{});
   REQUIRE(order.size() == 5'001);
-  CHECK(order[caller_gate::turn_calls_max] == 0);
+  CHECK(order[call_window::size_min] == 0);
   std::erase(order, 0U);
   CHECK(std::ranges::is_sorted(order));
+}
+
+TEST_CASE("a window grows with quick calls, and shrinks with slow ones") {
+  call_window window;
+  for (int i = 0; i < 10'000; ++i) window.note_call(5ms, true);
+  CHECK(window.size() > 10'000);
+  for (int i = 0; i < 20'000; ++i) window.note_call(static_cast<int>(window.size()) * 5ms, true);
+  CHECK((window.size() == 100 || window.size() == 101));
+  for (int i = 0; i < 1'000; ++i) window.note_call(5ms, false);
+  CHECK(window.size() == call_window::size_min);
+}
+
+TEST_CASE("a shard that does not respond holds back no calls to another") {
+  const auto gate = std::make_shared<caller_gate>();
+  std::size_t sent = 0;
+  const auto send = [&](auto /*left*/, const completion& /*done*/) { ++sent; };
+  for (int i = 0; i < 100; ++i) gate->send_in_turn({"ann", 0}, 1h, send, [](const result&) {});
+  gate->send_in_turn({"ann", 1}, 1h, send, [](const result&) {});
+  CHECK(sent == call_window::size_min + 1);
 }
 
 TEST_CASE("a call whose time is over before its turn is not sent") {
   auto code = error_code::ok;
   std::make_shared<caller_gate>()->send_in_turn(
-      "ann", 0ms, [](auto /*left*/, const completion&) { FAIL("it was sent"); },
+      {"ann", 0}, 0ms, [](auto /*left*/, const completion&) { FAIL("it was sent"); },
       [&](const result& r) { code = r.error().code; });
   CHECK(code == error_code::overloaded);
 }

@@ -1,6 +1,7 @@
 // Inboxes, pauses, and the commands with which an operator removes work.
 #include <catch2/catch.hpp>
 
+#include "durable/shard/handlers/admission.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
 namespace troupe::durable::shard_test {
@@ -60,6 +61,16 @@ TEST_CASE("messages and responses and due timers wait in order for a paused acto
   s.drain();
   CHECK(s.notes("a") == "first timer 2=ok last later");
   CHECK(backlog_rows(s) == 0);
+}
+
+TEST_CASE("a pause and the limit of one actor are not mistaken for limits that callers share") {
+  test_shard s({.effect_bytes_soft = 1});
+  s.call("full", {{verb::effect}});
+  control(s, actor_action::pause, "paused");
+  for (const auto* const key : {"full", "paused"}) {
+    const auto replied = s.apply(test_shard::call_of(key, {{verb::effect}}));
+    CHECK(is_about_stored_state({replied.code, replied.error, {}}));
+  }
 }
 
 TEST_CASE("a due timer in an inbox can be cancelled by an earlier item or by an operator") {
