@@ -171,6 +171,7 @@ struct app_definition {
 struct effect_permit {
   std::string limit{};  ///< the key of its actor; empty without a permit
   std::string tag{};
+  std::string request{};  ///< only at a rate: the run_note with which a retry asks for its permit
 };
 
 /// Receives one row of a table; returns false to end the scan.
@@ -257,11 +258,8 @@ class context_backend {
 /// Returns the handler's rejection as an error. Exceptions pass through: the handler's own, and
 /// handler_failure for a value that is too large or cannot be decoded. After an error or an
 /// exception, discard everything that the backend received. `object`, if any, is the decoded state.
-raft::expected<handler_output, error> run_handler(const app_definition& app,
-                                                  const actor_definition& actor,
-                                                  const handler_definition& handler,
-                                                  context_backend& backend,
-                                                  const handler_input& input,
-                                                  actor_object object = {});
+raft::expected<handler_output, error> run_handler(
+    const app_definition& app, const actor_definition& actor, const handler_definition& handler,
+    context_backend& backend, const handler_input& input, actor_object object = {});
 
 }  // namespace troupe::durable

@@ -101,13 +101,13 @@ void fields(auto& f, codec::is<effect_done_command> auto& m) {
   f("key", m.key);
   f("failure", m.failure, as_error{});
   f("value", m.value, codec::as::binary{});
-  if (!final_part(f, m.is_rejection || m.is_claim || m.begun_ms != 0)) return;
+  if (!final_part(f, m.is_rejection || m.is_claim || m.spends_permit)) return;
   f("is_rejection", m.is_rejection);
   if (m.is_rejection) return;
   f("is_claim", m.is_claim);
   if (m.is_claim) return;
-  f("begun_ms", m.begun_ms);
-  f.require(m.begun_ms != 0, "begun_ms: must be left out if it is 0");
+  f("spends_permit", m.spends_permit);
+  f.require(m.spends_permit, "spends_permit: must be left out if it is false");
 }
 
 void fields(auto& f, codec::is<row_type_command> auto& m) {
@@ -391,7 +391,7 @@ codec::group_level level_of(const shard_command& command) {
   };
   const auto* const call = std::get_if<call_command>(&command);
   const auto* const done = std::get_if<effect_done_command>(&command);
-  if (done != nullptr && done->begun_ms != 0) return codec::group_level::level_5;
+  if (done != nullptr && done->spends_permit) return codec::group_level::level_5;
   const auto* const batch = std::get_if<receive_command>(&command);
   const bool is_new =
       first_command + command.index() >= static_cast<std::size_t>(operation::control) ||

@@ -177,7 +177,7 @@ struct work_item {
 
   std::string trace{};     ///< see trace_link.hpp
   std::string schedule{};  ///< of a repeating timer; see shard/queues/schedule.hpp
-  // Only in a worker app, except for the tag of an effect's permit.
+  // Only in a worker app, except for an effect's permit; see shard/handlers/effect_permits.cpp.
   std::string tag{};        ///< of a request, which its response repeats
   std::string caller{};     ///< of a call
   std::string reply_row{};  ///< the key of a call's lane or idempotency row, if it has one
@@ -276,9 +276,10 @@ struct effect_done_command {
   /// The effect does not end, but only the sender may attempt it. Needs level 4. Error: refused, if
   /// it has ended or was claimed before.
   bool is_claim = false;
-  /// Unless it is 0, the effect does not end, but an attempt has begun at this time, which its rate
-  /// counts once. Needs level 5.
-  std::uint64_t begun_ms = 0;
+  /// The effect does not end, but spends the permit of its rate, or else asks for one. Needs level
+  /// 5. Reply: control_reply, with a count of 1 if an attempt may begin. Error: refused, if it has
+  /// ended.
+  bool spends_permit = false;
 };
 /// Retries or drops a dead letter. Error: invalid_argument, if it is unknown or cannot be retried.
 struct resolve_command {

@@ -37,7 +37,7 @@ std::uint64_t paused_ms_since(const shard_status& status, std::string_view type,
     const auto end_ms = std::min(pause.until_ms, status.now_ms);
     if (covers_type(pause, type) && start_ms < end_ms) total_ms += end_ms - start_ms;
   }
-  return total_ms;
+  return std::min(total_ms, status.now_ms - std::min(status.now_ms, from_ms));  // they may overlap
 }
 
 void merge_type_pauses(std::vector<type_pause>& all, const std::vector<type_pause>& more) {

@@ -16,6 +16,9 @@
 namespace troupe::durable {
 namespace {
 
+/// A request for a permit is repeated, because an operator may have reset the limit.
+constexpr std::uint64_t permit_recheck_ms = 600'000;
+
 std::uint64_t ms_in(std::chrono::milliseconds time) {
   return static_cast<std::uint64_t>(time.count());
 }
@@ -50,7 +53,7 @@ std::string start_of_error(const std::string& message) {
   return message.substr(0, size);
 }
 
-std::uint64_t stopped_id_in(const std::string& request) {
+std::uint64_t effect_id_in(const std::string& request) {
   std::uint64_t id = 0;
   std::from_chars(request.data(), request.data() + request.size(), id);
   return id;
@@ -112,6 +115,8 @@ bool effect_schedule::completed(std::uint64_t request_id, const result& outcome)
     was_read(*type, id, outcome);
   } else if (type->active.at(id).at == active_effect::stage::claiming) {
     was_claimed(*type, id, outcome);
+  } else if (type->active.at(id).at == active_effect::stage::spending) {
+    was_spent(*type, id, outcome);
   } else if (outcome) {
     type->pause.completed(true);
     type->active.erase(id);
@@ -149,9 +154,11 @@ void effect_schedule::listed(std::uint64_t from, const result& outcome) {
   has_more_ = page->has_more;
   for (const auto& item : page->items) {
     if (item.name == retry_stop_name && item.payload.ends_with(only_if_queued)) {
-      stopped_if_queued_.push_back(stopped_id_in(item.payload));
+      stopped_if_queued_.push_back(effect_id_in(item.payload));
     } else if (item.name == retry_stop_name) {
-      stop_retries(stopped_id_in(item.payload));
+      stop_retries(effect_id_in(item.payload));
+    } else if (item.name == retry_wake_name) {
+      wake_retry(effect_id_in(item.payload));
     }
     auto& type = type_named(item.name);
     if (type.active.contains(item.id)) continue;
@@ -169,7 +176,17 @@ void effect_schedule::stop_retries(std::uint64_t id) {
     const bool is_active = active != type.active.end();
     if (is_waiting || is_active) histories_[id].is_stopped = true;
     if (is_active && active->second.stop_flag) *active->second.stop_flag = true;
-    if (is_waiting) type.waiting.add_retry(id, 0, type.waiting.remove(id));
+  }
+  wake_retry(id);
+}
+
+void effect_schedule::wake_retry(std::uint64_t id) {
+  for (auto& [name, type] : types_) {
+    if (const auto active = type.active.find(id); active != type.active.end()) {
+      active->second.is_woken = true;
+    } else if (!type.waiting.ids_in(id, id + 1).empty()) {
+      type.waiting.add_retry(id, 0, type.waiting.remove(id));
+    }
   }
 }
 
@@ -197,7 +214,7 @@ void effect_schedule::was_read(effect_type& type, std::uint64_t id, const result
   effect.key = item.effect_key;
   const auto* const owner = app_->find_actor(item.actor.type);
   effect.is_of_run = owner != nullptr && owner->is_workflow;
-  effect.is_uncounted = rate_period_ms(item.sender.key) != 0;
+  effect.needs_permit = rate_period_ms(item.sender.key) != 0;
   effect.created_ms = item.time_ms;
   effect.next = {.id = id,
                  .name = std::move(item.name),
@@ -224,6 +241,20 @@ void effect_schedule::was_claimed(effect_type& type, std::uint64_t id, const res
   }
 }
 
+/// If the response is lost, so is the permit, which errs on the safe side.
+void effect_schedule::was_spent(effect_type& type, std::uint64_t id, const result& outcome) {
+  type.pause.completed(outcome || outcome.error().code == error_code::refused);
+  auto& effect = type.active.at(id);
+  const auto spent = decode_reply<control_reply>(outcome ? outcome->data.view() : "");
+  if (spent && spent->count != 0) {
+    effect.needs_permit = false;
+    effect.at = active_effect::stage::read;
+    return;
+  }
+  type.waiting.add_retry(id, spent && !effect.is_woken ? effect.deadline_ms : 0, effect.owner);
+  type.active.erase(id);
+}
+
 void effect_schedule::attempt_finished(std::uint64_t effect_id, attempt_result outcome) {
   for (auto& [name, type] : types_) {
     const auto found = type.active.find(effect_id);
@@ -246,19 +277,16 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
   };
   for (auto& [name, type] : types_) {
     advance_attempts(type, status, now_ms, out);
-    for (auto& [id, effect] : type.active) {
-      if (effect.at != active_effect::stage::running || !effect.is_uncounted) continue;
-      // Never repeated: if it is lost, the effect keeps its permit until it ends.
-      effect.is_uncounted = false;
-      const effect_done_command begun{.id = id, .key = effect.key, .begun_ms = now_ms};
-      out.requests.push_back({++last_request_id, false, encode(begun)});
-    }
     if (!type.pause.is_over(now_ms, out.wake_ms)) {
       static_cast<void>(type.slots.take(0));
       continue;
     }
     for (auto& [id, effect] : type.active) {
-      if (effect.at == active_effect::stage::unclaimed) {
+      if (effect.at == active_effect::stage::unspent) {
+        effect.at = active_effect::stage::spending;
+        send({&type, id}, false,
+             encode(effect_done_command{.id = id, .key = effect.key, .spends_permit = true}));
+      } else if (effect.at == active_effect::stage::unclaimed) {
         if (status.level < codec::group_level::level_4) {
           effect.give_up("at_most_once needs feature level 4; run troupectl finish-upgrade");
         } else {
@@ -336,33 +364,48 @@ void effect_schedule::advance_attempts(effect_type& type, const shard_status& st
       stays = settle(type, id, effect, now_ms);
     } else if (effect.at == active_effect::stage::read && effect.next.name == retry_stop_name) {
       stays = settle_stop(type, id, effect, now_ms);
+    } else if (effect.at == active_effect::stage::read && effect.next.name == retry_wake_name) {
+      effect.at = active_effect::stage::ending;
+      effect.next = {};
     } else if (effect.at == active_effect::stage::read && is_paused(effect.next, status)) {
       type.waiting.add_retry(id, never_ms, effect.owner);
       stays = false;
     } else if (effect.at == active_effect::stage::read) {
-      start(type.options, effect, now_ms, out);
+      start(type.options, effect, status, now_ms, out);
     }
     at = stays ? std::next(at) : type.active.erase(at);
   }
 }
 
 void effect_schedule::start(const effect_options& options, active_effect& effect,
-                            std::uint64_t now_ms, driver_output& out) {
-  if (now_ms >= effect.created_ms + last_attempt_ms(options)) {
+                            const shard_status& status, std::uint64_t now_ms, driver_output& out) {
+  auto& past = histories_[effect.next.id];
+  const auto paused_ms = paused_ms_since(status, effect.next.actor.type, effect.created_ms);
+  // No receiver has seen its key yet, so none can have forgotten it.
+  if (past.attempts == 0 && effect.next.id >= first_own_id_) past.held_ms = paused_ms;
+  if (now_ms >= effect.created_ms + past.held_ms + last_attempt_ms(options)) {
     return effect.give_up(
         "the effect may or may not have run, and is too old for another attempt: its receiver may "
         "have forgotten the key");
   }
-  auto& past = histories_[effect.next.id];
   if (past.is_stopped) {
     const auto last = past.last_error.empty() ? "" : "; the last error: " + past.last_error;
     effect.outcome.causes = past.last_causes;
     return effect.give_up("its run has ended its retries" + last);
   }
+  if (effect.needs_permit) {
+    past.queued_at_ms = std::min(past.queued_at_ms, now_ms);
+    effect.at = active_effect::stage::unspent;
+    effect.deadline_ms = now_ms + permit_recheck_ms;
+    return;
+  }
   if (options.at_most_once && !past.is_claimed) {
     effect.at = active_effect::stage::unclaimed;
     return;
   }
+  past.queued_for_ms += now_ms - std::min(now_ms, std::exchange(past.queued_at_ms, never_ms));
+  effect.retry_end_ms =
+      effect.created_ms + paused_ms + past.queued_for_ms + ms_in(options.retry_period);
   auto next = std::exchange(effect.next, {});
   effect.at = active_effect::stage::running;
   effect.deadline_ms = now_ms + next.timeout_ms;
@@ -375,7 +418,7 @@ void effect_schedule::start(const effect_options& options, active_effect& effect
 bool effect_schedule::settle_stop(effect_type& type, std::uint64_t id, active_effect& stop,
                                   std::uint64_t now_ms) {
   stop.at = active_effect::stage::ending;
-  const auto past = histories_.find(stopped_id_in(std::exchange(stop.next, {}).request));
+  const auto past = histories_.find(effect_id_in(std::exchange(stop.next, {}).request));
   if (past == histories_.end() || !past->second.is_stopped) return true;
   type.waiting.add_retry(id, now_ms + ms_in(type.options.retry_delay_min), stop.owner);
   return false;
@@ -392,7 +435,7 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
   if (!effect.outcome.should_retry) return true;
 
   const auto& options = type.options;
-  if (past.is_stopped || now_ms >= effect.created_ms + ms_in(options.retry_period) ||
+  if (past.is_stopped || now_ms >= effect.retry_end_ms ||
       (options.retries && std::cmp_greater(past.attempts, *options.retries))) {
     failure.message.insert(0, "no attempt succeeded; the last error: ");
     return true;

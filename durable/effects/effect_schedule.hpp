@@ -60,6 +60,8 @@ class effect_schedule {
     enum class stage : std::uint8_t {
       reading,
       read,
+      unspent,  ///< this and the next only with a rate
+      spending,
       unclaimed,  ///< this and the next only with effect_options::at_most_once
       claiming,
       running,
@@ -76,9 +78,11 @@ class effect_schedule {
     effect_attempt next{};  ///< until it runs
     std::string key{};
     bool is_of_run = false;
-    bool is_uncounted = false;  ///< it has a rate, to which this attempt must still be reported
+    bool needs_permit = false;
+    bool is_woken = false;  ///< by a permit or a stop, which may overtake the reply to `spending`
     std::uint64_t created_ms = 0;
-    std::uint64_t deadline_ms = 0;
+    std::uint64_t retry_end_ms = 0;
+    std::uint64_t deadline_ms = 0;  ///< of its attempt, or of its wait for a permit
     attempt_result outcome{};
     std::shared_ptr<std::atomic<bool>> stop_flag{};  ///< of its attempt
   };
@@ -98,8 +102,11 @@ class effect_schedule {
     std::uint32_t attempts = 0;
     std::string last_error{};
     std::string last_causes{};
-    bool is_stopped = false;  ///< see retry_stop.hpp
-    bool is_claimed = false;  ///< by this leader
+    bool is_stopped = false;                ///< see retry_stop.hpp
+    bool is_claimed = false;                ///< by this leader
+    std::uint64_t held_ms = 0;              ///< by a pause, before any attempt of any leader
+    std::uint64_t queued_at_ms = never_ms;  ///< since when it has needed a permit
+    std::uint64_t queued_for_ms = 0;        ///< for its earlier permits
   };
   /// A read or an effect_done_command, by the effect's stage. Without a type, a listing.
   struct in_flight {
@@ -112,8 +119,10 @@ class effect_schedule {
   void listed(std::uint64_t from, const result& outcome);
   void was_read(effect_type& type, std::uint64_t id, const result& outcome);
   void was_claimed(effect_type& type, std::uint64_t id, const result& outcome);
-  void start(const effect_options& options, active_effect& effect, std::uint64_t now_ms,
-             driver_output& out);
+  static void was_spent(effect_type& type, std::uint64_t id, const result& outcome);
+  void start(const effect_options& options, active_effect& effect, const shard_status& status,
+             std::uint64_t now_ms, driver_output& out);
+  void wake_retry(std::uint64_t id);
   void stop_retries(std::uint64_t id);
   void stop_queued_effects();
   /// These two return false if the effect now waits for a retry.

@@ -146,12 +146,15 @@ reply entry_run::operator()(const effect_done_command& done) {
     claim_effect(w_, *std::move(effect));
     return finish_with_status();
   }
-  if (!is_pending) return finish_with_status();
-  if (done.begun_ms != 0) {
-    work_.count_attempt(*std::move(effect), done.begun_ms);
+  if (done.spends_permit) {
+    if (!is_pending || effect->reply_row.empty()) {
+      return failed_reply(error_code::refused, "the effect has ended, or has no rate");
+    }
+    const bool is_spent = work_.spend_permit(*std::move(effect));
     work_.deliver_own_messages();
-    return finish_with_status();
+    return finish_with({.count = is_spent ? 1U : 0U});
   }
+  if (!is_pending) return finish_with_status();
   if (!has_inbox_space(w_)) return failed_reply(error_code::overloaded, "the inboxes are full");
   remove_effect(w_, *effect);
   work_.end_effect(

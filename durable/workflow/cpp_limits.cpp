@@ -1,5 +1,6 @@
 // The actor type troupe::step_limits. A run asks with a request, whose ID is the permit's tag. The
-// grant is the message with which a child ends, so a workflow's schema needs nothing new.
+// grant is the message with which a child ends, so a workflow's schema needs nothing new. A
+// request with a number is a shard's, for the retry of an effect; see effect_permits.cpp.
 #include <string>
 
 #include "durable/workflow/permits.hpp"
@@ -14,9 +15,13 @@ template <auto Change>
 encoded_outcome change_permits(void* state, context& c, const handler_input& input) {
   auto& backend = c.backend();
   auto note = decode_or_fail<run_note>("the message", input.message);
-  if (note.max != 0) note.tag = std::to_string(input.request_id);
+  if (note.max != 0 && note.number == 0) note.tag = std::to_string(input.request_id);
   const permit_sender grant = [&](const actor_address& run, const run_note& granted) {
     const auto& to = *c.app_definition().find_actor(run.type);
+    if (granted.number != 0) {
+      return backend.send(to, run.key, {.name = std::string(live_permit_name)},
+                          encode_value(granted));
+    }
     backend.send(to, run.key, *to.find_handler(child_ended_name),
                  encode_value(child_message{.id = std::stoull(granted.tag),
                                             .parent_type = std::string(limit_type),

@@ -29,7 +29,7 @@ struct permit_state {
 };
 
 /// The release with which a holder reports to a rate that an attempt has begun. That counts even
-/// without a permit, as for an attempt that repeats a lost one.
+/// without a permit, as after an operator has reset the limit.
 inline run_note note_of_attempt(std::string tag) {
   return {.tag = std::move(tag), .number = 1};
 }

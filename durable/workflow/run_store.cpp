@@ -5,6 +5,7 @@
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
 #include "durable/effects/retry_stop.hpp"
+#include "durable/rate_limit.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_engine.hpp"
@@ -131,7 +132,10 @@ void run_store::start_permitted_step(step_number number) {
   const auto& step = journal.step(number);
   auto request = step.request;
   request.arguments = journal.arguments_of(number);
-  const effect_permit permit{std::string(request.key), std::to_string(step.id)};
+  effect_permit permit{std::string(request.key), std::to_string(step.id)};
+  if (rate_period_ms(request.key) != 0) {
+    permit.request = encode_value(run_note{.max = request.limit});
+  }
   journal.append({.kind = record_kind::ready,
                   .step = number,
                   .number = start_effect(number, request, step, permit)});

@@ -390,6 +390,7 @@ std::uint64_t handler_run::keyed_effect(const effect_definition& effect, std::st
   item.effect_key = std::move(key);
   if (!permit.limit.empty()) item.sender = {std::string(limit_type), permit.limit};
   item.tag = permit.tag;
+  item.reply_row = permit.request;
   charge(size_of(item));
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));

@@ -6,7 +6,6 @@
 #include "codec/checksum.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/encoding/start_signal.hpp"
-#include "durable/rate_limit.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -15,7 +14,6 @@
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/workflow/live_schema.hpp"
-#include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_handlers.hpp"
 
 namespace troupe::durable {
@@ -272,6 +270,10 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
 pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
   if (item.kind == work_kind::response && item.has_deadline()) {
     return try_response_with_deadline(item, is_in_inbox);
+  }
+  if (!w_.mode.has_workers && item.name == live_permit_name && item.sender.type == limit_type) {
+    receive_permit(item);
+    return pause_reason::none;
   }
   const auto span = span_of_next_handler(item.trace);
   auto result = run_item(item, span, is_in_inbox);
@@ -541,31 +543,9 @@ std::optional<work_item> work_run::response_to(const effect_result& result) cons
                    .trace = effect.trace};
 }
 
-/// A rate counts it as an attempt even at the effect's end, because a report may have been lost.
-void work_run::return_permit(work_item& effect) {
-  const auto tag = std::exchange(effect.tag, {});
-  const bool is_rate = rate_period_ms(effect.sender.key) != 0;
-  messages_.push({.time_ms = w_.now_ms(),
-                  .actor = effect.sender,
-                  .sender = effect.actor,
-                  .name = std::string(release_name),
-                  .payload = encode_value(is_rate ? note_of_attempt(tag) : run_note{tag})});
-}
-
-/// The row keeps the time in `failed_ms`, which a pending effect does not use, to ignore
-/// duplicates.
-void work_run::count_attempt(work_item effect, std::uint64_t begun_ms) {
-  if (rate_period_ms(effect.sender.key) == 0 || begun_ms <= effect.failed_ms) return;
-  effect.failed_ms = begun_ms;
-  remove_effect(w_, effect);
-  return_permit(effect);
-  put_effect(w_, effect);
-}
-
 void work_run::end_effect(effect_result result) {
   const auto& status = w_.record.status;
-  if (!result.effect.tag.empty()) return_permit(result.effect);
-  result.effect.sender = {};
+  return_permit(result.effect);
   auto response = response_to(result);
   const bool is_answered = response.has_value();
   if (!is_answered && w_.has_level_3() && status.schema_version < status.version) {

@@ -34,8 +34,6 @@ class work_run {
   void deliver_waiting_work();
   void fire_timers();
   void expire_actors();
-  /// Reports an attempt of a pending effect to its rate, if it has one.
-  void count_attempt(work_item effect, std::uint64_t begun_ms);
   /// The caller has removed the effect.
   void end_effect(effect_result result);
   void cancel_effect(work_item effect);
@@ -61,6 +59,10 @@ class work_run {
   // In paused_types.cpp.
   /// Pauses the actor if it is a run of a paused type, and has not been paused with it yet.
   void pause_with_type(const actor_address& actor);
+
+  // In effect_permits.cpp.
+  /// For a pending effect with a rate. Without a permit, it asks for one and returns false.
+  [[nodiscard]] bool spend_permit(work_item effect);
 
   /// Writes the work that is left. Call it once, at the end of the entry.
   void store();
@@ -88,6 +90,11 @@ class work_run {
   std::optional<std::string> review_rows(const type_pause& pause, row_kind kind);
   void resume_with_type(const actor_address& actor);
 
+  // In effect_permits.cpp.
+  void receive_permit(const work_item& grant);
+  /// For an effect that has ended. Also withdraws its request, and clears what it has of its limit.
+  void return_permit(work_item& effect);
+
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   [[nodiscard]] std::string link_after(const std::string& link, std::uint64_t span) const;
   run_result invoke(handler_run& run, const actor_definition& type,
@@ -108,8 +115,6 @@ class work_run {
   pause_reason try_first_in_inbox(const work_item& first);
   void run_turn(const actor_address& actor);
   void discard(const work_item& item, bool is_deleted);
-  /// Clears the tag of the effect's permit.
-  void return_permit(work_item& effect);
   /// Nullopt if the actor has no handler for it.
   [[nodiscard]] std::optional<work_item> response_to(const effect_result& result) const;
 

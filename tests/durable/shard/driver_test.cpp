@@ -109,6 +109,36 @@ TEST_CASE("a driver proposes a tick only when a timer is due") {
   CHECK(d.wake_ms == never_ms);
 }
 
+TEST_CASE("a pause uses up no retries, and ages only an effect that may have run") {
+  const bool has_run = GENERATE(false, true);
+  const auto hours = GENERATE(13U, 48U);
+  test_shard s;
+  s.level = codec::group_level::level_5;
+  driven d(s);
+  const auto fail_attempt = [&] {
+    const auto id = std::exchange(d.started, {}).at(0).id;
+    d.logic.attempt_finished(id,
+                             {.failure = {error_code::refused, "down", {}}, .should_retry = true});
+    d.settle();
+  };
+  d.settle();
+  s.call("a", {{verb::effect}});
+  if (has_run) {
+    d.settle();
+    fail_attempt();
+  }
+  REQUIRE(s.apply(control_command{actor_action::pause_type}).success);
+  s.stamp.time_ms += hours * std::uint64_t{3'600'000};
+  d.settle();
+  REQUIRE(d.started.empty());
+  REQUIRE(s.apply(control_command{actor_action::resume_type}).success);
+  d.settle();
+  const bool is_too_old = has_run && hours > 23;
+  REQUIRE(d.started.empty() == is_too_old);
+  if (!is_too_old) fail_attempt();
+  CHECK(s.effects().empty() == is_too_old);
+}
+
 TEST_CASE("a commit has new work exactly if the driver then acts, or wakes earlier") {
   const auto [what, is_work] = GENERATE(Catch::Generators::table<step, bool>({
       {{verb::note, "n"}, false},

@@ -29,16 +29,32 @@ TEST_CASE("a rate holds across shards and a failover") {
   CHECK(c.end("e") == "completed: e");
 }
 
-TEST_CASE("the retries of a C++ effect count against its rate") {
+TEST_CASE("the retries of a C++ effect wait for its rate, outside their retry period") {
+  const auto shards = GENERATE(1U, 4U);
+  scripted_cluster c(rated_echo, scripted_app().actors<step_limits>().shards(shards), at_level(5));
+  c.down = {"a"};
+  start_echo(c, "a");
+  c.sim.run_for(20s);
+  CHECK(c.sim.effects<echo>().at(0).attempts == 2);
+  c.sim.run_for(20s);
+  CHECK(c.sim.effects<echo>().at(0).attempts == 4);
+  c.down.clear();
+  c.sim.kill(c.sim.leader());
+  c.sim.run_for(10s);
+  CHECK(c.sim.effects<echo>().at(0).attempts == 4);
+  CHECK(c.end("a") == "completed: a");
+}
+
+TEST_CASE("an effect that ends while its retry waits for a rate uses no further permit") {
   scripted_cluster c(rated_echo, scripted_app().actors<step_limits>(), at_level(5));
   c.down = {"a"};
   start_echo(c, "a");
-  c.sim.run_for(1s);
-  c.down.clear();
-  start_echo(c, "b");
-  c.sim.run_for(20s);
-  CHECK(c.echoes() == "a ");
-  CHECK(c.end("b") == "completed: b");
+  c.sim.run_for(2s);
+  REQUIRE(c.control(durable::actor_action::terminate_run, "a").empty());
+  for (const char* text : {"b", "c"}) start_echo(c, text);
+  c.sim.run_for(35s);
+  CHECK(c.echoes() == "a b c ");
+  CHECK(c.sim.effects<echo>().at(0).attempts == 2);
 }
 
 TEST_CASE("a run with a rate is stuck below level 5") {
