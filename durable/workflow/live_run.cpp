@@ -154,7 +154,20 @@ bool live_run::has_attempts_to_report() const {
   return live_.is_paused && (!live_.running.empty() || live_.has_declined);
 }
 
+/// A second `ready` tells the next owner that a step's time since the first does not count. A run
+/// that still has its owner was paused only briefly.
+void live_run::renew_ready_steps() {
+  if (is_owned() || !live_.running.empty() || journal_.totals().is_terminated) return;
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind != step_kind::effect || step.stage != effect_stage::ready) continue;
+    remove_owner();  // so that no append from before the pause follows this record
+    tell({.kind = record_kind::ready, .step = number});
+  }
+}
+
 void live_run::set_paused(bool is_paused) {
+  if (live_.is_paused && !is_paused) renew_ready_steps();
   live_.is_paused = is_paused;
   live_.has_last_append = false;
   if (!is_paused) return review_steps();

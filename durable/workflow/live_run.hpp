@@ -76,7 +76,7 @@ struct live_header {
   std::uint32_t oldest_reader = 0;  ///< older versions lack a field that the journal has
   bool is_held = false;             ///< see held_runs.hpp
   bool is_paused = false;
-  bool has_last_append = false;     ///< see live_run::pause_with_type()
+  bool has_last_append = false;  ///< see live_run::pause_with_type()
   step_set offered{};
   std::uint64_t offered_timeout_ms = 0;  ///< the longest
   bool has_declined = false;  ///< the owner keeps a place for an offer until it has learned that
@@ -152,6 +152,7 @@ class live_run final : public run_engine {
   encoded_outcome retry_for(const work_item& request);
   void set_step_timer(step_number number);
   void ask_for_permit(step_number number);
+  void renew_ready_steps();
   void make_ready(step_number number);
   /// For an effect that is parked.
   void arm(step_number number);

@@ -106,6 +106,29 @@ def test_a_rate_is_recorded_with_its_period_and_needs_level_5():
     assert "step" not in [each["kind"] for each in others]
 
 
+def test_the_repeat_of_a_lost_attempt_waits_for_its_rate():
+    async def flow(w: troupe.Workflow) -> None:
+        await w.run("a", lambda: 1, limit=troupe.Limit("a", 1, per=datetime.timedelta(days=1)))
+
+    history = [effect(1, "a", limit=True), about(1, "ready"), about(1, "attempt")]
+    failure, = continued(flow, history, level=5)
+    assert (failure["kind"], failure["cause"]) == ("failure", "lost")
+    assert continued(flow, [*history, failure, about(1, "ready")], level=5)[0]["kind"] == "attempt"
+
+
+@pytest.mark.parametrize("has_run, hour, expected", [
+    (False, 99, ["attempt", "failure"]), (True, 13, ["attempt", "failure"]),
+    (True, 24, ["result", "deliver"])])
+def test_a_pause_uses_up_no_retries_and_ages_only_a_step_that_has_run(has_run, hour, expected):
+    async def flow(w: troupe.Workflow) -> None:
+        await w.run("a", lambda: 1 / 0)
+
+    earlier = [*FAILED_ONCE[1:], about(1, "ready")] if has_run else []
+    history = [effect(1, "a"), *earlier, about(1, "ready", time_ms=hour * HOUR_MS)]
+    records = continued(flow, history, hour * HOUR_MS, level=5)
+    assert [each["kind"] for each in records[:2]] == expected
+
+
 @pytest.mark.parametrize("per", [60, datetime.timedelta(0), datetime.timedelta(days=32)])
 def test_a_rate_needs_a_valid_period(per):
     with pytest.raises(ValueError, match="per must be"):

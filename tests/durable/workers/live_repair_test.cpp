@@ -164,7 +164,7 @@ TEST_CASE("a paused run reports its attempt, and leaves the next one to a new ow
   s.append("a", result_record(1) + ',' + step_record(2, "effect") + ',' + attempt_record(2));
   CHECK(s.news("a") == "(no turn)");
   control_run(s, actor_action::resume);
-  CHECK(s.news("a") == "start step attempt result step");
+  CHECK(s.news("a") == "start step attempt result step ready");
 }
 
 TEST_CASE("a run that has outlasted its retention is deleted after a longer one") {

@@ -449,6 +449,25 @@ test("a rate is recorded with its period, and needs level 5", async () => {
   assert.match(String((await endOf(rated(0))).error), /perMs must be/);
 });
 
+test("the repeat of a lost attempt waits for its rate", async () => {
+  const limit = { name: "a", max: 1, perMs: 60_000 };
+  const owner = new Owner(async (w) => w.run("a", () => 1, { limit }));
+  const ready = { kind: "ready", step: 1 };
+  const history = [STOP, { ...effect(1, "a"), limit: true }, ready, { kind: "attempt", step: 1 }];
+  assert.deepEqual(kinds(await owner.turn(0, [{ ...START, level: 5 }, ...history])), ["failure"]);
+  assert.deepEqual(kinds(await owner.turn(1, [ready])), ["attempt"]);
+});
+
+test("a pause ages only a step that has run", async () => {
+  for (const earlier of [[], [{ kind: "attempt", step: 1 }]]) {
+    const owner = new Owner(async (w) => w.run("a", () => 1));
+    owner.nowMs = 99 * 3_600_000;
+    const resumed = { kind: "ready", step: 1, time_ms: owner.nowMs };
+    const [first] = await owner.toEnd([STOP, effect(1, "a"), ...earlier, resumed], 5);
+    assert.equal(first?.kind, earlier.length === 0 ? "attempt" : "result");
+  }
+});
+
 const keyOf = (...names: string[]): string => `${attempt().key}${names.length}`;
 
 test("a key follows a step's name and arguments, and not its position", async () => {

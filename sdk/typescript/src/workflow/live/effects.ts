@@ -128,12 +128,23 @@ export class Effects {
       } else {
         const end = this.#endWithoutAttempt(step);
         if (end) this.#end(step, end);
-        else if (step.entry.isReady) this.#startable.add(step);
+        else if (step.entry.isReady) this.#makeStartable(step);
         else if (mayOffer) this.#offerable.add(step);
         hasEnded ||= end !== undefined;
       }
     }
     return hasEnded;
+  }
+
+  /** A lost attempt has spent the permit of its rate, so its step must wait for another. */
+  #makeStartable(step: EffectStep): void {
+    const { entry } = step;
+    if (entry.hasLostAttempt && entry.isLimited && !holdsPermit(step)) {
+      const text = `attempt ${entry.attempts} was lost with its worker`;
+      this.#run.journal.fail(entry, "lost", text, this.#run.clockMs(), 0);
+    } else {
+      this.#startable.add(step);
+    }
   }
 
   /** Adds the records of up to `count` attempts. */

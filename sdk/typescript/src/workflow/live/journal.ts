@@ -67,7 +67,7 @@ export class Entry {
   /** Before a `repeat`, and with the same key. */
   ranBefore = false;
   /** The start of its last wait for a permit. */
-  queuedAtMs = 0;
+  queuedAtMs: number;
   /** All such waits since `startedMs`. */
   queuedForMs = 0;
   /** An attempt of an earlier owner has no recorded end. */
@@ -92,15 +92,17 @@ export class Entry {
     readonly isLimited: boolean,
   ) {
     this.isReady = !isLimited;
+    this.queuedAtMs = startedMs;
   }
 
   get isOrdinary(): boolean {
     return this.request.check?.startsWith(ORDINARY) ?? false;
   }
 
-  notePermit(timeMs: number): void {
+  endWait(timeMs: number): void {
     if (this.attempts > 0) this.queuedForMs += Math.max(timeMs - this.queuedAtMs, 0);
     else this.startedMs = timeMs;
+    this.queuedAtMs = timeMs;
   }
 }
 
@@ -420,8 +422,8 @@ export class Journal {
       entry.isReady = false;
       entry.queuedAtMs = timeMs;
     } else if (kind === "ready") {
+      if (entry.isLimited || entry.isReady) entry.endWait(timeMs); // A second one ends a pause.
       entry.isReady = true;
-      if (entry.isLimited) entry.notePermit(timeMs);
     } else if (kind === "repeat") {
       if (entry.delivery) entry.delivery.isVoid = true;
       // An uncertain effect may have run, whatever becomes of its repetition.
@@ -431,7 +433,7 @@ export class Journal {
       entry.attempts = entry.timeouts = entry.queuedForMs = 0;
       entry.hasLostAttempt = false;
       entry.isReady = !entry.isLimited;
-      entry.startedMs = timeMs;
+      entry.startedMs = entry.queuedAtMs = timeMs;
       if (record.new_key) entry.keyChanges++;
     }
   }

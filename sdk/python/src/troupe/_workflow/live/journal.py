@@ -60,11 +60,12 @@ class Entry:
         self.error = ""
         self.rejection: Record | None = None  # The class and fields of its final exception.
 
-    def note_permit(self, time_ms: int) -> None:
+    def end_wait(self, time_ms: int) -> None:
         if self.attempts:
             self.queued_for_ms += max(time_ms - self.queued_at_ms, 0)
         else:
             self.began_ms = time_ms
+        self.queued_at_ms = time_ms
 
     @property
     def may_have_run(self) -> bool:
@@ -187,9 +188,9 @@ class Journal:
         elif kind == "wait":
             entry.is_ready, entry.queued_at_ms = False, record["time_ms"]
         elif kind == "ready":
+            if entry.record.get("limit") or entry.is_ready:  # A second one ends a pause.
+                entry.end_wait(record["time_ms"])
             entry.is_ready = True
-            if entry.record.get("limit"):
-                entry.note_permit(record["time_ms"])
         if entry.step is not None:
             self.changed.append(entry)
 

@@ -414,6 +414,9 @@ class LiveRun:
                         error="its run was undone while it waited for a permit")
         elif error := final_error(entry, plan, self.now_ms()):
             journal.end(entry, "uncertain", self.now_ms(), error=error)
+        elif entry.is_ready and entry.is_lost and plan.effect.has_rate:
+            # That attempt has spent its permit.
+            journal.fail(entry, "lost", "its worker was lost", self.now_ms(), 0)
         elif entry.is_ready:
             self._runnable[entry] = None
         elif is_new and self._makes_offers and journal.has_level_5:
