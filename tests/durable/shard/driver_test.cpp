@@ -113,12 +113,10 @@ TEST_CASE("a pause uses up no retries, and ages only an effect that may have run
   const bool has_run = GENERATE(false, true);
   const auto hours = GENERATE(13U, 48U);
   test_shard s;
-  s.level = codec::group_level::level_5;
   driven d(s);
   const auto fail_attempt = [&] {
     const auto id = std::exchange(d.started, {}).at(0).id;
-    d.logic.attempt_finished(id,
-                             {.failure = {error_code::refused, "down", {}}, .should_retry = true});
+    d.logic.attempt_finished(id, {true, {error_code::refused, "down", {}}});
     d.settle();
   };
   d.settle();

@@ -30,7 +30,7 @@ TEST_CASE("a rate holds across shards and a failover") {
 }
 
 TEST_CASE("the retries of a C++ effect wait for its rate, outside their retry period") {
-  const auto shards = GENERATE(1U, 4U);
+  const auto shards = GENERATE(1, 4);
   scripted_cluster c(rated_echo, scripted_app().actors<step_limits>().shards(shards), at_level(5));
   c.down = {"a"};
   start_echo(c, "a");
