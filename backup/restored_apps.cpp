@@ -20,7 +20,10 @@ constexpr std::chrono::seconds app_start_timeout{60};
 
 error try_to_register(node& on, const codec::backup_app& app) {
   awaited<registration_result> registered;
-  register_worker_app(on, {app.name, app.shard_count}, registered.taker());
+  const bool has_level_5 = agreed_level(on) >= codec::group_level::level_5;
+  register_worker_app(
+      on, {.name = app.name, .shard_count = app.shard_count, .is_restored = has_level_5},
+      registered.taker());
   if (const auto done = registered.wait(raft::unexpected(no_response())); !done) {
     return done.error();
   }

@@ -45,7 +45,7 @@ raft::expected<std::uint64_t, error> find_registration(const placement::director
   };
   const auto* app = placement::lookup(state.apps, wanted.name);
   if (app != nullptr && app->has_workers()) {
-    // Once an operator has chosen a count, that of the workers no longer matters.
+    // Once an operator or a backup has chosen a count, that of the workers no longer matters.
     if (app->shard_count == wanted.shard_count || state.reshardings.contains(wanted.name)) {
       return app->registration;
     }
@@ -94,7 +94,7 @@ raft::expected<placement::create_app, error> plan_worker_app(
     }
     voters = *std::move(placed);
   }
-  placement::create_app asked{app.name, app.active_version, {}, true};
+  placement::create_app asked{app.name, app.active_version, {}, true, wanted.is_restored};
   for (auto& shard : voters) asked.shards.push_back({new_id(), std::move(shard)});
   return asked;
 }

@@ -21,6 +21,7 @@ struct worker_app_request {
   /// The result of this worker's earlier registration, or 0. It keeps a worker that is still
   /// running from undoing a removal.
   std::uint64_t registration = 0;
+  bool is_restored = false;  ///< see placement::create_app
 };
 
 /// Error: invalid_argument.

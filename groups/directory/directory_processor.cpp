@@ -40,6 +40,12 @@ bool needs_level_3(const placement::command& asked) {
   return adopted != nullptr && adopted->app && adopted->app->has_workers();
 }
 
+/// The other commands of resharding act only on what these have stored.
+bool needs_level_5(const placement::command& asked) {
+  if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->is_restored;
+  return std::holds_alternative<placement::begin_resharding>(asked);
+}
+
 class directory_processor final : public processor {
  public:
   explicit directory_processor(std::shared_ptr<directory_view> view) : view_(std::move(view)) {}
@@ -56,9 +62,7 @@ class directory_processor final : public processor {
     if (entry.level < codec::group_level::level_3 && needs_level_3(decoded->command)) {
       return reply::refused("the directory is not at feature level 3 yet");
     }
-    // The other commands of resharding act only on what this one has stored.
-    if (entry.level < codec::group_level::level_5 &&
-        std::holds_alternative<placement::begin_resharding>(decoded->command)) {
+    if (entry.level < codec::group_level::level_5 && needs_level_5(decoded->command)) {
       return reply::refused("the directory is not at feature level 5 yet");
     }
 

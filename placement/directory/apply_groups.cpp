@@ -107,6 +107,7 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
   if (auto valid = check_shards(state, asked); !valid) return valid;
 
   state.apps[asked.name] = record_of(asked);
+  if (asked.is_restored) state.reshardings[asked.name].phase = resharding_phase::cancelled;
   for (std::size_t i = 0; i < count; ++i) {
     auto& shard = insert_group(state, asked.shards[i].id, shard_name(asked, i), asked.name);
     found_group(state, shard, asked.shards[i].voters, entry.position);

@@ -51,6 +51,8 @@ struct create_app {
   std::uint32_t version = 0;
   std::vector<new_group> shards;
   bool has_workers = false;  ///< from feature level 3
+  /// The count of this worker app is a backup's, so it may be from a resharding. From level 5.
+  bool is_restored = false;
 };
 
 /// A group that is on every node.

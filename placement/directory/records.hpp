@@ -200,7 +200,8 @@ struct directory {
   std::map<group_id, group_record> groups;
   std::map<std::string, group_id> group_ids;  ///< `groups` by name
   std::map<group_id, generation> removed;     ///< tombstones; these ids are never used again
-  /// By app; from feature level 5.
+  /// By app; from feature level 5. A worker app that a restore has created starts with a cancelled
+  /// attempt of number 0, because it may have been resharded in its former cluster.
   std::map<std::string, resharding_record> reshardings{};
 
   [[nodiscard]] bool is_lost(const node_record& node, std::uint64_t now_ms) const;

@@ -36,6 +36,7 @@ void fields(auto& f, codec::is<create_app> auto& m) {
   f("version", m.version);
   f("shards", m.shards, as::list{shards_max, "shard", as::tuple{2}});
   f("has_workers", m.has_workers, trailing_rule{});
+  f("is_restored", m.is_restored, trailing_rule{});
 }
 
 void fields(auto& f, codec::is<create_group> auto& m) {

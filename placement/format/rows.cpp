@@ -118,6 +118,7 @@ class row_scope {
   void operator()(const set_draining& asked) { add_node(asked.node); }
   void operator()(const create_app& asked) {
     add(row_kind::app, asked.name);
+    if (asked.is_restored) add(row_kind::resharding, asked.name);
     for (const auto& shard : asked.shards) add_group(shard.id);
   }
   void operator()(const create_group& asked) { add_group(asked.group.id); }

@@ -85,6 +85,9 @@ TEST_CASE("the directory's rows have fixed bytes") {
             {"700000000000000009", "9da173a17381030780959103909090c2920205c29103910390909080"},
             {"720000000000000008", "920205"},
             {"73", "940203649105"}});
+  given(register_node{node_3, {7, "z", 1, {{std::string(worker_host_name), {1, 1}}}}});
+  given(create_app{"w", 1, {{group_id{20}, ids({3})}}, true, true});
+  CHECK(rows.at("6877") == "960003908090c400");
   given(begin_resharding{"s", 7, {group_id{10}, group_id{11}}});
   CHECK(rows.at("6873") == "96070092930a959103909090c200930b959103909090c2008103079103c400");
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
