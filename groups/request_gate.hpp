@@ -31,6 +31,11 @@ class request_gate {
   /// True if the gate has taken `done` and serves this query itself.
   virtual bool hold_query(const raft::bytes& request, const query_options& options,
                           completion& done) = 0;
+  /// Like hold_query(), which follows if this returns false. Only for native clients.
+  virtual bool hold_client_query(const raft::bytes& /*request*/, const query_options& /*options*/,
+                                 completion& /*done*/) {
+    return false;
+  }
 
   /// The leader is about to append these commands. After an error it appends only those that need
   /// no stamp; after no_leader the others wait as they do during an election.

@@ -136,7 +136,7 @@ troupe_tests(durable/shard QUICK DEPENDS troupe::durable)
 troupe_tests(durable/testing QUICK DEPENDS troupe::testing)
 troupe_tests(durable/workflow QUICK DEPENDS troupe::testing
              WITH durable/shard/probe_app.cpp durable/shard/test_shard.cpp)
-troupe_tests(durable/host DEPENDS troupe::processors)
+troupe_tests(durable/host DEPENDS troupe::processors troupe::backup nlohmann_json::nlohmann_json)
 troupe_tests(durable/workers DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_tests(durable/typed DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)

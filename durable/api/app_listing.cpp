@@ -6,28 +6,13 @@
 #include "actors/gather.hpp"
 #include "codec/group_name.hpp"
 #include "durable/api/app_client.hpp"
+#include "durable/api/gathered_pages.hpp"
 #include "durable/api/retries.hpp"
 #include "durable/api/shard_map.hpp"
 #include "durable/encoding/value_reader.hpp"
 
 namespace troupe::durable {
 namespace {
-
-struct gathered_pages {
-  std::uint32_t replies = 0;
-  actors_reply total{};
-  error failure{error_code::unreachable, "a shard did not reply", {}};
-
-  void add(const result& r, std::uint32_t limit) {
-    auto page = r ? decode_reply<actors_reply>(r->data.view()) : raft::unexpected(r.error());
-    if (!page) {
-      failure = explain_list_error(std::move(page).error());
-      return;
-    }
-    ++replies;
-    merge_pages(total, *std::move(page), limit);
-  }
-};
 
 struct pending_list : std::enable_shared_from_this<pending_list> {
   pending_list(group of, std::shared_ptr<shard_map> known, retries timing, actors_query wanted,

@@ -54,11 +54,12 @@ app_replica::reporting_shard::reporting_shard(app_replica& host)
 
 app_replica::app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
                          host_services node, shared_capacity shared,
-                         std::function<void(app_replica&)> stopped)
+                         std::function<void(app_replica&)> stopped, list_handler on_list)
     : shard_gate(app, codec::shard_group_name(app->name, index, app->shard_count),
                  "app '" + app->name + "'", std::move(node), std::move(shared)),
       index_(index),
-      stopped_(std::move(stopped)) {}
+      stopped_(std::move(stopped)),
+      on_list_(std::move(on_list)) {}
 
 void app_replica::stop() {
   shard_gate::stop();
@@ -97,6 +98,13 @@ void app_replica::update_workers(const commit_summary* summary) {
   lock.unlock();
   if (is_reloaded) workers()->abandon_calls(index_);
   if (summary != nullptr) workers()->committed(index_, *summary);
+}
+
+bool app_replica::hold_client_query(const raft::bytes& request, const query_options& options,
+                                    completion& done) {
+  if (operation_of(request.view()) != operation::list_actors) return false;
+  const auto sent = decode_query(request.view());
+  return sent && on_list_(std::get<actors_query>(*sent), options, done);
 }
 
 bool app_replica::hold_query(const raft::bytes& request, const query_options& options,

@@ -18,10 +18,13 @@ namespace troupe::durable {
 /// Create it with std::make_shared.
 class app_replica final : public shard_gate, public groups::reply_gate {
  public:
-  /// `stopped` is called by stop().
+  /// Returns whether it has taken the completion.
+  using list_handler = std::function<bool(const actors_query&, const query_options&, completion&)>;
+
+  /// `stopped` is called by stop(), and `on_list` for each list of a native client.
   app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
-              host_services node, shared_capacity shared,
-              std::function<void(app_replica&)> stopped);
+              host_services node, shared_capacity shared, std::function<void(app_replica&)> stopped,
+              list_handler on_list);
 
   [[nodiscard]] std::uint32_t index() const { return index_; }
   /// Keeps this object alive.
@@ -41,6 +44,8 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   [[nodiscard]] std::string not_ready() const override;
   bool hold_query(const raft::bytes& request, const query_options& options,
                   completion& done) override;
+  bool hold_client_query(const raft::bytes& request, const query_options& options,
+                         completion& done) override;
   void agreed(const codec::agreement& on) override;
   void stop() override;
 
@@ -72,6 +77,7 @@ class app_replica final : public shard_gate, public groups::reply_gate {
 
   const std::uint32_t index_;
   const std::function<void(app_replica&)> stopped_;
+  const list_handler on_list_;
   reporting_shard shard_{*this};
   std::atomic<bool> is_declared_{false};
   std::chrono::steady_clock::time_point next_warning_;

@@ -12,6 +12,7 @@
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/app_replica.hpp"
+#include "durable/host/client_list.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
@@ -131,6 +132,12 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   [[nodiscard]] bool may_be_outdated() const;
   /// A request that has missed its shard for that reason fails with an error that is retried.
   [[nodiscard]] completion across_resharding(completion done);
+  /// For a request to each shard. It may wait out a resharding, and then succeed on only some of
+  /// the new shards, so it fails with `code` instead.
+  [[nodiscard]] completion unless_outdated(error_code code, completion done);
+  /// See client_list.hpp.
+  bool hold_list(std::uint32_t shard, const actors_query& query, const query_options& options,
+                 completion& done);
 
   void watch_effects(caf::actor_system& system);
   void note_late_attempts();
@@ -174,12 +181,16 @@ app_on_node::app_on_node(std::shared_ptr<const app_definition> app, host_service
 
 std::shared_ptr<app_replica> app_on_node::start_shard(std::uint32_t shard,
                                                       caf::actor_system& system) {
-  auto host = std::make_shared<app_replica>(app_, shard, node_, shared_,
-                                            [weak = weak_from_this()](app_replica& stopped) {
-                                              if (const auto self = weak.lock()) {
-                                                self->remove(stopped);
-                                              }
-                                            });
+  const auto stopped = [weak = weak_from_this()](app_replica& replica) {
+    if (const auto self = weak.lock()) self->remove(replica);
+  };
+  const auto on_list = [weak = weak_from_this(), shard](const actors_query& query,
+                                                        const query_options& options,
+                                                        completion& done) {
+    const auto self = weak.lock();
+    return self && self->hold_list(shard, query, options, done);
+  };
+  auto host = std::make_shared<app_replica>(app_, shard, node_, shared_, stopped, on_list);
   std::unique_lock lock(mutex_);
   if (is_stopped_) return host;
   const auto former = slots_.at(shard).local.exchange(host);
@@ -343,6 +354,34 @@ completion app_on_node::across_resharding(completion done) {
   };
 }
 
+completion app_on_node::unless_outdated(error_code code, completion done) {
+  return [weak = weak_from_this(), code, done = std::move(done)](result r) {
+    const auto self = weak.lock();
+    if (!r || (self && !self->may_be_outdated())) return done(std::move(r));
+    done(raft::unexpected(error{code, "the app's shards are changing; try again", {}}));
+  };
+}
+
+bool app_on_node::hold_list(std::uint32_t shard, const actors_query& query,
+                            const query_options& options, completion& done) {
+  const auto directory = node_.directory.lock();
+  if (shard_count() == 1 || !directory) return false;
+  bool is_loaded = false;
+  bool is_resharded = false;
+  directory->read([&](const placement::directory& known) {
+    is_loaded = !known.nodes.empty();
+    is_resharded = known.reshardings.contains(app_->name);
+  });
+  if (is_loaded && !is_resharded) return false;
+  if (is_loaded && !may_be_outdated()) {
+    list_for_client(*this, shard, query, options, std::move(done));
+  } else {
+    done(raft::unexpected(
+        error{error_code::no_leader, "the app's shard count is not known yet; try again", {}}));
+  }
+  return true;
+}
+
 template <class Options, class Send>
 void app_on_node::send_to_owner(std::uint32_t shard, const actor_address* actor,
                                 const Options& options, completion done, Send send) {
@@ -383,8 +422,9 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
         raft::unexpected(error{error_code::refused, level_5_message("a start with a signal"), {}}));
   }
   // It is meant for every shard, so it must not succeed on only some.
-  if (actor_in(command) == nullptr && may_be_outdated()) {
-    return done(raft::unexpected(being_resharded(app_->name)));
+  if (actor_in(command) == nullptr) {
+    if (may_be_outdated()) return done(raft::unexpected(being_resharded(app_->name)));
+    done = unless_outdated(error_code::outcome_unknown, std::move(done));
   }
   send_to_owner(shard, actor_in(command), options, across_resharding(std::move(done)),
                 [this, bytes = raft::bytes(encode(command))](
@@ -395,9 +435,7 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
 
 void app_on_node::query(std::uint32_t shard, const shard_query& query, const query_options& options,
                         completion done) {
-  if (lists_across_shards(query) && may_be_outdated()) {
-    return done(raft::unexpected(being_resharded(app_->name)));
-  }
+  if (lists_across_shards(query)) done = unless_outdated(error_code::no_leader, std::move(done));
   const auto run = run_in(query);
   send_to_owner(shard, run ? &*run : actor_in(query), options, across_resharding(std::move(done)),
                 [this, bytes = raft::bytes(encode(query))](

@@ -86,10 +86,12 @@ class query_run {
   }
 
   reply operator()(const inspect_query& query) const {
-    // A sender that does not know the separator must not learn that the actor does not exist.
-    auto problem = separator_of(active_, query.actor.type).empty()
-                       ? check_address(active_, query.actor)
-                       : check_own_address(scope_, active_, query.actor);
+    // A sender that does not know the separator, or a new shard count, must not learn that the
+    // actor does not exist.
+    auto problem =
+        separator_of(active_, query.actor.type).empty() && scope_.shard.status.restore.number == 0
+            ? check_address(active_, query.actor)
+            : check_own_address(scope_, active_, query.actor);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     auto record = load_actor(scope_.view, scope_.shard, query.actor);
     inspect_reply out{record.revision != 0, std::move(record.state), record.version};

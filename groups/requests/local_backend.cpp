@@ -496,6 +496,10 @@ void gathered_requests::query(const std::string& group, raft::bytes request,
   if (gate != nullptr && !readmit(*to, gate->screen_query(request, *client_), request, done)) {
     return;
   }
+  if (gate != nullptr && gate->hold_client_query(request, options, done)) {
+    to->to->leave(request.size());
+    return;
+  }
   if (is_held(*to->to, request, options, done)) return;
   to->requests.queries.push_back(
       question(to->to, std::move(request), options, std::move(done), now_));

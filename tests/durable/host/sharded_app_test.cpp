@@ -2,6 +2,8 @@
 #include <map>
 #include <mutex>
 
+#include "backup/resharding/operations.hpp"
+#include "durable/api/gathered_pages.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "groups/replicas/control.hpp"
 #include "tests/groups/placed_cluster.hpp"
@@ -69,7 +71,8 @@ class purses : public testing::placed_cluster {
 
   explicit purses(fourth_node directory_of = fourth_node::current)
       : placed_cluster({.tune = configure}) {
-    const auto added = troupe::app("purses", {.version = 2}).actors<purse>().shards(shard_count);
+    const auto added =
+        troupe::app("purses", {.version = 2}).actors<purse>().shards(shard_count).shards_max(4);
     for (auto& [id, n] : nodes()) REQUIRE(n->add(added).code == error_code::ok);
     REQUIRE(eventually([&] {
       return std::ranges::all_of(directory().nodes,
@@ -243,6 +246,43 @@ TEST_CASE("a node whose directory lacks an app finds its shards through the othe
   CHECK(value_of(ref<purse>(c.at(4), "purses", key_in(1)).call(coin{}, patient)) == 1);
   const auto remote = c.connect_to(4);
   CHECK(value_of(ref<purse>(*remote, "purses", key_in(1)).call(coin{}, patient)) == 2);
+}
+
+TEST_CASE("a client that asks only the old number of shards lists all actors of a grown app") {
+  purses c;
+  std::vector<std::string> keys;
+  for (char key = 'a'; key <= 'z'; ++key) {
+    value_of(ref<purse>(c.at(1), "purses", keys.emplace_back(1, key)).call(coin{}, patient));
+  }
+  struct running_resharders {
+    std::vector<std::shared_ptr<groups::resharder>> all;
+    ~running_resharders() {
+      for (const auto& one : all) one->stop();
+    }
+  } resharders;
+  for (auto& [id, n] : c.nodes()) {
+    resharders.all.push_back(groups::resharder::start(std::shared_ptr<node>(&*n, [](node*) {})));
+  }
+  REQUIRE(eventually([&] {
+    const auto checked = groups::check_resharding(*resharders.all.front(), "purses", 4);
+    if (checked) c.propose(checked->command);
+    return c.directory().apps.at("purses").shard_count == 4;
+  }));
+
+  const auto remote = c.connect_to(4);
+  const durable::actors_query query{"purse"};
+  for (const std::uint32_t assumed : {2U, 4U}) {
+    durable::gathered_pages pages;
+    REQUIRE(eventually([&] {
+      pages = {};
+      for (std::uint32_t i = 0; i < assumed; ++i) {
+        const auto shard = remote->group(codec::shard_group_name("purses", i, assumed));
+        pages.add(shard.query(encode(query), {patience}).get(), query.limit);
+      }
+      return pages.replies == assumed;
+    }));
+    CHECK(pages.total.keys == keys);
+  }
 }
 
 }  // namespace sharded_app_test

@@ -498,6 +498,15 @@ TEST_CASE("a new shard ignores the delayed commands for an old shard of its name
   CHECK(first.apply(tick_command{}).success);
 }
 
+TEST_CASE("a new shard does not report the actors of the old shard of its name as missing") {
+  sharded_app old(probe_app(), 2);
+  auto next = old.live_into(4);
+  actor_address moved{"probe", "k"};
+  while (shard_of(moved.type, moved.key, 4) != 1) moved.key += 'k';
+  CHECK(next.all[0].query(inspect_query{moved}).code == error_code::invalid_argument);
+  CHECK(next.all[1].query(inspect_query{moved}).success);
+}
+
 TEST_CASE("a resharding keeps the replies in lanes, and a split keeps the events") {
   const auto [from, to] = GENERATE(count_changes());
   sharded_app old(probe_app(), from, {.event_bytes_max = 4'000});
