@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "backup/resharding/build_record.hpp"
 #include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/tables/app_table.hpp"
@@ -147,6 +148,9 @@ call_result cluster_rescue::directory_view(const std::string& plan) const {
 // ---- placement ---------------------------------------------------------------------------------
 
 call_result cluster_rescue::local_replicas() const {
+  // First, because a state leaves this record once it has a replica.
+  const auto built =
+      read_build_record(node_->inside().options.data_directory + '/' + build_record_file);
   awaited<node_status> listed;
   awaited<node_status> hidden;
   node_->status(listed.taker());
@@ -175,10 +179,14 @@ call_result cluster_rescue::local_replicas() const {
   for (const auto& listed_replica : replicas) {
     idle.erase(listed_replica.at("id").get<std::uint64_t>());
   }
-  return call_message{{{"replicas", std::move(replicas)}, {"idle", idle}}};
+  call_message reply{{{"replicas", std::move(replicas)}, {"idle", idle}}};
+  if (!built) return reply;
+  for (const auto& [id, hash] : *built) reply.fields["built"].push_back(id.value());
+  return reply;
 }
 
-raft::expected<cluster_remains, error> cluster_rescue::remains(const placement::directory& state) {
+raft::expected<cluster_remains, error> cluster_rescue::remains(
+    const placement::directory& state, const std::vector<std::string>& recreated) {
   std::vector<surviving_replica> replicas;
   std::map<raft::group_id, raft::node_id> idle;
   for (const auto& [id, reply] : calls_.call_all({{{"ask", "replicas"}}})) {
@@ -186,6 +194,14 @@ raft::expected<cluster_remains, error> cluster_rescue::remains(const placement::
     for (const auto& r : reply->fields.at("replicas")) replicas.push_back(survivor_in(id, r));
     for (const auto& group : reply->fields.at("idle")) {
       idle.emplace(raft::group_id{group.get<std::uint64_t>()}, id);
+    }
+    for (const auto group : reply->fields.value("built", std::vector<std::uint64_t>{})) {
+      const auto* shard = placement::lookup(state.groups, raft::group_id{group});
+      if (shard == nullptr || std::ranges::count(recreated, shard->name) == 0) continue;
+      return raft::unexpected(error{error_code::no_leader,
+                                    "node " + to_string(id) + " has the data of " + shard->name +
+                                        " and is starting it; repeat the rescue",
+                                    {}});
     }
   }
   auto found = find_remains(state, replicas);
@@ -256,7 +272,7 @@ error cluster_rescue::give_up(const placement::node_list& lost) {
 error cluster_rescue::reset_placement(const rescue_choices& chosen) {
   if (auto why = catch_up(); why.code != error_code::ok) return why;
   const auto state = directory_->snapshot();
-  const auto found = remains(*state);
+  const auto found = remains(*state, chosen.recreated);
   if (!found) return found.error();
   std::random_device random;
   std::uniform_int_distribution<std::uint64_t> ids(placement::directory_group.value() + 1);

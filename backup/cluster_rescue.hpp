@@ -45,7 +45,9 @@ class cluster_rescue {
   [[nodiscard]] rescue_result rescue_here(const std::string& group, std::string plan) const;
   [[nodiscard]] error prepare_directory();
   [[nodiscard]] error try_directory_rescue();
-  [[nodiscard]] raft::expected<cluster_remains, error> remains(const placement::directory& state);
+  /// Fails if one of the `recreated` shards is about to start from a state that a resharding built.
+  [[nodiscard]] raft::expected<cluster_remains, error> remains(
+      const placement::directory& state, const std::vector<std::string>& recreated = {});
   [[nodiscard]] error propose_all(const std::vector<placement::command>& commands) const;
   [[nodiscard]] error catch_up() const;
   [[nodiscard]] call_result directory_view(const std::string& plan) const;

@@ -9,6 +9,7 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "backup/awaited.hpp"
+#include "backup/resharding/build_record.hpp"
 #include "codec/backup_format.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "groups/tables/app_table.hpp"
@@ -98,8 +99,11 @@ class erasure_run {
     return obstacle;
   }
 
-  /// Transfers and restores delete their own files.
+  /// Transfers, restores and reshardings delete their own files.
   [[nodiscard]] std::string find_copy() const {
+    if (const auto built = path_of(build_record_file); std::filesystem::exists(built)) {
+      return built + " lists the states of an unfinished resharding";
+    }
     for (const auto* name : {"snapshots", "restore/incoming", "restore/accepted",
                              "restore/share/incoming", "restore/share/accepted"}) {
       const auto folder = path_of(name);

@@ -12,6 +12,9 @@
 
 namespace troupe::groups {
 
+/// In the data directory.
+inline constexpr const char* build_record_file = "new-shards";
+
 /// Each state's hash, which is 0 until the node has installed all states of that attempt.
 using build_record = std::map<raft::group_id, std::uint64_t>;
 

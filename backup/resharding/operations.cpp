@@ -81,7 +81,7 @@ std::string objection_of_node(const call_result* described, bool builds, std::ui
            ") or more to the app, and restart the nodes one by one";
   }
   const auto usable = facts.at("usable_bytes").get<std::uint64_t>();
-  if (usable >= needed_bytes) return {};
+  if (!builds || usable > needed_bytes) return {};
   return "needs " + std::to_string((needed_bytes >> 20U) + 1) +
          " MiB for the new shards, and has " + std::to_string(usable >> 20U) +
          " MiB beyond its reserve. Enlarge its disk";

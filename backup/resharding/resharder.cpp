@@ -83,7 +83,7 @@ std::shared_ptr<resharder> resharder::start(const std::shared_ptr<node>& running
 
 resharder::resharder(std::shared_ptr<node> running)
     : node_(std::move(running)),
-      record_path_(persistence::parent_of(node_->inside().roster_path) + "/new-shards"),
+      record_path_(node_->inside().options.data_directory + '/' + build_record_file),
       calls_(*node_, "#reshard", [this](const call_message& request) {
         const auto& given = request.fields;
         if (given.at("ask") == "rows") return read_frozen_rows(*node_, request);

@@ -14,8 +14,10 @@ import bank
 import minimal_worker
 from cluster import Cluster, Node
 from ctl import ctl_json, start_ctl
+from full_disk_test import IN_OWN_NAMESPACE, MOUNT, ballast_of, may_mount
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
+from worker_operations_test import register
 
 ROUNDS = int(os.environ.get("TROUPE_RESHARDINGS", "3"))
 RESHARDING = "/admin/v1/apps/bank/resharding"
@@ -110,6 +112,69 @@ class ReshardingTest(unittest.TestCase):
         self.assertIn("has 2 shards", cluster.ctl("app", "reshard", "bank", "--cancel"))
         last.terminate()
         assert_rejected(4, 1, "node 3 does not respond")
+
+    def begin_without_last_report(self) -> ShardedCluster:
+        """Returns once nodes 1 and 2 have reported their new shards. Node 3 is then down."""
+        cluster = self.begin(3, shards=2)
+        first, _, last = cluster.nodes
+        os.mkfifo(last.data / "new-shards")  # blocks the node's first step
+        with contextlib.closing(first.client()) as client:
+            self.assertEqual(client.request("POST", RESHARDING + "?shards=4", "").status, 200)
+        wait_until(lambda: len(progress(first)["awaited"]) == 1, "two reports")
+        last.kill()
+        (last.data / "new-shards").unlink()
+        return cluster
+
+    def test_an_app_resumes_with_its_old_count_if_a_node_stays_down(self) -> None:
+        cluster = self.begin_without_last_report()
+        first = cluster.nodes[0]
+        wait_until(lambda: progress(first)["state"] == "cancelled", "the timeout", 120, 0.5)
+        self.assertEqual(progress(first)["message"], "node 3 is down")
+        self.assert_whole(cluster, [str(bank.transfer_between_all(first))], 2)
+        wait_until(lambda: not (first.data / "new-shards").exists(), "no unused state")
+
+    def test_nodes_keep_their_new_shards_if_they_restart_before_the_switch(self) -> None:
+        cluster = self.begin_without_last_report()
+        first, _, last = cluster.nodes
+        cluster.kill_all()
+        for node in cluster.nodes:
+            node.start()
+        wait_until(lambda: progress(first)["state"] == "done", "the switch")
+        cluster.wait_ready()
+        self.assert_whole(cluster, [str(bank.transfer_between_all(last))], 4)
+
+    @unittest.skipUnless(may_mount(), "needs the right to mount")
+    def test_a_node_without_space_prevents_the_pause(self) -> None:
+        cluster = self.enterContext(ShardedCluster(1, 1, env={"BANK_SHARDS_MAX": 2}))
+        node, = cluster.nodes
+        node.prefix = [*IN_OWN_NAMESPACE, "sh", "-c", MOUNT, str(node.data), *node.prefix]
+        cluster.start()
+        wait_for_level_5(cluster)
+        bank.open_accounts(node)
+        ballast = ballast_of(node)
+        # More than the reserve of 48 MiB stays free, but less than twice that.
+        ballast.write_bytes(bytes(shutil.disk_usage(ballast.parent).free - (72 << 20)))
+        done = cluster.try_ctl("app", "reshard", "bank", 2)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("Enlarge its disk", done.stderr.decode())
+        self.assertEqual(progress(node)["state"], "none")
+        ballast.unlink()
+        self.assertIn("has 2 shards", cluster.ctl("app", "reshard", "bank", 2))
+
+    def test_a_restored_cluster_accepts_workers_with_the_former_count(self) -> None:
+        clusters = [self.enterContext(Cluster(1)) for _ in range(2)]
+        for cluster in clusters:
+            cluster.start()
+        old, new = (cluster.nodes[0] for cluster in clusters)
+        self.assertEqual(register(old, "shop", shards=1).status, 200)
+        for cluster in clusters:
+            wait_for_level_5(cluster)
+        file = str(old.directory / "shop.backup")
+        ctl_json(old.http_address, "app", "reshard", "shop", "2")
+        ctl_json(old.http_address, "backup", file)
+        ctl_json(new.http_address, "restore", "--group", "shop", file)
+        self.assertEqual(register(new, "shop", shards=1).status, 200)
+        self.assertEqual(new.get_json("/admin/v1/apps/shop/resharding")["shards"], 2)
 
     def test_a_worker_stays_up_and_the_start_message_is_not_repeated(self) -> None:
         cluster = self.enterContext(Cluster(1))

@@ -386,6 +386,11 @@ outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan) {
     if (count == 1) continue;
     auto view = app_view::pin(s, app);
     if (!view) return raft::unexpected(view.error());
+    if ((*view)->app.shard_count != count) {
+      return backup_fails(exit_unreachable,
+                          "app " + name + " was just resharded; run the command again");
+    }
+    plan.groups.erase(name);  // an endpoint may have listed its only shard before a resharding
     plan.head.apps.push_back((*view)->app);
     for (std::uint32_t shard = 0; shard < count; ++shard) {
       plan.head.groups.push_back(codec::shard_group_name(name, shard, count));
