@@ -4,10 +4,11 @@
 
 namespace troupe::apps::backup_retention_test {
 
-TEST_CASE("a backup covers one with fewer apps or another shard count") {
-  CHECK(covers({"shop:0", "shop:1", "kv", "mail"}, {"kv", "naming", "shop"}) == false);
-  CHECK(covers({"shop:0", "shop:1", "kv", "mail"}, {"kv", "mail", "shop"}));
-  CHECK(covers({"kv", "mail", "shop"}, {"shop:0", "shop:1", "kv"}));
+TEST_CASE("a backup covers one with fewer apps, but none with another shard count") {
+  CHECK(covers({"shop:0", "shop:1", "kv", "mail"}, {"shop:0", "shop:1", "kv"}));
+  CHECK_FALSE(covers({"kv", "mail", "shop"}, {"billing", "kv", "shop"}));
+  CHECK_FALSE(covers({"kv", "mail", "shop"}, {"shop:0", "shop:1", "kv"}));
+  CHECK_FALSE(covers({"a:0", "a:1", "a:2", "a:3"}, {"a:0", "a:1", "a:2"}));
 }
 
 TEST_CASE("an old backup is ahead only if the same log had a higher index") {
@@ -17,7 +18,6 @@ TEST_CASE("an old backup is ahead only if the same log had a higher index") {
   CHECK_FALSE(is_ahead({at("kv", 9)}, {at("billing", 1), at("kv", 9)}));
   CHECK(is_ahead({at("kv", 9)}, {at("billing", 20), at("kv", 8)}));
   CHECK(is_ahead({at("a:0", 1), at("a:1", 9)}, {at("a:0", 9), at("a:1", 8)}));
-  CHECK_FALSE(is_ahead({at("a", 9)}, {at("a:0", 1), at("a:1", 1)}));
 }
 
 }  // namespace troupe::apps::backup_retention_test

@@ -15,6 +15,7 @@ from full_disk_test import IN_OWN_NAMESPACE, may_mount
 from metrics_test import metric
 from tls_files import secure
 from waiting import wait_until
+from worker_operations_test import ManualWorker
 
 AUTH = ("--auth", "--auth-identity-key", "Troupe-Server", "--auth-identity-value", "swordfish")
 
@@ -43,7 +44,7 @@ class ScheduleTest(unittest.TestCase):
         self.node.lose_data()
         self.cluster.start()
 
-    def test_a_backup_is_deleted_once_enough_newer_ones_have_its_groups(self):
+    def test_full_backups_and_those_of_single_groups_do_not_replace_each_other(self):
         self.add(2)
         shutil.copy(self.files()[0], self.directory / "monday.backup")
         (self.directory / "000002-20200101T000000Z.backup").write_text("not a backup")
@@ -53,9 +54,20 @@ class ScheduleTest(unittest.TestCase):
         self.add(2)
         self.assertEqual(self.numbers(), [1, 2, 3, 4])
         self.add(2)
-        self.assertEqual(self.numbers(), [2, 4, 5])
-        self.assertEqual(sorted(os.listdir(self.directory))[3:],
+        self.assertEqual(self.numbers(), [2, 3, 4, 5])
+        self.assertEqual(sorted(os.listdir(self.directory))[5:],
                          ["mine.unfinished", "monday.backup"])
+
+    def test_a_new_app_leaves_no_backup_behind_and_a_removed_app_keeps_its_own(self):
+        self.add(1)
+        ManualWorker(self.node, "shop", shards=1).queue(1)
+        self.add(1)
+        self.assertEqual(self.numbers(), [2])
+        ctl_json(self.at, "app", "remove", "shop", "--yes")
+        wait_until(lambda: all(group["name"] != "shop" for group in
+                               self.node.get_json("/admin/v1/groups")["groups"]), "the removal")
+        self.assertIn("a removed group", self.add(1))
+        self.assertEqual(self.numbers(), [2, 3])
 
     def test_the_time_of_the_last_full_backup_survives_a_restart(self):
         name = "troupe_backup_timestamp_seconds"
@@ -134,7 +146,7 @@ class ScheduleTest(unittest.TestCase):
         self.assertIn("No space left", self.add(1, code=1))
         self.assertIn("No space left", (self.directory / "FAILED").read_text())
         self.assertEqual(self.numbers(), [2])
-        self.assertEqual(sorted(os.listdir(self.directory))[1:], ["FAILED", "lost+found"])
+        self.assertEqual(sorted(os.listdir(self.directory))[2:], ["FAILED", "lost+found"])
 
     def test_invalid_arguments_are_rejected(self):
         pipe = self.directory.with_name("pipe")

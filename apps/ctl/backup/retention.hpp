@@ -8,11 +8,12 @@
 
 namespace troupe::apps {
 
-/// Whether `newer` names every group and app of `older`, with any number of shards.
+/// Whether `newer` names every group and app of `older`, with the same number of shards. Another
+/// count has other logs, so is_ahead() could not tell a resharded app from one that was lost.
 bool covers(const std::vector<std::string>& newer, const std::vector<std::string>& older);
 
 /// Indexes only increase, even across a restore. If one has decreased, the cluster has lost data,
-/// and the old backup may be its last copy. Another shard count gives an app new logs.
+/// and the old backup may be its last copy.
 bool is_ahead(const std::vector<saved_group>& then, const std::vector<saved_group>& now);
 
 }  // namespace troupe::apps

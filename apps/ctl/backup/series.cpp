@@ -9,7 +9,8 @@
 #include <charconv>
 #include <ctime>
 #include <fstream>
-#include <map>
+#include <iterator>
+#include <set>
 
 #include "apps/ctl/backup/retention.hpp"
 #include "apps/ctl/backup/saving.hpp"
@@ -26,6 +27,23 @@ std::string name_in_series(std::uint64_t number, std::uint64_t made_ms) {
   std::strftime(rest.data(), rest.size(), "-%Y%m%dT%H%M%SZ.backup", ::gmtime_r(&seconds, &utc));
   const auto digits = std::to_string(number);
   return std::string(digits_min - std::min(digits_min, digits.size()), '0') + digits + rest.data();
+}
+
+/// Names the files that were saved without --group, which their content does not tell.
+constexpr std::string_view full_list_name = ".full";
+
+std::set<std::string> read_full_list(const std::filesystem::path& directory) {
+  std::ifstream in(directory / full_list_name);
+  return {std::istream_iterator<std::string>(in), std::istream_iterator<std::string>()};
+}
+
+/// Needs no sync: a lost name can only keep a file from being deleted.
+void write_full_list(const std::filesystem::path& directory, const std::set<std::string>& names) {
+  const auto path = directory / full_list_name;
+  ::unlink(path.c_str());
+  std::ofstream out(path);
+  for (const auto& name : names) out << name << '\n';
+  if (!out.flush()) print_warning(path.string() + " cannot be written");
 }
 
 }  // namespace
@@ -79,21 +97,25 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
   auto old = files();
   if (!old) return raft::unexpected(old.error());
   const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head.made_ms);
-  numbered covered;
+  const auto listed = groups.empty() ? read_full_list(directory_) : std::set<std::string>();
+  std::set<std::string> in_series{name};
   std::string earlier;
-  for (const auto& [number, path] : *old) {
-    const auto its = read_backup(path).begin();
-    if (!its || its->cluster != head.cluster) continue;
-    if (earlier.empty() && its->groups == head.groups) earlier = path;
-    if (covers(head.groups, its->groups)) {
-      covered.emplace_back(number, path);
-    } else if (groups.empty()) {
-      print_warning(path + " is not deleted: it has a group that the cluster no longer has");
-    }
-  }
+  std::erase_if(*old, [&](const auto& file) {
+    const auto its = read_backup(file.second).begin();
+    if (!its || its->cluster != head.cluster) return true;
+    const auto its_name = std::filesystem::path(file.second).filename().string();
+    const bool has_same_groups = its->groups == head.groups;
+    if (has_same_groups && earlier.empty()) earlier = file.second;
+    if (!has_same_groups && !listed.contains(its_name)) return true;
+    in_series.insert(its_name);
+    if (covers(head.groups, its->groups)) return false;
+    print_warning(file.second + " is not deleted: it has a removed group, or another shard count");
+    return true;
+  });
   const auto saved = save_backup(
       s, {.file = directory_ / name, .plan = *plan, .earlier = earlier, .needs_leaders = true});
   if (!saved) return raft::unexpected(saved.error());
+  if (groups.empty()) write_full_list(directory_, in_series);
   // An older file may be the last one with all of a group's writes.
   std::vector<std::string> incomplete;
   for (const auto& [group, planned] : plan->groups) {
@@ -104,22 +126,15 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
                                           names_text(incomplete) +
                                           ", so no old backup was deleted");
   }
-  return covered.size() < keep_ ? outcome() : thin_out(covered, *saved);
+  return old->size() < keep_ ? outcome() : thin_out(*old, *saved);
 }
 
 outcome backup_series::thin_out(const numbered& old, const std::vector<saved_group>& now) const {
-  std::map<std::vector<std::string>, std::size_t> newer;  // valid files, by their groups
+  std::size_t sound = 1;
   for (const auto& [number, path] : old) {
     const auto then = groups_in(path);
     if (!then) print_warning(path + " is neither counted nor deleted: " + then.error());
-    if (!then) continue;
-    std::vector<std::string> names;
-    for (const auto& saved : *then) names.push_back(saved.group.name);
-    // Backups of single groups must not push out a full one.
-    std::size_t replacements = 1;
-    for (const auto& [groups, count] : newer) replacements += covers(groups, names) ? count : 0;
-    ++newer[names];
-    if (replacements < keep_) continue;
+    if (!then || ++sound <= keep_) continue;
     if (is_ahead(*then, now)) {
       print_warning(path + " is not deleted: it is ahead of the cluster, which may have lost data");
     } else if (::unlink(path.c_str()) != 0) {
