@@ -477,9 +477,8 @@ status state_store::impl::switch_to(group_ownership& owner, const raft::snapshot
                                        " has passed the snapshot at index " +
                                        to_string(point.index)};
   }
-  auto done = without_commits(owner, lock, [&] {
-    return switch_generation(*db_, {owner.group, point.index});
-  });
+  auto done = without_commits(owner, lock,
+                              [&] { return switch_generation(*db_, {owner.group, point.index}); });
   if (!done.ok()) {
     return done;
   }

@@ -20,7 +20,7 @@ class mortal_log {
   mortal_log(std::uint64_t seed, std::uint64_t segment_bytes)
       : options_{scratch_.path() + "/log", segment_bytes, &env_}, life_(seed) {}
 
-  void live_and_die() {
+  void live_and_die(bool retires = false) {
     auto store = open();
     auto found = read_back(*store, groups);
     INFO("found    " << text_of(found) << "\ncertain  " << text_of(certain_) << "\npossible "
@@ -28,10 +28,16 @@ class mortal_log {
     REQUIRE((found == certain_ || found == possible_));
     certain_ = std::move(found);
     env_.freeze_after(life_.pick(0, 400));
+    auto retired = store->newest_segment();
     for (int i = 0; i < 150; ++i) {
       possible_ = certain_;
       if (!life_.step(*store, possible_).ok()) break;
       certain_ = possible_;
+      if (!retires) continue;
+      const auto has_more = store->retire(retired);
+      REQUIRE((has_more.has_value() || env_.frozen()));
+      if (!has_more) break;
+      if (!*has_more) retired = store->newest_segment();
     }
     env_.freeze();
     store.reset();
@@ -94,6 +100,16 @@ TEST_CASE("log crash: power lost at any operation leaves what was acknowledged")
     segments += log.newest_segment();
   }
   CHECK(segments > 3000);
+}
+
+TEST_CASE("log crash: power lost while an erasure replaces segments leaves what was acknowledged") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    mortal_log log(seed, seed % 3 == 0 ? 1U << 20U : 6U << 10U);
+    for (int start = 0; start < 8; ++start) {
+      INFO("seed " << seed << ", start " << start);
+      log.live_and_die(start % 2 == 1);
+    }
+  }
 }
 
 }  // namespace

@@ -130,6 +130,31 @@ TEST_CASE("state faults: data and applied index go together wherever the power i
   }
 }
 
+TEST_CASE("state faults: wherever a scrub loses power, the flushed state is whole") {
+  const auto whole = expected_after(40);
+  bool was_cut = true;
+  for (std::uint64_t operations = 0; was_cut; ++operations) {
+    INFO("cut after " << operations << " operations");
+    faulty_state s;
+    for (const auto last : {20U, 40U}) {
+      REQUIRE(apply_up_to(*s.state, last).ok());
+      REQUIRE(s.store->flush().ok());
+    }
+    s.env.freeze_after(operations);
+    const auto end = std::chrono::steady_clock::now() + patience;
+    const auto done = s.store->scrub([&] {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));  // RocksDB's threads delete files
+      return !s.env.frozen() && std::chrono::steady_clock::now() < end;
+    });
+    was_cut = s.env.frozen();
+    REQUIRE((was_cut || done.ok()));
+    s.lose_power();
+    s.reopen();
+    CHECK(s.state->applied() == log_index{40});
+    CHECK(everything(*s.state->view()) == whole);
+  }
+}
+
 TEST_CASE("state faults: wherever a table loses power, nothing or all of it is there") {
   int olds = 0;
   int news = 0;
