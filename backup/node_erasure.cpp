@@ -10,12 +10,14 @@
 #include "actors/system_clock.hpp"
 #include "backup/awaited.hpp"
 #include "backup/resharding/build_record.hpp"
+#include "backup/resharding/resharder.hpp"
 #include "codec/backup_format.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/durable_file.hpp"
+#include "persistence/replica_record.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -32,7 +34,8 @@ class erasure_run {
       return damaged + " is an old copy of the state; delete it";
     }
     for (;;) {
-      auto obstacle = compact_logs();
+      auto obstacle = find_obsolete_state();
+      if (obstacle.empty()) obstacle = compact_logs();
       if (obstacle.empty()) obstacle = find_copy();
       if (obstacle.empty()) break;
       if (!pause()) return obstacle;
@@ -57,6 +60,26 @@ class erasure_run {
     std::this_thread::sleep_for(interval);
     waited_ += interval;
     return true;
+  }
+
+  /// Removing an app, moving a replica and resharding leave states that get no further deletions.
+  /// The node deletes them in the background, after the command has returned.
+  [[nodiscard]] std::string find_obsolete_state() const {
+    const auto replicas = parts_.log->replicas();
+    if (replicas.empty()) return {};
+    const auto directory = current_directory(node_);
+    if (!directory) return "the directory cannot be read: " + directory.error().message;
+    const auto self = parts_.facts->self;
+    for (const auto& [id, record] : replicas) {
+      if (!record->created) continue;
+      // The storage ID and the hard state do not decide whether a replica is kept.
+      const auto view = placement::view_of(**directory, id, self, 0);
+      const placement::stored_replica stored{record->created, {}, record->tombstone};
+      if (placement::decide_replica(self, view, stored) != placement::replica_action::keep) {
+        return "its obsolete replica of " + record->name() + " is not deleted yet";
+      }
+    }
+    return {};
   }
 
   bool is_deleting(const group_status& replica, replica_targets& targets) const {

@@ -66,6 +66,18 @@ class EraseTest(unittest.TestCase):
         self.cluster.start()
         self.assertEqual(ctl(self.at, "kv", "get", "kept").stdout.strip(), b"value")
 
+    def test_the_shards_of_a_resharded_or_removed_app_are_erased(self) -> None:
+        queued = {"Prefer": "respond-async", "Idempotency-Key": "1"}
+        for app in "crm", "mail":
+            worker = ManualWorker(self.first, app, shards=1)
+            self.wait_for_level_5()
+            self.assertEqual(call(self.first, app, f"{MARKER}/add", {"by": 1}, queued).status, 202)
+            worker.finish(worker.take(), {"do": "publish", "event": 1})
+        ctl_json(self.at, "app", "reshard", "crm", "2")
+        ctl_json(self.at, "actor", "delete", "crm", "Counter", MARKER)
+        ctl_json(self.at, "app", "remove", "mail", "--yes")
+        self.assert_erased()
+
     def test_an_old_copy_of_the_data_fails_the_command_until_it_is_gone(self) -> None:
         ctl_json(self.at, "kv", "put", "key", MARKER)
         copy = final(self.first, "POST", "/admin/v1/groups/kv/copies").json()["copy"]
@@ -79,6 +91,10 @@ class EraseTest(unittest.TestCase):
             self.assert_incomplete(1, folder)
             path.unlink()
             path.parent.rmdir()
+        build_record = self.last.data / "new-shards"
+        build_record.touch()
+        self.assert_incomplete(1, "resharding")
+        build_record.unlink()
         self.assert_erased()
 
 

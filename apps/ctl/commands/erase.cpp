@@ -43,7 +43,8 @@ class cluster_erasure {
       return raft::unexpected<failure>({exit_refused, "the members changed meanwhile"});
     }
     return report(session_, {{"erased", true}, {"nodes", ids_of(nodes_)}},
-                  "deleted data is erased from the files of all nodes");
+                  "deleted data is erased from the files of all nodes\n"
+                  "stored responses stay until they expire, by default for up to 48 hours");
   }
 
  private:
