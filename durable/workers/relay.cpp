@@ -27,6 +27,19 @@ constexpr std::size_t exchange_bytes_max = std::size_t{4} << 20U;
 
 }  // namespace
 
+void relay::set_due(const std::string& worker, session& own, std::uint64_t due_ms) {
+  if (own.due_ms == due_ms) return;
+  if (own.due_ms != never_ms) due_.erase({own.due_ms, worker});
+  own.due_ms = due_ms;
+  if (due_ms != never_ms) due_.emplace(due_ms, worker);
+}
+
+relay::session& relay::changed_session(const std::string& worker) {
+  auto& own = sessions_.at(worker);
+  set_due(worker, own, 0);
+  return own;
+}
+
 take_request& relay::news_for(session& own, std::uint64_t node) {
   auto& to = own.links[node];
   to.has_news = true;
@@ -49,7 +62,8 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   if (!request.served_types.empty() && !has_level_5_) {
     return reject(error_code::unreachable, "types: needs feature level 5");
   }
-  auto& own = sessions_[request.worker];
+  sessions_.try_emplace(request.worker);
+  auto& own = changed_session(request.worker);
   if (own.app && own.app->schema_hash != request.app->schema_hash) {
     leave(own);  // what was taken for one schema must not be converted by another
     own.superseded_by = 0;
@@ -102,30 +116,29 @@ bool relay::redirects(session& own, bool wants_turns, std::uint64_t now_ms) cons
   return true;
 }
 
-void relay::count_reachable_shards(const std::vector<std::uint64_t>& nodes, std::uint64_t now_ms) {
+void relay::count_reachable_shards(std::uint64_t now_ms) {
   if (sessions_.empty()) shards_by_node_.clear();  // without takes, it would become stale
   reachable_shards_ = 0;
   for (const auto& [node, count] : shards_by_node_) {
-    if (std::ranges::find(nodes, node) != nodes.end()) reachable_shards_ += count;
+    if (std::ranges::find(nodes_, node) != nodes_.end()) reachable_shards_ += count;
   }
   const bool is_incomplete = !sessions_.empty() && reachable_shards_ < shard_count_;
   incomplete_since_ms_ = is_incomplete ? std::min(incomplete_since_ms_, now_ms) : never_ms;
 }
 
 void relay::disconnect(const std::string& worker, std::uint64_t now_ms) {
-  const auto at = sessions_.find(worker);
-  if (at != sessions_.end()) at->second.gone_ms = now_ms + reconnect_ms;
+  if (sessions_.contains(worker)) changed_session(worker).gone_ms = now_ms + reconnect_ms;
 }
 
 void relay::abandon(std::uint64_t id, const std::string& worker) {
   const auto at = sessions_.find(worker);
   if (at != sessions_.end() && at->second.waiting && at->second.waiting->id == id) {
-    leave(at->second);
+    leave(changed_session(worker));
   }
 }
 
 void relay::abandon_all() {
-  for (auto& [worker, own] : sessions_) leave(own);
+  for (const auto& [worker, own] : sessions_) leave(changed_session(worker));
 }
 
 void relay::leave(session& own) {
@@ -173,6 +186,7 @@ void relay::accept_results(const std::string& worker, session& own,
     out_.proposals.push_back({++requests_, shard, false, encode(command_of(full.done))});
     full.sent.worker = worker;
     full.sent.renew_ms = now_ms + renewal_ms;
+    renew_ms_ = std::min(renew_ms_, full.sent.renew_ms);
     committing_bytes_ += full.sent.bytes;
     ++own.committing;
     proposals_.emplace(requests_, std::move(full.sent));
@@ -217,20 +231,23 @@ void relay::completed(std::uint64_t proposal_id, const result& outcome, std::uin
   if (at == proposals_.end()) return;
   committing_bytes_ -= at->second.bytes;
   if (outcome) {
-    --sessions_.at(at->second.worker).committing;
+    --changed_session(at->second.worker).committing;
     proposals_.erase(at);
     return;
   }
   // The turns go back after a pause, or a full disk would make the handlers run at full speed.
   at->second.has_failed = true;
   at->second.renew_ms = std::min(at->second.renew_ms, now_ms + renewal_ms);
+  renew_ms_ = std::min(renew_ms_, at->second.renew_ms);
 }
 
 void relay::renew_proposals(std::uint64_t now_ms) {
+  if (now_ms < renew_ms_ && !proposals_.empty()) return;
+  renew_ms_ = never_ms;
   for (auto at = proposals_.begin(); at != proposals_.end();) {
     auto& sent = at->second;
     if (sent.renew_ms <= now_ms) {
-      auto& own = sessions_.at(sent.worker);
+      auto& own = changed_session(sent.worker);
       for (const auto& one : sent.turns) {
         auto& news = news_for(own, one.node);
         (sent.has_failed ? news.returned : news.running).push_back(one.lease);
@@ -249,7 +266,7 @@ void relay::renew_proposals(std::uint64_t now_ms) {
       }
       sent.renew_ms = now_ms + renewal_ms;
     }
-    wake_at(sent.renew_ms);
+    renew_ms_ = std::min(renew_ms_, sent.renew_ms);
     ++at;
   }
 }
@@ -273,9 +290,8 @@ void relay::declare(pending_declare wanted) {
 void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
                   std::uint64_t now_ms) {
   const auto sent = takes_.extract(id);
-  const auto at = sent ? sessions_.find(sent.mapped().worker) : sessions_.end();
-  if (at == sessions_.end()) return;
-  auto& own = at->second;
+  if (!sent || !sessions_.contains(sent.mapped().worker)) return;
+  auto& own = changed_session(sent.mapped().worker);
   auto& from = own.links[sent.mapped().node];
   const bool has_waited = from.waiting_take == id;
   if (has_waited) from.waiting_take = 0;
@@ -316,16 +332,15 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
   }
   if (outcome->has_conflict) out_.withdrawn.push_back(own.app);
   if (has_waited && outcome->is_behind && own.superseded_by == 0) {
-    declare({own.app, {own.account, at->first}});
+    declare({own.app, {own.account, sent.mapped().worker}});
   }
 }
 
-void relay::serve(session& own, std::uint64_t now_ms) {
+std::uint64_t relay::serve(session& own, std::uint64_t now_ms) {
   if (own.gone_ms <= now_ms) {
     own.gone_ms = never_ms;
     if (!own.is_gone && !own.waiting) leave(own);
   }
-  wake_at(own.gone_ms);
   std::erase_if(own.spare, [&](const spare_turn& one) {
     // A worker that keeps its runs goes on asking, and gets all turns again after going back.
     const bool is_wanted = own.superseded_by == 0 || own.keeps_runs || !one.read.needs_capacity();
@@ -345,23 +360,23 @@ void relay::serve(session& own, std::uint64_t now_ms) {
   if (own.leaving && (own.committing == 0 || own.leaving->until_ms <= now_ms)) {
     respond(own, std::exchange(own.leaving, std::nullopt)->id);
   }
-  if (own.waiting) wake_at(own.waiting->until_ms);
-  if (own.leaving) wake_at(own.leaving->until_ms);
-  if (!own.spare.empty()) wake_at(own.spare.front().until_ms);
+  return std::min({own.gone_ms, own.waiting ? own.waiting->until_ms : never_ms,
+                   own.leaving ? own.leaving->until_ms : never_ms,
+                   own.spare.empty() ? never_ms : own.spare.front().until_ms});
 }
 
-void relay::send(const std::string& worker, session& own, std::uint64_t node,
-                 std::uint64_t now_ms) {
+std::uint64_t relay::send(const std::string& worker, session& own, std::uint64_t node,
+                          std::uint64_t now_ms) {
   auto& to = own.links[node];
   const bool is_barred = own.superseded_by != 0 && !own.keeps_runs;
   const bool only_own_runs = own.waiting && (own.waiting->capacity == 0 || is_barred);
   const bool has_asked = to.waiting_take != 0 && (only_own_runs || !to.asked_for_own_runs);
   const bool wants_turns = own.waiting && (!is_barred || own.app->has_live_runs) && !has_asked;
   const bool asks = wants_turns && to.paused_until_ms <= now_ms;
-  if (wants_turns && !asks) wake_at(to.paused_until_ms);
+  auto due_ms = wants_turns && !asks ? to.paused_until_ms : never_ms;
   // A busy worker asks for no turns, and every node must still know of it.
   const bool is_overdue = !own.is_gone && to.sent_ms + take_wait_ms <= own.seen_ms;
-  if (!asks && !to.has_news && !is_overdue) return;
+  if (!asks && !to.has_news && !is_overdue) return due_ms;
   auto request = std::exchange(to.next, {});
   to.has_news = false;
   to.sent_ms = now_ms;
@@ -372,7 +387,7 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
   if (rest != request.results.end()) {
     std::move(rest, request.results.end(), std::back_inserter(news_for(own, node).results));
     request.results.erase(rest, request.results.end());
-    wake_at(now_ms);
+    due_ms = now_ms;
   }
   request.worker = worker;
   request.version = own.app->schema.version;
@@ -401,26 +416,41 @@ void relay::send(const std::string& worker, session& own, std::uint64_t node,
     to.asked_for = own.waiting->id;
   }
   out_.takes.push_back({requests_, node, std::move(request)});
+  return due_ms;
+}
+
+// ---- output ------------------------------------------------------------------------------------
+
+void relay::visit(const std::string& worker, std::uint64_t now_ms) {
+  auto& own = sessions_.at(worker);
+  auto due_ms = serve(own, now_ms);
+  for (const auto node : nodes_) due_ms = std::min(due_ms, send(worker, own, node, now_ms));
+  // A worker can name any node.
+  if (own.links.size() > nodes_.size()) {
+    std::erase_if(own.links, [&](const auto& one) {
+      return std::ranges::find(nodes_, one.first) == nodes_.end();
+    });
+  }
+  const auto end_ms = own.seen_ms + session_ms;
+  if (now_ms < end_ms) return set_due(worker, own, std::min(due_ms, end_ms));
+  const bool is_needed = own.committing > 0 || own.waiting || own.leaving;
+  set_due(worker, own, is_needed ? due_ms : never_ms);
+  if (!is_needed) sessions_.erase(worker);
 }
 
 relay_output relay::take_output(const std::vector<std::uint64_t>& nodes, std::uint64_t now_ms) {
-  renew_proposals(now_ms);
-  for (auto at = sessions_.begin(); at != sessions_.end();) {
-    auto& [worker, own] = *at;
-    serve(own, now_ms);
-    for (const auto node : nodes) send(worker, own, node, now_ms);
-    // A worker can name any node.
-    if (own.links.size() > nodes.size()) {
-      std::erase_if(own.links, [&](const auto& one) {
-        return std::ranges::find(nodes, one.first) == nodes.end();
-      });
-    }
-    const bool is_over = own.seen_ms + session_ms <= now_ms;
-    if (!is_over) wake_at(own.seen_ms + session_ms);
-    const bool is_needed = own.committing > 0 || own.waiting || own.leaving;
-    at = is_over && !is_needed ? sessions_.erase(at) : std::next(at);
+  if (nodes != nodes_) {
+    nodes_ = nodes;
+    for (auto& [worker, own] : sessions_) set_due(worker, own, 0);
   }
-  count_reachable_shards(nodes, now_ms);
+  renew_proposals(now_ms);
+  std::vector<std::string> due;  // a copy, because a visit changes due_
+  for (auto at = due_.begin(); at != due_.end() && at->first <= now_ms; ++at) {
+    due.push_back(at->second);
+  }
+  for (const auto& worker : due) visit(worker, now_ms);
+  count_reachable_shards(now_ms);
+  out_.wake_ms = std::min(renew_ms_, due_.empty() ? never_ms : due_.begin()->first);
   return std::exchange(out_, {});
 }
 

@@ -102,7 +102,8 @@ class relay {
   void taken(std::uint64_t id, raft::expected<take_reply, error> outcome, std::uint64_t now_ms);
   void completed(std::uint64_t proposal_id, const result& outcome, std::uint64_t now_ms);
 
-  /// Call it after any inputs. `nodes` are all of the cluster, including this one.
+  /// Call it after any inputs. `nodes` are all of the cluster, including this one. It visits only
+  /// the workers that have had an input or whose timer is due, unless `nodes` has changed.
   [[nodiscard]] relay_output take_output(const std::vector<std::uint64_t>& nodes,
                                          std::uint64_t now_ms);
 
@@ -149,7 +150,8 @@ class relay {
     std::uint64_t gone_ms = never_ms;  ///< unless it connects again before
     bool has_news = false;             ///< for the worker
     bool is_gone = false;
-    std::size_t committing = 0;  ///< proposals
+    std::size_t committing = 0;       ///< proposals
+    std::uint64_t due_ms = never_ms;  ///< its place in due_
   };
   /// Its leases are renewed until it has committed.
   struct proposal {
@@ -169,12 +171,15 @@ class relay {
     std::uint32_t shard = 0;
   };
 
+  void set_due(const std::string& worker, session& own, std::uint64_t due_ms);
+  /// Every input gets its session from here, so that the next take_output() visits it.
+  session& changed_session(const std::string& worker);
   static take_request& news_for(session& own, std::uint64_t node);
   void accept_results(const std::string& worker, session& own, std::vector<worker_results> finished,
                       std::uint64_t now_ms);
   /// Whether the worker is to try another node, because this one cannot reach the shards.
   [[nodiscard]] bool redirects(session& own, bool wants_turns, std::uint64_t now_ms) const;
-  void count_reachable_shards(const std::vector<std::uint64_t>& nodes, std::uint64_t now_ms);
+  void count_reachable_shards(std::uint64_t now_ms);
   /// Stores the schema in the shard, unless that is in progress. Shard 0 decides first, so that two
   /// schemas with one version cannot each win some shards. The others follow when it has accepted.
   void declare(pending_declare wanted);
@@ -182,15 +187,20 @@ class relay {
   void respond(session& own, std::uint64_t id, std::optional<std::uint32_t> capacity = {});
   void leave(session& own);
   void renew_proposals(std::uint64_t now_ms);
-  void serve(session& own, std::uint64_t now_ms);
-  void send(const std::string& worker, session& own, std::uint64_t node, std::uint64_t now_ms);
-  void wake_at(std::uint64_t time_ms) { out_.wake_ms = std::min(out_.wake_ms, time_ms); }
+  void visit(const std::string& worker, std::uint64_t now_ms);
+  // These two return when they must be called again, even without an input.
+  [[nodiscard]] std::uint64_t serve(session& own, std::uint64_t now_ms);
+  [[nodiscard]] std::uint64_t send(const std::string& worker, session& own, std::uint64_t node,
+                                   std::uint64_t now_ms);
 
   const std::uint32_t shard_count_;
   std::uint64_t requests_ = 0;
   std::map<std::string, session> sessions_;
+  std::set<std::pair<std::uint64_t, std::string>> due_;  ///< workers, by their next visit
+  std::vector<std::uint64_t> nodes_;
   std::map<std::uint64_t, pending_take> takes_;
   std::map<std::uint64_t, proposal> proposals_;
+  std::uint64_t renew_ms_ = never_ms;  ///< no proposal needs a renewal before
   std::map<std::uint64_t, pending_declare> declares_;
   std::map<std::uint64_t, std::uint32_t> shards_by_node_;  ///< led, by its last response
   std::uint64_t reachable_shards_ = 0;

@@ -87,6 +87,32 @@ TEST_CASE("a worker that has closed its connections is gone, unless it opens ano
   CHECK((!takes.empty() && takes[0].request.is_gone) == !returns);
 }
 
+TEST_CASE("each worker's timers fire without an input, until the relay has forgotten all") {
+  relaying_node n;
+  n.workers.exchange(1, {.worker = "a", .app = n.app, .capacity = 1, .wait_ms = 900}, 0);
+  n.workers.exchange(2, {.worker = "b", .app = n.app, .capacity = 1, .wait_ms = 300}, 0);
+  n.workers.taken(n.workers.take_output({1}, 0).takes.at(0).id,
+                  raft::unexpected(error{error_code::unreachable, "cut off", {}}), 0);
+  CHECK(n.workers.take_output({1}, 0).wake_ms == 100);
+  CHECK(n.workers.take_output({1}, 100).takes.at(0).request.worker == "a");
+  CHECK(n.workers.take_output({1}, 101).wake_ms == 300);
+  CHECK(n.workers.take_output({1}, 300).replies.at(0).first == 2);
+  const auto last = n.workers.take_output({1}, 900);
+  CHECK(last.replies.at(0).first == 1);
+  REQUIRE(last.wake_ms != never_ms);
+  CHECK(n.workers.take_output({1}, last.wake_ms).wake_ms == never_ms);
+}
+
+TEST_CASE("a waiting worker's take goes to a new node at once, as does its departure") {
+  relaying_node n;
+  n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .wait_ms = 900}, 0);
+  CHECK(n.workers.take_output({1}, 0).takes.size() == 1);
+  CHECK(n.workers.take_output({1, 2}, 1).takes.at(0).node == 2);
+  const auto is_draining = GENERATE(false, true);
+  is_draining ? n.workers.abandon_all() : n.workers.abandon(1, "w");
+  CHECK(n.workers.take_output({1, 2}, 2).takes.at(1).request.is_gone);
+}
+
 TEST_CASE("below feature level 5 a relay asks for no work for a worker with types") {
   relaying_node n;
   const auto is_new = GENERATE(false, true);
