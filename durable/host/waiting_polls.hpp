@@ -65,7 +65,7 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   /// One commit may wake every poll. This is half of the node's queue for queries that scan.
   static constexpr std::size_t queries_max = 512;
 
-  /// Sends a linearizable query to the shard.
+  /// Sends a query to the shard.
   using query_sender = std::function<void(raft::bytes request, const query_options&, completion)>;
 
   /// `wake` asks for a call of run(), which must not happen inside it.

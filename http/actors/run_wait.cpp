@@ -20,6 +20,13 @@ bool shows_end(std::string_view value) {
   return event && durable::run_phase::is_final(event->phase);
 }
 
+/// Whether the status was read from a state that has all events before `seen`.
+bool is_read_after(const result& status, const durable::event_cursor& seen) {
+  if (!status) return false;
+  const auto read = reply_in<durable::call_reply>(*status).cursor;
+  return read.epoch == seen.epoch && read.history == seen.history && read.event >= seen.event;
+}
+
 /// Query, poll until an event shows the end, query again. Used only on the connection's strand.
 class run_waiter : public std::enable_shared_from_this<run_waiter> {
  public:
@@ -61,6 +68,15 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
                 continue_with(&run_waiter::queried));
   }
 
+  /// The run has ended after the first query. So a state with that event is newer than every write
+  /// that preceded the request, and needs no read barrier.
+  void query_locally() {
+    app_->query(app_->shard_of(status_.actor), status_, {options_.timeout, consistency::local},
+                continue_with(&run_waiter::queried_locally));
+  }
+
+  void queried_locally(const result& r) { is_read_after(r, ended_at_) ? queried(r) : query(); }
+
   void queried(const result& r) {
     if (!r || time_left().count() <= 0) return finish(r);
     const auto reply = reply_in<durable::call_reply>(*r);
@@ -96,9 +112,11 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
     // The time is over, or the node is stopping.
     if (reply.events.empty() && !reply.is_expired) wait_end_ = std::min(wait_end_, clock::now());
     const auto ends = [](const durable::published_event& one) { return shows_end(one.value); };
-    if (reply.is_expired || time_left().count() <= 0 || std::ranges::any_of(reply.events, ends)) {
-      return query();
+    if (std::ranges::any_of(reply.events, ends)) {
+      ended_at_ = reply.cursor;
+      return query_locally();
     }
+    if (reply.is_expired || time_left().count() <= 0) return query();
     poll(reply.cursor);
   }
 
@@ -116,6 +134,7 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
   const guard& door_;
   const completion done_;
   std::function<void()> cancel_poll_;
+  durable::event_cursor ended_at_;
   bool has_existed_ = false;
   bool has_waited_ = false;
   bool has_retried_ = false;

@@ -30,11 +30,13 @@ struct rig {
 
   std::deque<std::pair<poll_query, completion>> queries;
   std::vector<result> completed;
+  consistency last_level = consistency::linearizable;
   int wakes = 0;
   std::shared_ptr<actors::memory_budget> memory = std::make_shared<actors::memory_budget>(10'000);
   std::shared_ptr<waiting_polls> polls = std::make_shared<waiting_polls>(
       std::make_shared<poll_places>(2, memory),
-      [this](const raft::bytes& request, const query_options&, completion done) {
+      [this](const raft::bytes& request, const query_options& options, completion done) {
+        last_level = options.consistency;
         queries.emplace_back(std::get<poll_query>(*decode_query(request.view())), std::move(done));
       },
       [this] { ++wakes; });
@@ -70,6 +72,51 @@ TEST_CASE("a poll repeats its query from the last cursor when its own actor chan
   CHECK(r.reply({.events = {{"e", {}}}}).after == event_cursor{1, 2, 3});
   CHECK(r.completed.size() == 1);
   CHECK(r.polls->size() == 0);
+}
+
+TEST_CASE("a poll reads the events that woke it without a read barrier") {
+  rig r;
+  r.add("a");
+  CHECK(r.last_level == consistency::linearizable);
+  r.reply();
+  r.change("a");
+  r.polls->run(2);
+  CHECK(r.last_level == consistency::local);
+  r.reply({.events = {{"e", {}}}});
+  CHECK(r.completed.size() == 1);
+}
+
+TEST_CASE("a poll's first query is linearizable even if a commit has woken it") {
+  rig r;
+  r.add("a");
+  r.add("a");
+  r.change("a");
+  r.polls->run(2);
+  CHECK(r.queries.size() == 2);
+  CHECK(r.last_level == consistency::linearizable);
+}
+
+TEST_CASE("a poll discards a local reply without events, which may be from a lagging replica") {
+  rig r;
+  const auto cancel = r.add("a");
+  r.reply();
+  r.change("a");
+  r.polls->run(2);
+  const bool is_expired = GENERATE(false, true);
+  const poll_reply lagging{.is_expired = is_expired, .cursor = {1, 2, 1}};
+  SECTION("it asks again") {
+    r.reply(lagging);
+    r.polls->run(3);
+    CHECK(r.last_level == consistency::linearizable);
+    CHECK(r.reply().after == event_cursor{1, 2, 3});
+    CHECK(r.completed.empty());
+  }
+  SECTION("it was cancelled") {
+    cancel();
+    r.reply(lagging);
+    const auto last = decode_reply<poll_reply>(r.completed.at(0)->data.view());
+    CHECK(last->cursor == event_cursor{1, 2, 3});
+  }
 }
 
 TEST_CASE("a change without an event wakes only a poll of the revision") {
