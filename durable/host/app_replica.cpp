@@ -66,6 +66,7 @@ void app_replica::stop() {
   std::unique_lock lock(workers_mutex_);
   const bool is_first = !std::exchange(has_stopped_, true);
   lock.unlock();
+  update_led_shards();
   update_workers(nullptr);
   if (is_first && workers() != nullptr) workers()->abandon_calls(index_);
   stopped_(*this);
@@ -73,12 +74,19 @@ void app_replica::stop() {
 
 void app_replica::lead(bool is_leading) {
   set_leading(is_leading);
+  update_led_shards();
   update_workers(nullptr);
 }
 
 void app_replica::agreed(const codec::agreement& on) {
   shard_gate::agreed(on);
   update_workers(nullptr);
+}
+
+void app_replica::update_led_shards() {
+  const std::lock_guard lock(workers_mutex_);
+  const bool is_led = !has_stopped_ && view().is_leading;
+  if (std::exchange(is_counted_as_led_, is_led) != is_led) led_shards() += is_led ? 1 : -1;
 }
 
 void app_replica::update_workers(const commit_summary* summary) {

@@ -69,6 +69,7 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   void lead(bool is_leading);
   /// Starts or ends the turns of a worker app's shard, and passes on the commit, if there is one.
   void update_workers(const commit_summary* summary);
+  void update_led_shards();
   void committed(const commit_summary& summary);
   void log_failures(const commit_summary& summary) const;
   void log_warnings(const commit_summary& summary);
@@ -88,6 +89,7 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   std::mutex workers_mutex_;
   served_version served_;
   bool has_turns_ = false;  ///< the worker_host knows that this replica leads
+  bool is_counted_as_led_ = false;
   bool has_stopped_ = false;
 };
 

@@ -91,6 +91,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
 
   [[nodiscard]] const app_definition& definition() const override { return *app_; }
   [[nodiscard]] std::shared_ptr<worker_host> workers() const override { return shared_.workers; }
+  [[nodiscard]] bool leads_a_shard() const override { return *shared_.led_shards > 0; }
   [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const override;
   [[nodiscard]] std::shared_ptr<const schema> active_schema(std::uint32_t shard) const override;
   [[nodiscard]] bool knows_schema(std::uint32_t shard) const override;

@@ -78,6 +78,8 @@ class hosted_app {
   /// Null unless it is a worker app.
   [[nodiscard]] virtual std::shared_ptr<worker_host> workers() const { return nullptr; }
   [[nodiscard]] std::uint32_t shard_count() const { return definition().shard_count; }
+  /// Otherwise this node forwards every command. Only a hint, since it may be out of date.
+  [[nodiscard]] virtual bool leads_a_shard() const = 0;
   /// A guess if no schema on this node has the actor's type. propose() and query() then fetch the
   /// schema, and correct the shard.
   [[nodiscard]] virtual std::uint32_t shard_of(const actor_address& actor) const {

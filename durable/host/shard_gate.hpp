@@ -29,6 +29,7 @@ struct shared_capacity {
   std::shared_ptr<effect_pool> effects;  ///< its owner must stop it
   std::shared_ptr<poll_places> polls;
   std::shared_ptr<worker_host> workers{};  ///< only for a worker app; its owner must stop it
+  std::shared_ptr<std::atomic<int>> led_shards = std::make_shared<std::atomic<int>>(0);
 };
 
 /// Create it with std::make_shared.
@@ -79,6 +80,7 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] const std::shared_ptr<const app_definition>& app() const { return app_; }
   [[nodiscard]] waiting_polls& polls() const { return *polls_; }
   [[nodiscard]] worker_host* workers() const { return shared_.workers.get(); }
+  [[nodiscard]] std::atomic<int>& led_shards() const { return *shared_.led_shards; }
   [[nodiscard]] replica_view view() const;
   [[nodiscard]] raft::node_id self() const { return node_.facts->self; }
   clock_reading read_clock();

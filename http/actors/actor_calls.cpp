@@ -26,6 +26,7 @@ struct called_handler {
   const durable::schema_handler* described;
   std::optional<std::chrono::seconds> wait{};        ///< that the response confirms
   std::optional<durable::shard_place> lane_shard{};  ///< of a call with a lane
+  bool is_forwarded = false;                         ///< see forwarded_header
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
@@ -49,11 +50,12 @@ struct called_handler {
       // Status 413 would mean that the command was not applied.
       out = answer_of(500, "too_large", std::string(unsent_response) + text.error().message);
     }
-    out->headers.reserve(2);
+    out->headers.reserve(3);
     if (!reply.is_stale) out->headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
     if (lane_shard) {
       out->headers.emplace_back(position_header, position_text(*lane_shard, reply.position));
     }
+    if (is_forwarded) out->headers.emplace_back(forwarded_header, "true");
     if (wait) {
       out->headers.emplace_back("Preference-Applied", "wait=" + std::to_string(wait->count()));
     }
@@ -97,10 +99,12 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
   auto respond = [call, app, actor = path.actor, name = path.name, called, form](result r) {
     const auto active = app->active_schema(app->shard_of(actor));
     const auto newest = durable::find_public_handler(*active, actor.type, name);
-    const bool is_newer = newest && active->version > called.active->version;
-    respond_to_call(
-        call, is_newer ? called_handler{active, *newest, called.wait, called.lane_shard} : called,
-        form)(std::move(r));
+    auto current = called;
+    if (newest && active->version > called.active->version) {
+      current.active = active;
+      current.described = *newest;
+    }
+    respond_to_call(call, current, form)(std::move(r));
   };
   return [app, shard = app->shard_of(path.actor), timeout = schema_timeout(call->request()),
           respond = std::move(respond)](result r) {
@@ -176,6 +180,8 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
     }
     batched->is_proposed = true;
   }
+  // An end user may not ask the other nodes whether they lead.
+  called.is_forwarded = !app->leads_a_shard() && !call->end_user();
   const bool has_workers = app->definition().has_workers;
   command.is_async = has_workers && prefers(call->request(), "respond-async");
   propose_options options;

@@ -103,6 +103,17 @@ void route_batched_call(const app_source& apps, const guard& door, const exchang
   route_actor_request(apps, door, call, path);
 }
 
+response app_names_response(const app_source& apps, const request& r) {
+  parameters query;
+  if (const auto name = query.add_form(r.query) ? query.find("leads") : std::nullopt) {
+    const auto app = apps.find(std::string(*name));
+    return json_answer({{"leads", app && app->leads_a_shard()}});
+  }
+  std::vector<std::string> names;
+  for (const auto& app : apps.all()) names.push_back(app->definition().name);
+  return json_answer({{"apps", names}});
+}
+
 }  // namespace
 
 void respond_without_app(const app_source& apps, const exchange_ptr& call,
@@ -127,9 +138,7 @@ extension actors_extension(const app_source& apps) {
       });
     });
     routes.add("GET", std::string(actors_root), [apps](const exchange_ptr& call, const auto&) {
-      std::vector<std::string> names;
-      for (const auto& app : apps.all()) names.push_back(app->definition().name);
-      call->respond(json_answer({{"apps", names}}));
+      call->respond(app_names_response(apps, call->request()));
     });
     add_app_routes(routes, apps);
   };

@@ -26,6 +26,10 @@ using app_ptr = std::shared_ptr<durable::hosted_app>;
 /// Longer JSON is read and written on a worker thread.
 inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
 
+/// A response header with the value `true`: this node leads none of the app's shards, so the sender
+/// would save a round trip at another.
+inline constexpr std::string_view forwarded_header = "Troupe-Forwarded";
+
 response not_a_worker_app(const durable::hosted_app& app);
 
 using parameter_names = std::vector<std::string_view>;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "http/actors/app_request.hpp"
 #include "http/actors/call_lane.hpp"
 
 namespace troupe::http {
@@ -34,9 +35,10 @@ constexpr std::array<line_member, 12> line_members{{
 }};
 
 /// A response header, and the text before its value in a result. No value needs escaping.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 4> result_members{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> result_members{{
     {"Troupe-Cursor", R"(,"cursor":")"},
     {position_header, R"(,"position":)"},
+    {forwarded_header, R"(,"forwarded":)"},
     {"Preference-Applied", R"(,"applied":")"},
     {"Server-Timing", R"(,"timing":")"},
 }};

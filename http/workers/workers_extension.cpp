@@ -152,7 +152,7 @@ void register_worker(const exchange_ptr& call, const std::string& name, const wo
 /// One request, from its parsed body to its response.
 struct worker_call {
   exchange_ptr call;
-  host_ptr host;
+  app_ptr app;
   durable::worker_exchange sender;  ///< the request, without its turns and its capacity
   std::vector<std::string> problems;
   durable::fidelity detail;
@@ -160,13 +160,18 @@ struct worker_call {
   void finish(std::vector<durable::worker_results> turns) const {
     auto request = sender;
     request.finished = std::move(turns);
-    host->exchange(std::move(request), [](const auto& /*reply*/) {});
+    app->workers()->exchange(std::move(request), [](const auto& /*reply*/) {});
   }
 
   void respond(const durable::exchange_reply& reply) const {
     auto written = durable::write_exchange(*sender.app, reply, problems, detail);
     if (!written.left_out.empty()) finish(std::move(written.left_out));
-    call->respond(json_text_response(std::move(written.json)));
+    auto out = json_text_response(std::move(written.json));
+    // A worker of another version stays here, because no other node may accept its registration.
+    if (!app->leads_a_shard() && reply.superseded_by == 0 && reply.active_version == 0) {
+      out.headers.emplace_back(forwarded_header, "true");
+    }
+    call->respond(std::move(out));
   }
 
   /// Returns the turns, which would otherwise count as lost.
@@ -234,8 +239,8 @@ void watch_connection(exchange& call, durable::worker_host& host, const std::str
 }
 
 /// On the connection's strand.
-void begin_exchange(const exchange_ptr& call, const host_ptr& host,
-                    durable::parsed_exchange parsed) {
+void begin_exchange(const exchange_ptr& call, const app_ptr& app, durable::parsed_exchange parsed) {
+  const auto host = app->workers();
   auto& request = parsed.request;
   if (!parsed.problems.empty()) request.wait_ms = 0;
   if (const auto read = read_hints(call->request(), request); !read) {
@@ -245,7 +250,7 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
   watch_connection(*call, *host, request.worker);
   const auto current =
       std::make_shared<const worker_call>(worker_call{call,
-                                                      host,
+                                                      app,
                                                       {.worker = request.worker,
                                                        .app = request.app,
                                                        .account = request.account,
@@ -297,10 +302,11 @@ void fetch_registration(const exchange_ptr& call, const std::string& name,
 
 void exchange_turns(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on,
                     bool may_fetch) {
-  const auto host = host_of(on->apps, name);
+  const auto app = on->apps.find(name);
+  const auto host = app ? app->workers() : nullptr;
   if (!host) return not_registered(call);
   const bool is_inline = call->request().body.size() <= inline_json_bytes_max;
-  const auto work = [call, name, on, host, may_fetch, is_inline] {
+  const auto work = [call, name, on, app, host, may_fetch, is_inline] {
     auto parsed = durable::parse_exchange(
         call->request().body, [&](const std::string& key) { return host->find(key); },
         fidelity_of(call->request(), *host));
@@ -310,9 +316,9 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
       return fetch_registration(call, name, on, host, parsed->registration, parsed->request.worker,
                                 exchange_turns);
     }
-    if (is_inline) return begin_exchange(call, host, *std::move(parsed));
-    call->post([call, host, large = *std::move(parsed)]() mutable {
-      begin_exchange(call, host, std::move(large));
+    if (is_inline) return begin_exchange(call, app, *std::move(parsed));
+    call->post([call, app, large = *std::move(parsed)]() mutable {
+      begin_exchange(call, app, std::move(large));
     });
   };
   is_inline ? work() : post_aside(call, work);

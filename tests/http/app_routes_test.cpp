@@ -2,11 +2,13 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "durable/workflow/messages.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/actor_calls.hpp"
-#include "http/actors/actors_extension.hpp"
 #include "http/actors/actor_events.hpp"
+#include "http/actors/actors_extension.hpp"
 #include "http/actors/app_administration.hpp"
+#include "http/actors/run_wait.hpp"
 #include "troupe/actor.hpp"
 
 namespace app_routes_test {
@@ -52,6 +54,7 @@ class scripted_app final : public durable::hosted_app {
   [[nodiscard]] std::shared_ptr<const durable::schema> active_schema(std::uint32_t) const override {
     return {definition_, &definition_->schema};
   }
+  [[nodiscard]] bool leads_a_shard() const override { return true; }
   [[nodiscard]] bool knows_schema(std::uint32_t) const override { return has_schema; }
   void fetch_schema(std::uint32_t, std::chrono::milliseconds timeout,
                     std::function<void(error)> done) override {
@@ -69,8 +72,9 @@ class scripted_app final : public durable::hosted_app {
     }
     done(troupe::response{raft::bytes(encode_reply(durable::shard_status{})), {}, {}});
   }
-  void query(std::uint32_t shard, const durable::shard_query& query, const query_options&,
+  void query(std::uint32_t shard, const durable::shard_query& query, const query_options& options,
              completion done) override {
+    levels.push_back(options.consistency);
     queries.push_back(query);
     if (answer_query) return done(answer_query(shard, query));
     done(troupe::response{raft::bytes(encode_reply(dead_letters)), {}, {}});
@@ -93,6 +97,7 @@ class scripted_app final : public durable::hosted_app {
   durable::call_reply called;
   std::vector<durable::shard_command> commands;
   std::vector<durable::shard_query> queries;
+  std::vector<consistency> levels;  ///< of the queries
 
  private:
   std::shared_ptr<const durable::app_definition> definition_;
@@ -163,6 +168,35 @@ TEST_CASE("the wait for a shard's schema ends with the request's timeout") {
   app->called.value = durable::encode_value(std::vector<verse>());
   routes.route(call);
   CHECK(app->fetch_timeouts == std::vector{std::chrono::milliseconds{250}});
+}
+
+TEST_CASE("an ended run's status needs a read barrier only if the replica has not seen the end") {
+  const durable::event_cursor end{1, 2, 4};
+  const auto local = GENERATE(durable::event_cursor{1, 2, 4}, durable::event_cursor{1, 2, 3},
+                              durable::event_cursor{1, 9, 4}, durable::event_cursor{0, 2, 4});
+  const auto in_phase = [](const char* phase) {
+    return durable::encode_value(durable::run_event{phase, {}});
+  };
+  const auto app = std::make_shared<scripted_app>();
+  app->polled = {.events = {{in_phase("completed"), end}}, .cursor = end};
+  // A lagging replica may have an earlier run with the same key.
+  const std::vector<durable::call_reply> replies{
+      {.value = in_phase("running"), .cursor = {1, 2, 3}, .revision = 2},
+      {.value = in_phase(local == end ? "completed" : "failed"), .cursor = local, .revision = 1},
+      {.value = in_phase("completed"), .cursor = end, .revision = 3}};
+  app->answer_query = [&](std::uint32_t, const durable::shard_query&) -> result {
+    return troupe::response{raft::bytes(encode_reply(replies.at(app->queries.size() - 1))), {}, {}};
+  };
+  std::string status;
+  const http::guard unused(nullptr, http::guard::wording{});
+  http::wait_for_run(std::make_shared<direct_exchange>(), app, {{"bell", "north"}, "status"}, {},
+                     std::chrono::seconds{60}, unused, [&](const result& r) {
+                       status = http::reply_in<durable::call_reply>(r.value()).value;
+                     });
+  CHECK(status == in_phase("completed"));
+  std::vector expected{consistency::linearizable, consistency::local};
+  if (local != end) expected.push_back(consistency::linearizable);
+  CHECK(app->levels == expected);
 }
 
 TEST_CASE("a permission covers either actors or Nacos data, never both") {

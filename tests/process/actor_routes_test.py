@@ -85,6 +85,26 @@ class ActorRoutesTest(unittest.TestCase):
         wait_until(lambda: f'troupe_app_waiting_polls{{app="shop"}} {count}\n' in self.metrics(),
                    f"{count} waiting polls")
 
+    def test_a_node_reports_whether_it_leads_an_app(self):
+        self.start(3)
+
+        def hints(node):
+            path = f"{SHOP}/stock/nut/restock"
+            alone = request(node, "POST", path, '{"count":1}')
+            batch = request(node, "POST", "/actors/v1",
+                            json.dumps({"path": path, "message": {"count": 1}}))
+            return (node.get_json("/actors/v1?leads=shop")["leads"],
+                    alone.headers.get("Troupe-Forwarded"), batch.json().get("forwarded"))
+
+        def follow_transfer(leader):
+            self.cluster.transfer("shop", leader)  # The balancer may have moved it again.
+            return all(hints(node) == ((True, None, None) if node is leader
+                                       else (False, "true", True)) for node in self.cluster.nodes)
+
+        for leader in self.cluster.nodes[:2]:
+            wait_until(lambda: follow_transfer(leader), f"only node {leader.id} leads")
+        self.assertEqual(self.node.get_json("/actors/v1?leads=none"), {"leads": False})
+
     def test_an_idempotency_key_and_a_cursor_survive_the_leader(self):
         self.start(3)
 
