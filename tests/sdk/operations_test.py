@@ -59,6 +59,19 @@ class LiveRunCommandsTest(unittest.TestCase):
         self.addCleanup(worker.kill)
         return worker
 
+    def test_a_worker_moves_to_the_leader(self):
+        cluster = self.enterContext(ShardedCluster(3, server="trouped"))
+        Cluster.start(cluster)
+        self.start_worker(cluster, "working")
+
+        def has_worker(leader):
+            cluster.transfer("shop", leader)  # The balancer may have moved it again.
+            workers = leader.get_json("/admin/v1/apps")["apps"][0]["workers"]
+            return [worker["node"] for worker in workers] == [leader.id]
+
+        for leader in cluster.nodes[1:]:
+            wait_until(lambda: has_worker(leader), f"the worker uses node {leader.id}")
+
     def test_runs_show_their_errors_and_are_repaired_without_a_worker(self):
         cluster = self.enterContext(ShardedCluster(1, server="trouped"))
         Cluster.start(cluster)  # it has no app yet

@@ -32,6 +32,7 @@ export interface Result {
   cursor?: string;
   position?: Position;
   applied?: string;
+  forwarded?: boolean;
   body?: unknown;
 }
 

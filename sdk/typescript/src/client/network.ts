@@ -38,6 +38,8 @@ export interface Network {
   readonly hasFewConnections?: boolean;
   /** Not in a simulation, because the IDs of spans are random. */
   readonly mayTrace?: boolean;
+  /** Not in a simulation, which must also cover forwarding. */
+  readonly seeksLeader?: boolean;
   random(): number;
   newKey(): string;
   /** In milliseconds. Unlike the clock, it advances while the machine sleeps. */
@@ -102,6 +104,7 @@ export function realNetwork(authority: string | undefined): Network {
     fetch,
     hasFewConnections: isInBrowser(),
     mayTrace: true,
+    seeksLeader: true,
     random: () => Math.random(),
     newKey,
     timeOfDay: () => Date.now(),

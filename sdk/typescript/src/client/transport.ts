@@ -6,7 +6,9 @@ import {
   foreignError, isRetriable, TokenFunctionFailed,
 } from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
+import { NodeChoice } from "../node-choice.js";
 import { parseJson } from "../values/json.js";
+import type { Result } from "./batches.js";
 import { Call, Caller, type CallRequest } from "./call.js";
 import { guard } from "./guard.js";
 import { type Network, NETWORK_ALLOWANCE_MS, realNetwork, wasNotSent } from "./network.js";
@@ -37,6 +39,8 @@ export interface Reply {
   cursor: string;
   /** The node has applied `Prefer: wait`. */
   hasWaited: boolean;
+  /** The node leads none of the app's shards. */
+  isForwarded: boolean;
 }
 
 const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down", "unreachable",
@@ -51,13 +55,16 @@ const ATTEMPT_MS_MAX = 60_000;
 /** After the token function has failed. It doubles, because that may ask the app's backend. */
 const TOKEN_PAUSE_MS = 500;
 const TOKEN_PAUSE_MS_MAX = 8000;
+/** A client with fewer commands would gain nothing from finding the leader. */
+const FORWARDED_MIN = 4;
 
 export class Transport {
   readonly endpoints: string[];
   readonly #credentials: Credentials;
   readonly #caller: Caller;
   readonly #watcher: Watcher;
-  #current = 0;
+  /** By index, because an endpoint may be listed twice. */
+  readonly #choice: NodeChoice<number>;
 
   constructor(
     options: ConnectionOptions,
@@ -65,6 +72,7 @@ export class Transport {
     readonly network: Network = realNetwork(authorityOf(options)),
   ) {
     this.endpoints = endpointsOf(options);
+    this.#choice = new NodeChoice([...this.endpoints.keys()], network.clock, FORWARDED_MIN);
     this.#credentials = new Credentials(options);
     this.#caller = new Caller(network);
     this.#watcher = new Watcher(network, this.#caller.batches);
@@ -114,7 +122,7 @@ export class Transport {
     let tokenPauseMs = TOKEN_PAUSE_MS;
     for (let failures = 0; ; failures++) {
       request.signal?.throwIfAborted();
-      const index = this.#current;
+      const index = this.#choice.current;
       const endpoint = this.endpoints[index] ?? "";
       const began = clock.now();
       let token: string | undefined;
@@ -125,11 +133,10 @@ export class Transport {
         const allowedMs = leaderless.has(endpoint) ? SHORT_ATTEMPT_MS : attemptMs;
         const leftMs = Math.max(1, Math.ceil(Math.min(allowedMs, deadline - began)));
         const result = call ? await call.attempt(endpoint, token, leftMs) : leftMs;
-        if (typeof result === "number") {
-          return await attempt(network, endpoint, token, request, result, command);
-        }
-        const { body = null, cursor = "", applied = "" } = result;
-        return { json: body, cursor, hasWaited: applied.startsWith("wait=") };
+        const reply = typeof result === "number"
+          ? await attempt(network, endpoint, token, request, result, command) : replyOf(result);
+        if (reply.isForwarded && network.seeksLeader) this.#seekLeader(index, request, token);
+        return reply;
       } catch (error) {
         request.signal?.throwIfAborted();
         lacksToken = error instanceof TokenFunctionFailed;
@@ -145,7 +152,7 @@ export class Transport {
           this.#credentials.discard(token);
       }
       if (RETRIED.has(failure.code) || hasExpiredAgain || command?.needsRepeatAfter(failure)) {
-        this.#current = (index + 1) % this.endpoints.length;
+        this.#choice.current = this.#choice.after(index);
         if (failure.code === "no_leader") {
           leaderless.add(endpoint);
         } else if (!leaderless.delete(endpoint) && clock.now() - began >= attemptMs) {
@@ -167,6 +174,24 @@ export class Transport {
       throw command?.finalError(failure) ?? failure;
     }
   }
+
+  #seekLeader(follower: number, request: Request, token: string): void {
+    const app = request.path.split("/", 4)[3] ?? "";
+    this.#choice.seekLeader(follower, app, async (index, path, timeoutMs) => {
+      const response = await this.network.fetch(`${this.endpoints[index]}${path}`, {
+        method: "GET",
+        headers: token ? { Authorization: `Bearer ${token}` } : {},
+        body: undefined,
+        signal: AbortSignal.timeout(timeoutMs),
+        redirect: "manual",
+      });
+      return response.text();
+    });
+  }
+}
+
+function replyOf({ body = null, cursor = "", applied = "", forwarded = false }: Result): Reply {
+  return { json: body, cursor, hasWaited: applied.startsWith("wait="), isForwarded: forwarded };
 }
 
 function failureOf(error: unknown, endpoint: string, mayChange: boolean): TroupeError {
@@ -219,7 +244,7 @@ async function attempt(
     }
     const json = status === 202 && !text ? null : parseJson(text);
     const hasWaited = /\bwait=/.test(response.headers.get("Preference-Applied") ?? "");
-    return { json, cursor, hasWaited };
+    return { json, cursor, hasWaited, isForwarded: response.headers.has("Troupe-Forwarded") };
   } catch (error) {
     command?.noteFailure(error);
     throw error;

@@ -10,6 +10,8 @@ import { WatchedFile } from "../saved-text.js";
 export interface HttpResponse {
   status: number;
   body: string;
+  /** The node leads none of the app's shards. */
+  isForwarded?: boolean;
 }
 
 /** Nothing has arrived for too long. */
@@ -81,7 +83,8 @@ export class Connections {
           events++;
           clearTimeout(timer);
           const whole = (chunks.length === 1 && chunks[0]) || Buffer.concat(chunks);
-          resolve({ status: response.statusCode ?? 0, body: whole.toString() });
+          const isForwarded = "troupe-forwarded" in response.headers;
+          resolve({ status: response.statusCode ?? 0, body: whole.toString(), isForwarded });
         });
       });
       request.end(body);

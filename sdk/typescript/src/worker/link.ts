@@ -4,6 +4,7 @@ import {
   authorityOf, Credentials, endpointsOf, isRetriable, responseError, type ConnectionOptions,
 } from "../connection.js";
 import { TroupeError } from "../errors.js";
+import { NodeChoice } from "../node-choice.js";
 import { parseJson } from "../values/json.js";
 import { type Connection, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
@@ -35,11 +36,11 @@ export class TooLarge extends TroupeError {}
 
 export class Link {
   readonly #worker: string;
-  readonly #nodes: Connection[];
+  readonly #choice: NodeChoice<Connection>;
   readonly #credentials: Credentials;
   readonly #path: string;
   readonly #turnsPath: string;
-  readonly #app: Registration;
+  readonly #app: Registration & { name: string };
   readonly #keepsRuns: boolean;
   readonly #hasTypes: boolean;
   readonly #warn: (text: string) => void;
@@ -47,8 +48,6 @@ export class Link {
   #registration = "";
   #head = "";
   #registering: Promise<void> | undefined;
-  /** Where the next request goes. */
-  node: Connection;
   hasLiveRuns = false;
 
   constructor(
@@ -59,7 +58,8 @@ export class Link {
   ) {
     const { maxBytes, types } = options;
     this.#worker = platform.newName();
-    this.#nodes = endpointsOf(options).map((url) => platform.connect(url, authorityOf(options)));
+    const nodes = endpointsOf(options).map((url) => platform.connect(url, authorityOf(options)));
+    this.#choice = new NodeChoice(nodes, platform.clock);
     this.#credentials = new Credentials(options);
     this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
     const hints = [
@@ -71,11 +71,15 @@ export class Link {
     this.#keepsRuns = options.keepRuns ?? false;
     this.#hasTypes = Boolean(types);
     this.#warn = warn;
-    this.node = this.#nodes[0] as Connection;
+  }
+
+  /** Where the next request goes. */
+  get node(): Connection {
+    return this.#choice.current;
   }
 
   get nodeCount(): number {
-    return this.#nodes.length;
+    return this.#choice.nodes.length;
   }
 
   get destination(): Destination {
@@ -91,8 +95,7 @@ export class Link {
 
   /** Moves on to the next node, unless an earlier failure has done so. */
   leave(failed: Connection): void {
-    if (failed !== this.node) return;
-    this.node = this.#nodes[(this.#nodes.indexOf(failed) + 1) % this.#nodes.length] ?? failed;
+    if (failed === this.node) this.#choice.current = this.#choice.after(failed);
   }
 
   register(node: Connection): Promise<void> {
@@ -155,15 +158,14 @@ export class Link {
 
   /** `reads` are JSON objects. After `failures`, it asks a later node than the current one. */
   async read(failures: number, reads: readonly string[]): Promise<ReadResult[]> {
-    const index = (this.#nodes.indexOf(this.node) + failures) % this.#nodes.length;
+    const node = this.#choice.after(this.node, failures);
     const body = `${this.#head},"reads":[${reads.join()}]}`;
-    const json = await this.#send(
-      this.#nodes[index] ?? this.node, "POST", `${this.#path}/rows`, body, READ_MS, "results");
+    const json = await this.#send(node, "POST", `${this.#path}/rows`, body, READ_MS, "results");
     return (json as { results: ReadResult[] }).results;
   }
 
   close(): void {
-    for (const node of this.#nodes) node.close();
+    for (const node of this.#choice.nodes) node.close();
   }
 
   async #send(
@@ -183,10 +185,11 @@ export class Link {
     };
     for (let mayRenew = true; ; mayRenew = false) {
       const token = this.#credentials.token ?? (await this.#signIn(node));
-      const { status, body } =
+      const { status, body, isForwarded } =
         await node.send(method, path, token, text, timeoutMs).catch(noteTimeout);
       scaleAllowance(0.5);
       if (status === 200) {
+        if (isForwarded) this.#seekLeader(node, token);
         const json = parseJson(body);
         if (Object.hasOwn(json ?? {}, member)) return json;
         throw new Error("the response is not from a node");
@@ -200,6 +203,11 @@ export class Link {
       const message = error.message.replace("in C++, with TROUPE_RETIRED_FIELDS", "with retired()");
       throw new (VERDICTS.includes(error.code) ? FatalError : Rejection)(error.code, message);
     }
+  }
+
+  #seekLeader(follower: Connection, token: string): void {
+    this.#choice.seekLeader(follower, encodeURIComponent(this.#app.name),
+      async (node, path, timeoutMs) => (await node.send("GET", path, token, "", timeoutMs)).body);
   }
 
   async #signIn(node: Connection): Promise<string> {

@@ -14,13 +14,14 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from .._errors import Error
-from .._network.connection import NETWORK_SECONDS, Reply, is_transient
+from .._network.connection import FORWARDED, NETWORK_SECONDS, Reply, is_transient
 from .batches import Batches, BatchRejected, Result, failure_in
 from .lanes import CALL_SECONDS_MAX, Lane, could_run
 
 _STALE_POSITION, _NO_LANE = 428, 501
 _NO_LANE_SECONDS = 10
 _REPEATS_MAX = 16  # Of one attempt.
+_FORWARDED_MIN = 4  # A client with fewer commands would gain nothing from finding the leader.
 
 
 class Address(NamedTuple):
@@ -106,6 +107,8 @@ class Call:
             if self.lane and "position" in result:
                 batches.lanes.observe(self.app, result["position"])
             if result["status"] < 300:
+                if "forwarded" in result:
+                    self._seek_leader(endpoint)
                 return Reply(result.get("body"), {"Troupe-Cursor": result.get("cursor", ""),
                                                   "Preference-Applied": result.get("applied", "")})
             self._prepare_repeat(endpoint, result)
@@ -164,12 +167,19 @@ class Call:
         # As a parameter, because URL parsers remove the keys "." and ".." from a path.
         path = f"{type_path}/-/{name}?key={key}&timeout_ms={math.ceil(seconds * 1000)}"
         try:
-            return await self._caller.batches.connection.post(
+            reply = await self._caller.batches.connection.post(
                 endpoint, path, self._message, seconds + NETWORK_SECONDS + self.wait, token,
                 self._headers)
         except Error as error:
             self._note(error)
             raise
+        if FORWARDED in reply.headers:
+            self._seek_leader(endpoint)
+        return reply
+
+    def _seek_leader(self, follower: str) -> None:
+        self._caller.batches.connection.seek_leader(follower, self.app.rpartition("/")[2],
+                                                    _FORWARDED_MIN)
 
     def _encode(self) -> bytes:
         members = b'"path":"%b","message":%b' % ("/".join(self._address).encode(), self._message)

@@ -1,6 +1,7 @@
 """HTTP to the nodes: endpoints, TLS, credentials and errors. Its users decide about retries."""
 
 import asyncio
+import contextlib
 import errno
 import inspect
 import re
@@ -16,6 +17,7 @@ from .._errors import Error
 from .._system import System
 from .access import Credentials, Token, authority_path, checked_token, endpoints_of, trusting
 from .access import Access as Access
+from .leader_search import LeaderSearch
 from .saved_text import WatchedFile, plain
 
 
@@ -23,9 +25,11 @@ T = TypeVar("T")
 # Takes the seconds within which more must arrive, and whether the response has begun.
 Progress = Callable[[float, bool], None]
 EXACT_JSON = {"Prefer": "exact-json"}
+FORWARDED = "Troupe-Forwarded"
 # Added to a request's timeout. The node's own should come first, since its error says more.
 NETWORK_SECONDS = 0.5
 _SIGN_IN_SECONDS = 5
+_PROBE_SECONDS = 1
 
 
 class TokenFunctionFailed(Error):
@@ -55,13 +59,16 @@ class Connection:
         self._signed_in = ""  # the token from the last sign-in, or from the user's function
         self._signing_in = asyncio.Lock()
         self._session: aiohttp.ClientSession | None = None
+        self._search = LeaderSearch()
         _forks.watch(self)
 
     def after_fork(self) -> object:
         session, self._session, self._signing_in = self._session, None, asyncio.Lock()
-        return session
+        search, self._search = self._search, LeaderSearch()
+        return session, search
 
     async def close(self) -> None:
+        await self._search.close()
         if self._session:
             await self._session.close()
             self._session = None
@@ -77,6 +84,24 @@ class Connection:
         if endpoint == self.endpoint:
             following = self.endpoints.index(endpoint) + 1
             self.endpoint = self.endpoints[following % len(self.endpoints)]
+
+    def seek_leader(self, follower: str, app: str, hints_min: int = 1) -> None:
+        """For a response with the header FORWARDED. `app` is percent-encoded."""
+        # A simulation chooses its nodes at random, so that it also covers forwarding.
+        if (follower != self.endpoint or self.system.is_simulated
+                or not self._search.note_hint(self.system.monotonic(), hints_min)):
+            return
+
+        async def probe(endpoint: str) -> None:
+            with contextlib.suppress(Error):
+                body, _ = await self._send(
+                    endpoint, "GET", f"/actors/v1?leads={app}", None, _PROBE_SECONDS,
+                    self._signed_in or self._credentials.token(), None)
+                leads = isinstance(body, dict) and body.get("leads") is True
+                if leads and self.endpoint == follower:
+                    self.endpoint = endpoint
+
+        self._search.start((each for each in self.endpoints if each != follower), probe)
 
     async def request(self, endpoint: str, method: str, path: str, body: bytes | None,
                       seconds: float, headers: Mapping[str, str] | None = None,

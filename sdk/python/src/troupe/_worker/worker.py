@@ -22,7 +22,7 @@ from pydantic_core import to_json
 
 from .._definitions.app import AppDefinition
 from .._errors import Error, log
-from .._network.connection import EXACT_JSON, Connection, is_transient
+from .._network.connection import EXACT_JSON, FORWARDED, Connection, is_transient
 from .._workflow.live.run import RunTurn
 from .._workflow.live.runs import Job, LiveRuns
 from .loop_watch import LoopWatch
@@ -397,6 +397,8 @@ class Worker:
                 progress=request.expect if is_watched else None)
             if not isinstance(reply.body, dict) or member not in reply.body:
                 raise Error("internal", f"{request.endpoint}: the response is not from a node")
+            if FORWARDED in reply.headers and self._takes_work:
+                self._connection.seek_leader(request.endpoint, quote(self._app.name, safe=""))
             return reply.body
 
         async def post() -> Any:
