@@ -22,6 +22,9 @@ enum class table_read_kind : std::uint8_t {
   find,  ///< the same without their values
   scan,
   scan_reverse,
+  /// From level 5: the row with the one key, and then those that may differ at the stamp in `from`,
+  /// which is big-endian. A row that does not exist has an empty value.
+  changes,
 };
 
 struct table_read {
@@ -46,7 +49,7 @@ struct found_rows {
   error failure{};
   std::uint64_t count = 0;  ///< of the whole table
   std::vector<found_row> rows{};
-  bool has_more = false;  ///< in the range of a scan
+  bool has_more = false;  ///< in the range of a scan, or changes that are not listed
 };
 
 /// The reply to a turn_search with `tables`, in their order.

@@ -40,12 +40,15 @@ void fields(auto& f, codec::is<table_read> auto& m) {
   f("actor", m.actor);
   f("stamp", m.stamp, codec::as::optional{codec::as::at_most{UINT64_MAX}});
   f("table", m.table);
-  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(table_read_kind::scan_reverse)});
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(table_read_kind::changes)});
   f("keys", m.keys, codec::as::list{table_page_rows_max, "key", as_key});
   f("from", m.from, as_key);
   f("before", m.before, as_key);
   f("limit", m.limit, codec::as::at_most{table_page_rows_max});
   f.require(m.kind != table_read_kind::get || m.keys.size() == 1, "keys: a get has one");
+  f.require(m.kind != table_read_kind::changes ||
+                (m.keys.size() == 1 && m.stamp && m.from.size() == sizeof(std::uint64_t)),
+            "kind: changes need one key and two stamps");
 }
 
 void fields(auto& f, codec::is<found_row> auto& m) {

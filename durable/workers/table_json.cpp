@@ -76,17 +76,27 @@ std::string row_key_of(const nlohmann::json* given, const json_object& in, std::
   return key;
 }
 
+std::uint64_t stamp_in(const json_object& in, const char* name) {
+  const auto stamp = whole_number_in<std::uint64_t>(in.text(name), 16);
+  if (!stamp) in.fail(name, "is not that of a turn");
+  return *stamp;
+}
+
 table_read table_read_in(const json_object& in, const schema& active) {
   table_read out{.actor = {in.text("type"), in.text("key")}, .table = in.text("table")};
   const auto table = find_table(active, out.actor.type, out.table);
   if (!table) in.fail({}, table.error().message);
-  out.stamp = whole_number_in<std::uint64_t>(in.text("stamp"), 16);
-  if (!out.stamp) in.fail("stamp", "is not that of a turn");
+  out.stamp = stamp_in(in, "stamp");
   const auto& verb = in.text("do");
   if (verb == "get") {
     in.allow({"do", "type", "key", "stamp", "table", "row"});
     out.kind = table_read_kind::get;
     out.keys.push_back(row_key_in(in, "row", **table));
+  } else if (verb == "changes") {
+    in.allow({"do", "type", "key", "stamp", "table", "row", "since"});
+    out.kind = table_read_kind::changes;
+    out.keys.push_back(row_key_in(in, "row", **table));
+    append_number(out.from, stamp_in(in, "since"));
   } else if (verb == "count") {
     in.allow({"do", "type", "key", "stamp", "table", "rows"});
     out.kind = table_read_kind::find;
@@ -98,7 +108,7 @@ table_read table_read_in(const json_object& in, const schema& active) {
               "reverse", "limit"});
     read_range(in, **table, out);
   } else {
-    in.fail("do", "must be get, count or scan");
+    in.fail("do", "must be get, changes, count or scan");
   }
   return out;
 }
@@ -126,10 +136,16 @@ void append_rows(std::string& out, const schema& active, const table_read& read,
       has_more = true;
       break;
     }
-    append_row_key(out.append(is_first ? "[" : ",["), table, row.key, wide);
-    if (read.kind != table_read_kind::find) {
-      out.append(1, ',').append(convert(table.element.front(), row.value));
+    std::string value;  // none after a find, or for a changed row that does not exist
+    try {
+      if (!row.value.empty()) value = convert(table.element.front(), row.value);
+    } catch (const bad_member&) {
+      if (is_first || read.kind != table_read_kind::changes) throw;
+      has_more = true;  // the handler has not asked for this row
+      break;
     }
+    append_row_key(out.append(is_first ? "[" : ",["), table, row.key, wide);
+    if (!value.empty()) out.append(1, ',').append(value);
     out += ']';
   }
   out.append(R"(],"more":)").append(has_more ? "true}" : "false}");

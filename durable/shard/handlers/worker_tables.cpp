@@ -6,12 +6,15 @@
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/shard/types/table_history.hpp"
+#include "persistence/big_endian.hpp"
 
 namespace troupe::durable {
 namespace {
 
 /// A page ends with the row that exceeds this.
 constexpr std::size_t table_page_bytes_max = std::size_t{1} << 20U;
+/// The worker may need none of the changes, so they must not cost much more than a round trip.
+constexpr std::size_t listed_changes_bytes_max = std::size_t{256} << 10U;
 
 std::size_t size_of_row(const found_row& row) {
   return row.key.size() + row.value.size();
@@ -36,6 +39,7 @@ error check_rows_known(const schema& earlier, const table_read& read, const foun
   const auto type = find_table(earlier, read.actor.type, read.table);
   if (!type) return {};  // a cancelled turn of the later version
   for (const auto& row : found.rows) {
+    if (row.value.empty()) continue;  // it does not exist
     if (!known_part_of(earlier, (*type)->element.front(), row.value).has_unknown_name) continue;
     return {error_code::invalid_argument,
             "version " + std::to_string(earlier.version) +
@@ -43,6 +47,32 @@ error check_rows_known(const schema& earlier, const table_read& read, const foun
             {}};
   }
   return {};
+}
+
+/// `out` has the wanted row. Adds all the changed ones, or else sets `has_more`: a row that the
+/// handler has not asked for must not fail its read. `stamp` is that of the stored rows.
+void add_changes(const run_scope& scope, actor_tables& tables, std::uint64_t stamp,
+                 const table_read& read, found_rows& out, std::size_t& bytes) {
+  const auto since = persistence::read_big_endian<std::uint64_t>(read.from);
+  const auto keys =
+      scope.history->keys_between(read.table, stamp, read.stamp.value_or(stamp), since, bytes);
+  if (!keys || keys->size() >= table_page_rows_max) {
+    out.has_more = true;
+    return;
+  }
+  std::size_t listed_bytes = 0;
+  for (const auto& key : *keys) {
+    if (key == read.keys.front()) continue;
+    out.rows.push_back({key, tables.get(read.table, key).value_or("")});
+    listed_bytes += size_of_row(out.rows.back());
+    if (listed_bytes > listed_changes_bytes_max) break;
+  }
+  out.has_more = listed_bytes > listed_changes_bytes_max ||
+                 (scope.earlier != nullptr &&
+                  check_rows_known(*scope.earlier, read, out).code != error_code::ok);
+  if (!out.has_more) return;
+  bytes += listed_bytes;
+  out.rows.resize(1);
 }
 
 /// Adds to `bytes` what it loads beside the rows that it returns.
@@ -54,13 +84,16 @@ found_rows read_table(const run_scope& scope, const table_read& read, std::size_
   }
   const auto tables_id = load_actor(scope.view, scope.shard, read.actor).tables_id;
   actor_tables tables(scope.view, tables_id, true);
-  if (read.stamp &&
-      !scope.history->rewind(tables, read.table, load_tables_stamp(scope.view, tables_id),
-                             *read.stamp, bytes)) {
+  const auto stamp = load_tables_stamp(scope.view, tables_id);
+  if (read.stamp && !scope.history->rewind(tables, read.table, stamp, *read.stamp, bytes)) {
     return {{error_code::term_mismatch, "the actor's tables have changed", {}}};
   }
   found_rows out{.count = tables.count(read.table)};
-  if (read.kind >= table_read_kind::scan) {
+  if (read.kind == table_read_kind::changes) {
+    const auto& key = read.keys.front();
+    out.rows.push_back({key, tables.get(read.table, key).value_or("")});
+    add_changes(scope, tables, stamp, read, out, bytes);
+  } else if (read.kind >= table_read_kind::scan) {
     scan_page(tables, read, out);
   } else {
     for (const auto& key : read.keys) {

@@ -21,8 +21,11 @@ void table_history::add(std::uint64_t stamp_before, std::uint64_t stamp, replace
   const std::lock_guard lock(mutex_);
   if (!changes_.emplace(stamp, std::move(added)).second) return;
   order_.push_back(stamp);
+  stamps_before_.insert(stamp_before);
   for (bytes_ += bytes; bytes_ > bytes_max_; order_.pop_front()) {
-    bytes_ -= changes_.extract(order_.front()).mapped()->bytes;
+    const auto oldest = changes_.extract(order_.front());
+    bytes_ -= oldest.mapped()->bytes;
+    stamps_before_.erase(stamps_before_.find(oldest.mapped()->stamp_before));
   }
 }
 
@@ -32,20 +35,56 @@ std::shared_ptr<const table_history::change> table_history::find(std::uint64_t s
   return found == changes_.end() ? nullptr : found->second;
 }
 
+bool table_history::has_change_after(std::uint64_t stamp) const {
+  const std::lock_guard lock(mutex_);
+  return stamps_before_.contains(stamp);
+}
+
+std::optional<std::vector<std::shared_ptr<const table_history::change>>> table_history::path(
+    std::string_view table, std::uint64_t stamp, std::uint64_t wanted, std::size_t& bytes) const {
+  // A follower is often one entry behind a turn, and must not search a busy actor's whole history.
+  if (stamp != wanted && !has_change_after(wanted)) return std::nullopt;
+  std::vector<std::shared_ptr<const change>> found;
+  for (std::size_t rows = 0; stamp != wanted;) {
+    auto last = find(stamp);
+    if (!last || std::ranges::count(last->replaced.cleared, table) != 0) return std::nullopt;
+    rows += last->replaced.rows.size() + last->replaced.cleared.size();
+    if (rows > rewound_rows_max) return std::nullopt;
+    bytes += last->bytes;
+    stamp = last->stamp_before;
+    found.push_back(std::move(last));
+  }
+  return found;
+}
+
 bool table_history::rewind(actor_tables& tables, std::string_view table, std::uint64_t stamp,
                            std::uint64_t wanted, std::size_t& bytes) const {
-  for (std::size_t rows = 0; stamp != wanted;) {
-    const auto last = find(stamp);
-    if (!last || std::ranges::count(last->replaced.cleared, table) != 0) return false;
-    rows += last->replaced.rows.size() + last->replaced.cleared.size();
-    if (rows > rewound_rows_max) return false;
-    bytes += last->bytes;
-    for (const auto& row : last->replaced.rows) {
+  const auto undone = path(table, stamp, wanted, bytes);
+  if (!undone) return false;
+  for (const auto& one : *undone) {
+    for (const auto& row : one->replaced.rows) {
       if (row.table == table) tables.change(table, row.key, row.value);
     }
-    stamp = last->stamp_before;
   }
   return true;
+}
+
+std::optional<std::set<std::string>> table_history::keys_between(std::string_view table,
+                                                                 std::uint64_t stamp,
+                                                                 std::uint64_t one,
+                                                                 std::uint64_t other,
+                                                                 std::size_t& bytes) const {
+  auto shorter = path(table, stamp, one, bytes);
+  auto longer = path(table, stamp, other, bytes);
+  if (!shorter || !longer) return std::nullopt;
+  if (shorter->size() > longer->size()) shorter->swap(*longer);
+  std::set<std::string> keys;
+  for (auto i = shorter->size(); i < longer->size(); ++i) {
+    for (const auto& row : (*longer)[i]->replaced.rows) {
+      if (row.table == table) keys.insert(row.key);
+    }
+  }
+  return keys;
 }
 
 }  // namespace troupe::durable

@@ -5,6 +5,7 @@
 #include "durable/reshard/reshard.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "durable/shard/types/actor_tables.hpp"
+#include "durable/workers/exchange_json.hpp"
 #include "durable/workers/table_json.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
 
@@ -67,6 +68,16 @@ struct table_shard : worker_shard {
   }
   [[nodiscard]] json read_one(const json& turn, const char* read = "{}") const {
     return read_all(turn, std::vector<json>(1, json::parse(read))).at(0);
+  }
+  /// The rows as text, and whether there may be further changes.
+  [[nodiscard]] std::string changes(const json& since, const json& turn,
+                                    const json& row = "a") const {
+    const json read{{"do", "changes"},
+                    {"since", since.at("stamp")},
+                    {"row", row},
+                    {"table", row.is_string() ? "names" : "entries"}};
+    const auto result = read_one(turn, read.dump().c_str());
+    return result.at("rows").dump() + (result.at("more").get<bool>() ? " and more" : "");
   }
   /// The newest, as text.
   [[nodiscard]] std::string rows(const char* read = "{}") const {
@@ -131,6 +142,71 @@ TEST_CASE("a query reads the rows of its own state while commands change them") 
     s.act({put_of("names", "a", 1), put_of("names", "b", 1)});
   }
   CHECK(s.read_one(turn) == json{{"stale", true}});
+}
+
+TEST_CASE("a read lists the rows that differ between two stamps, in either direction") {
+  table_shard s;
+  s.act({put_of("names", "a", 1), put_of("names", "b", 1), put_of("names", "c", 1)});
+  const auto first = s.query_turn();
+  s.act({put_of("names", "d", 2), erase_of("names", "b"), put_of("entries", 1, json::object())});
+  s.act({put_of("names", "d", 0), {{"do", "clear"}, {"table", "entries"}}});
+  const auto second = s.query_turn();
+  s.act({put_of("names", "c", 4), put_of("names", "d", 4)});
+  CHECK(s.changes(first, second) == R"([["a",1],["b"],["d",0]])");
+  CHECK(s.changes(second, first, "d") == R"([["d"],["b",1]])");
+  CHECK(s.changes(second, s.query_turn()) == R"([["a",1],["c",4],["d",4]])");
+  CHECK(s.changes(first, first) == R"([["a",1]])");
+  CHECK_THROWS_WITH(s.changes(json{{"stamp", "x"}}, first), Catch::Contains("since"));
+}
+
+TEST_CASE("a read reports that it cannot list all changes, and still has its own row") {
+  table_shard s;
+  s.act({put_of("names", "a", 1), put_of("names", "b", 1)});
+  const auto turn = s.next_turn();
+  const auto saved = s.state.keys();
+  s.act(turn, {put_of("names", "b", 2), put_of("names", "c", 2)});
+  const auto cached = s.query_turn();
+  s.act({put_of("names", "a", 1), erase_of("names", "c")});
+  const auto put_many = [&](int count, std::size_t key_bytes) {
+    std::vector<json> puts(static_cast<std::size_t>(count));
+    for (auto& one : puts)
+      one = put_of("names", std::string(key_bytes, 'k') + std::to_string(count--), 1);
+    s.act(puts);
+  };
+  SECTION("after a restart") {
+    s.restart();
+  }
+  SECTION("after a clear") {
+    s.act({{{"do", "clear"}, {"table", "names"}}, put_of("names", "a", 1)});
+  }
+  SECTION("for a new actor") {
+    s.act(std::vector<json>(1, {{"do", "destroy"}}));
+    s.act({put_of("names", "a", 1), put_of("names", "d", 1)});
+  }
+  SECTION("after a rollback") {
+    s.roll_back(saved);
+  }
+  SECTION("in another history") {
+    s.roll_back(saved);
+    s.act(turn, {put_of("names", "d", 2), put_of("names", "e", 2)});
+  }
+  SECTION("if they are too many") {
+    put_many(1000, 1);
+  }
+  SECTION("if they are too large") {
+    put_many(300, 1000);
+  }
+  CHECK(s.changes(cached, s.query_turn()) == R"([["a",1]] and more)");
+}
+
+TEST_CASE("a turn offers the changes of its tables only from level 5") {
+  table_shard s;
+  s.act(std::vector<json>(1, put_of("names", "a", 1)));
+  const auto turns = s.search({.query = actor_query{{"Log", "a"}, "count", "\x80"}}).turns;
+  for (const bool has_level_5 : {false, true}) {
+    const auto text = write_exchange(*s.app, {turns}, {}, fidelity::plain, has_level_5).json;
+    CHECK(json::parse(text)["turns"][0].contains("lists_changes") == has_level_5);
+  }
 }
 
 TEST_CASE("the memory for replaced rows is bounded, and the newest rows need none") {
@@ -239,8 +315,11 @@ TEST_CASE("an earlier version keeps a row's later fields, and cannot read a late
     s.app = wanted;
   };
   activate(second);
+  s.act(std::vector<json>(1, put_of("names", "a", 1)));
+  const auto cached = s.query_turn();
   s.act({put_of("entries", 1, {{"tag", "kept"}}), put_of("entries", 2, {{"mood", "wild"}})});
   activate(first);
+  CHECK(s.changes(cached, s.query_turn(), 1) == R"([[1,{"mood":"calm","text":""}]] and more)");
   CHECK(s.read_one(s.query_turn(), R"({"table":"entries"})").contains("error"));
   s.act(std::vector<json>(1, put_of("entries", 1, {{"text", "new"}})));
   activate(second);
