@@ -24,6 +24,7 @@ export interface Turn {
   state_with_retired?: unknown;
   state_version: number;
   stamp?: string;
+  lists_changes?: boolean;
   now_ms: number;
   items: Item[];
   alone?: boolean;
@@ -84,8 +85,14 @@ export interface ExchangeResponse {
   active_version?: number;
 }
 
+export interface Page {
+  count: number;
+  rows: [key: string | number, value: unknown][];
+  more: boolean;
+}
+
 export type ReadResult =
-  | { count: number; rows: [key: string | number, value: unknown][]; more: boolean }
+  | Page
   | { stale: true }
   | { again: true }
   | { error: string };

@@ -2,7 +2,8 @@
 // Independent of the rows' types and of HTTP.
 
 import { parseJson } from "../values/json.js";
-import type { ReadResult, Turn } from "./protocol.js";
+import type { Page, ReadResult, Turn } from "./protocol.js";
+import { CachedReader, RowCache } from "./row-cache.js";
 
 export type Key = string | number;
 /** Takes the JSON text of a read. Never rejects. */
@@ -29,8 +30,6 @@ interface Writes {
   erased?: Set<Key>;
 }
 
-type Page = Extract<ReadResult, { rows: unknown }>;
-
 const PAGE_ROWS_MAX = 1000;
 const COUNTED_KEYS_MAX = 128;
 
@@ -53,7 +52,7 @@ function isInRange(key: Key, { start, after, before, prefix }: ScanOptions<Key>)
 export class Rows {
   /** The rows of this turn cannot be read any more, so its handler must run again. */
   isStale = false;
-  readonly #turn: Turn;
+  readonly #cached: CachedReader;
   readonly #reader: Reader | undefined;
   #hasStored: boolean;
   /** Of the handlers that have succeeded. */
@@ -62,8 +61,8 @@ export class Rows {
   /** By table: the number of stored rows, and whether there is one with a key. */
   readonly #stored = new Map<string, { count?: number; keys: Map<Key, boolean> }>();
 
-  constructor(turn: Turn, reader: Reader | undefined) {
-    this.#turn = turn;
+  constructor(turn: Turn, reader: Reader | undefined, cache = new RowCache()) {
+    this.#cached = new CachedReader(cache, turn, (request) => this.#send(request));
     this.#reader = reader;
     this.#hasStored = turn.stamp !== undefined;
   }
@@ -110,9 +109,9 @@ export class Rows {
     const written = layers.reverse().find((rows) => rows.has(key));
     const text = written?.get(key);
     if (written || !hasStored) return text === undefined ? undefined : parseJson(text);
-    const { rows: [row] } = await this.#read(table, { do: "get", row: key });
-    this.#storedIn(table).keys.set(key, row !== undefined);
-    return row?.[1];
+    const value = await this.#cached.value(table, key);
+    this.#storedIn(table).keys.set(key, value !== undefined);
+    return value;
   }
 
   async count(table: string): Promise<number> {
@@ -123,7 +122,7 @@ export class Rows {
     const unknown = [...written.keys()].filter((key) => !stored.keys.has(key));
     while (unknown.length > 0 || stored.count === undefined) {
       const keys = unknown.splice(-COUNTED_KEYS_MAX);
-      const page = await this.#read(table, { do: "count", rows: keys });
+      const page = await this.#cached.page(table, { do: "count", rows: keys });
       for (const key of keys) stored.keys.set(key, false);
       for (const [key] of page.rows) stored.keys.set(key, true);
       stored.count = page.count;
@@ -138,7 +137,7 @@ export class Rows {
     const rows: [Key, unknown][] = [];
     for (let hasMore = hasStored; hasMore && rows.length < limit;) {
       const count = Math.min(limit - rows.length + written.size, PAGE_ROWS_MAX);
-      const page = await this.#read(table, { do: "scan", ...range, reverse, limit: count });
+      const page = await this.#cached.page(table, { do: "scan", ...range, reverse, limit: count });
       rows.push(...page.rows.filter(([key]) => !written.has(key)));
       range[reverse ? "before" : "after"] = page.rows.at(-1)?.[0];
       hasMore = page.more;
@@ -169,10 +168,8 @@ export class Rows {
     return stored;
   }
 
-  async #read(table: string, members: object): Promise<Page> {
-    const { type, key, stamp } = this.#turn;
-    const result = !this.isStale &&
-      await this.#reader?.(JSON.stringify({ type, key, stamp, table, ...members }));
+  async #send(request: string): Promise<Page> {
+    const result = !this.isStale && await this.#reader?.(request);
     if (result && "rows" in result) return result;
     if (result && "error" in result) throw new Error(`a table cannot be read: ${result.error}`);
     this.isStale = true;

@@ -14,6 +14,7 @@ import { ItemContext, type Logger, type Response, type TurnScope } from "./conte
 import { describe } from "./location.js";
 import type { Item, Turn } from "./protocol.js";
 import { type Origin, origin } from "./rejections.js";
+import type { RowCache } from "./row-cache.js";
 import { type Reader, Rows } from "./rows.js";
 
 export type Handler = (c: ItemContext, input: unknown) => unknown;
@@ -42,6 +43,7 @@ export interface TurnHost {
   readonly log: Logger;
   readonly app?: Origin["app"];
   readonly read?: Reader;
+  readonly rowCache?: RowCache;
   readonly mayTrace?: boolean;
   /** `results` are JSON objects, separated by commas. */
   finish(run: TurnRun, results: string): void;
@@ -84,7 +86,7 @@ export class TurnRun implements TurnScope {
 
   constructor(readonly turn: Turn, code: Implementation, host: TurnHost) {
     this.type = code.type;
-    this.rows = code.type.tables.length > 0 ? new Rows(turn, host.read) : undefined;
+    this.rows = code.type.tables.length > 0 ? new Rows(turn, host.read, host.rowCache) : undefined;
     this.#code = code;
     this.#host = host;
     this.#mustMigrate = turn.state_version !== 0 && turn.state_version !== host.version;

@@ -21,6 +21,7 @@ import { type Platform, realPlatform } from "./platform.js";
 import type { ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
 import { listOfTypes, type ServedTypes } from "./served-types.js";
+import { RowCache } from "./row-cache.js";
 import { TableReads } from "./table-reads.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 
@@ -156,6 +157,7 @@ export class Worker {
       mayTrace: platform.mayTrace,
       log: logger,
       read: this.#reads.read,
+      rowCache: new RowCache(),
       finish: (run, results) => this.#finish(run, results),
     };
     this.#runs = new LiveRuns({

@@ -13,8 +13,10 @@ from typing import Any
 
 from pydantic_core import to_json
 
+from .._definitions.rows import Reader
 from .._errors import Error, log
 from .._network.connection import EXACT_JSON, Connection
+from .row_cache import CachedReader, RowCache
 
 _Read = tuple[bytes, Future[dict[str, Any]]]
 _READS_MAX = 64
@@ -36,6 +38,12 @@ class TableReads:
         self._tasks: dict[asyncio.Task[None], list[_Read]] = {}
         self._is_announced = False
         self._is_closed = False
+        self._cache = RowCache()
+
+    def for_turn(self, turn: dict[str, Any]) -> Reader:
+        if "stamp" not in turn:  # It has no stored rows.
+            return self
+        return CachedReader(self._cache, self, turn.get("lists_changes", False))
 
     def wait(self, read: dict[str, Any]) -> dict[str, Any]:
         return self._submit(read).result()

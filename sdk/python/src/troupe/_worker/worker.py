@@ -367,7 +367,7 @@ class Worker:
         if "run" in given:
             return RunTurn(given, request.began, self.clock())
         given["has_live_runs"] = self._has_live_runs
-        return Turn(self._app, given, self._reads)
+        return Turn(self._app, given, self._reads.for_turn(given))
 
     def _after_exchange(self, request: _Request) -> None:
         del self._requests[request]

@@ -61,7 +61,7 @@ class ObservedTurn(Turn):
 
     def __init__(self, app: AppDefinition, turn: dict[str, Any], stage: Stage, reads: _Reads,
                  remark: str = "") -> None:
-        super().__init__(app, turn, reads)
+        super().__init__(app, turn, reads.for_turn(turn))
         self._reads = reads
         self._rows_before: Rows | None = None
         self.actor = f"{turn['type']}/{turn['key']}"
