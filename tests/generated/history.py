@@ -72,6 +72,7 @@ class History:
     commands: list[Command] = field(default_factory=list)
     notes: list[Note] = field(default_factory=list)
     handled: list[tuple[str, float]] = field(default_factory=list)  # Messages' IDs, with the time.
+    wrong_rows: list[tuple[str, str]] = field(default_factory=list)  # Actors, and what they read.
     listed_letters: list[dict] = field(default_factory=list)  # Those seen before the end.
     crashes: list[float] = field(default_factory=list)  # Also pauses and partitions.
     waiting: list[tuple[str, float]] = field(default_factory=list)  # Runs seen awaiting an effect.

@@ -58,6 +58,12 @@ def calls_apply_once(h: History) -> Violations:
                             str(command.error))
 
 
+def rows_agree_with_fields(h: History) -> Violations:
+    """Even in a turn that does not commit."""
+    for actor, text in h.wrong_rows:
+        yield Violation("a handler reads the rows of another state", actor, "ids", text)
+
+
 def possible_reasons(h: History, command: Command) -> set[str]:
     """Those with which this call may be refused."""
     key, handler = command.key, command.body.get("handler")
@@ -486,7 +492,8 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          steps_make_progress, time_follows_a_repair, limits_hold, repairs_are_announced,
          cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait, retries_end,
          withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored,
-         exceptions_are_retried, queries_succeed, awaits_give_the_outcome, pauses_hold]
+         exceptions_are_retried, queries_succeed, awaits_give_the_outcome, pauses_hold,
+         rows_agree_with_fields]
 
 
 def summary_at_end(h: History, run: str) -> dict:

@@ -103,6 +103,10 @@ class Rules(unittest.TestCase):
         with self.breaks("a call is applied twice"):
             self.items *= 2
 
+    def test_a_handler_reads_the_rows_of_its_state(self):
+        with self.breaks("a handler reads the rows of another state"):
+            self.h.wrong_rows.append(("a", "[['m1'], None, None] beside []"))
+
     def test_only_an_unknown_outcome_may_hide_an_applied_call(self):
         call = self.add({"code": "outcome_unknown"})
         with self.breaks("a rejected call is applied"):

@@ -62,6 +62,8 @@ class Trial:
     def note(self, run: str, step: str, what: str, value: object) -> None:
         if what == "handled":
             self.handled(step)
+        elif what == "wrong rows":
+            self.history.wrong_rows.append((step, str(value)))
         else:
             self.history.notes.append(Note(run, step, what, value, self.history.now))
         if self.history.statements.get(step, {}).get("do") == "cancel run":

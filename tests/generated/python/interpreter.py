@@ -10,6 +10,7 @@ import troupe
 from link import link
 
 MS = timedelta(milliseconds=1)
+ROWS = 3
 
 
 class Declined(Exception):
@@ -81,6 +82,15 @@ class Version:
             class ItemList:
                 items: list[Item]
                 removed: list[str]
+                ids: troupe.Table[int, list[str]]
+
+                def checked_rows(self, key: str) -> list[list[str] | None]:
+                    """The rows repeat the IDs in the fields, which no worker caches."""
+                    ids = self.removed + [item.id for item in self.items]
+                    rows = [self.ids.get(row) for row in range(ROWS)]
+                    if rows != [ids[row::ROWS] or None for row in range(ROWS)]:
+                        link.note("", key, "wrong rows", f"{rows} beside {ids}")
+                    return rows
 
                 @troupe.api
                 def add(self, c: troupe.Context, id: str, handler: str) -> None:
@@ -88,6 +98,11 @@ class Version:
                         return c.set_timer(id, program["timer_ms"] * MS, ItemList.add, id,
                                            "flaky" if retries else "ok")
                     link.note("", id, "handled", link.is_fixed)
+                    row = (len(self.removed) + len(self.items)) % ROWS
+                    if stored := self.checked_rows(c.key)[row]:
+                        stored.append(id)
+                    else:
+                        self.ids.put(row, [id])
                     if handler == "replace" and self.items:
                         self.removed.append(self.items.pop(0).id)
                     self.items.append(Item(id, 2, id) if version == 2 else Item(id, 1))
@@ -100,6 +115,7 @@ class Version:
 
                 @troupe.query
                 def show(self, c: troupe.Context) -> Contents:
+                    self.checked_rows(c.key)
                     return Contents(self.items, self.removed)
 
             return ItemList

@@ -40,6 +40,8 @@ class Stage:
         await self.start_worker(1)
         self.client = troupe.AsyncClient(endpoints=self.endpoint, timeout=timedelta(minutes=1))
         async with self.client:
+            if "restore" in self.program["commands"]:
+                await self.discard_cached_rows()
             for task in ("opening", "ending"):
                 await link.run_task(task, self.perform)
         await self.stop_workers()
@@ -73,6 +75,19 @@ class Stage:
                 cwd=self.folder, input="", capture_output=True, text=True)
             if ended.returncode:
                 raise RuntimeError(f"troupectl {words}: {ended.stderr}")
+
+    async def discard_cached_rows(self) -> None:
+        """The script begins with a worker that has cached rows which a restore has discarded."""
+        kept = self.client.ref("generated/ledger", "kept")
+        carts = [self.client.ref("generated/cart", flow) for flow in self.program["flows"]]
+        await kept.call("add", id="saved", handler="ok")
+        await self.troupectl("backup --group generated first")
+        for actor in kept, self.client.ref("generated/ledger", "ledger"), *carts:
+            for name in "lost", "also-lost":
+                await actor.call("add", id=name, handler="ok")
+            await actor.call("show")
+        await self.troupectl("restore --replace first", "app start generated")
+        await kept.call("show")
 
     async def call_during_a_restore(self, action: dict) -> object:
         """Backs up and restores the app, once the call waits in the cart's inbox."""

@@ -14,6 +14,7 @@ const OUTCOMES = [[troupe.RunCancelled, "cancelled"], [troupe.Cancelled, "cancel
   [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"], [Declined, "failed"]];
 /** An input's struct, before and after it is renamed. */
 const FLOWS = ["flow", "route"].map((id) => z.object({ name: z.string() }).meta({ id }));
+const ROWS = 3;
 const OPTIONS = {
   retries: "retries", retry_delay_min: "retryDelayMinMs", retry_delay_max: "retryDelayMaxMs",
   retry_period: "retryPeriodMs", timeout: "timeoutMs", at_most_once: "atMostOnce",
@@ -37,6 +38,17 @@ function optionsOf({ options = {} }) {
   return { atMostOnce: false, ...Object.fromEntries(named) };
 }
 
+/** The rows repeat the IDs in the fields, which no worker caches. */
+async function checkedRows({ key, state, tables }) {
+  const ids = [...state.removed, ...state.items.map(({ id }) => id)];
+  const rows = [];
+  for (let row = 0; row < ROWS; row++) rows.push(await tables.ids.get(row));
+  const isRight = rows.every((stored = [], row) =>
+    stored.join() === ids.filter((_, index) => index % ROWS === row).join());
+  if (!isRight) link.note("", key, "wrong rows", `${JSON.stringify(rows)} beside ${ids}`);
+  return rows;
+}
+
 /** The app and its types. Version 2 adds the field `extra` to items, signals and inputs. */
 export function versionOf(program, version) {
   const lifetimeMs = program.lifetimes_ms[version - 1];
@@ -47,24 +59,29 @@ export function versionOf(program, version) {
   const state = z.object({ items, removed: z.array(z.string()) });
   const list = {
     state,
+    tables: { ids: { key: "int", value: z.array(z.string()) } },
     api: { add: { params: z.object({ id: z.string(), handler: z.string() }) } },
     queries: { show: { result: state } },
   };
   const handlers = {
-    add(c, { id, handler }) {
+    async add(c, { id, handler }) {
       if (handler === "later") {
         const message = { id, handler: retryExceptions ? "flaky" : "ok" };
         return c.setTimer(id, { afterMs: program.timer_ms }, "add", message);
       }
       link.note("", id, "handled", link.isFixed);
       const { items, removed } = c.state;
+      const row = (removed.length + items.length) % ROWS;
+      const stored = (await checkedRows(c))[row];
+      if (stored) stored.push(id);
+      else c.tables.ids.put(row, [id]);
       if (handler === "replace" && items.length > 0) removed.push(items.shift().id);
       items.push({ id, version, ...version === 2 && { extra: id } });
       if (handler === "reject") throw new troupe.Reject("the handler rejects it");
       if (handler === "throw" && !link.isFixed) throw new Error("a handler's bug");
       if (handler === "flaky" && link.ask("is_down", { message: id })) throw new Error("no reply");
     },
-    show: (c) => c.state,
+    show: (c) => checkedRows(c).then(() => c.state),
   };
   const code = {
     version,
