@@ -17,7 +17,7 @@ NOT_TIMED = {
     r"(POST|PUT) .*/(transfer|rescue|restore|members$|start$|reset-time|raft|node/list|report)"
     r"|DELETE /admin/v1/groups/|troupectl (leader|member (?!list)|rescue|restore"
     r"|group (remove|pin|unpin|skip|set-aside|keep)|app (start|reset-time))"
-    r"|POST .*/set-aside": "changes the cluster",
+    r"|POST .*/set-aside|troupectl (app (pause$|reshard)|erase)": "changes the cluster",
     r"POST /admin/v1/level|troupectl finish-upgrade": "reads no data",
     r"(POST|PUT|DELETE) /admin/v1/(placement|nodes)/|/move$|troupectl (placement (enable|pause"
     r"|resume)|node drain|group move|app remove)|DELETE /admin/v1/apps/": "changes the placement",
