@@ -1,5 +1,6 @@
 #include "bench/durable/closed_loop.hpp"
 
+#include <algorithm>
 #include <random>
 #include <stdexcept>
 #include <utility>
@@ -10,11 +11,14 @@ closed_loop::closed_loop(const call_settings& settings)
     : settings_(settings),
       is_put_(settings.operation.starts_with("put")),
       starts_runs_(settings.starts_runs()),
+      shares_counter_(settings.keys == 1 && !is_put_ && !starts_runs_),
       first_visit_(std::random_device()() % settings.keys),
       next_run_(clock::now().time_since_epoch() / std::chrono::microseconds{1}),
       clients_(settings.clients),
       numbers_(settings.keys) {
-  if (settings.keys < settings.clients) throw std::runtime_error("--keys is less than --clients");
+  if (settings.keys < settings.clients && !shares_counter_) {
+    throw std::runtime_error("--keys is less than --clients");
+  }
 }
 
 std::optional<std::uint64_t> closed_loop::begin(std::size_t client) {
@@ -32,6 +36,10 @@ std::optional<std::uint64_t> closed_loop::begin(std::size_t client) {
     constexpr std::uint64_t odd = 0x9E37'79B9'7F4B;
     ++state.requests;
     return state.key = next_run_++ * odd % (std::uint64_t{1} << 48U);
+  }
+  if (shares_counter_) {
+    ++state.requests;
+    return 0;
   }
   const auto visit = (first_visit_ * (client + 1) + state.requests++) % own_keys;
   return state.key = visit * stride % own_keys * settings_.clients + client;
@@ -52,6 +60,7 @@ void closed_loop::complete(std::size_t client, std::uint64_t number) {
     if (number == state.key + settings_.steps) return;
     return fail("run " + std::to_string(state.key) + " returned " + std::to_string(number));
   }
+  if (shares_counter_) return shared_values_.push_back(number);
   const auto before = std::exchange(numbers_[state.key], number);
   lock.unlock();
   const bool is_right = is_put_       ? number > before
@@ -71,6 +80,12 @@ measurements closed_loop::finish() const {
   const std::lock_guard lock(mutex_);
   if (!failure_.empty()) throw std::runtime_error(failure_);
   if (latencies_.count() == 0) throw std::runtime_error("no response in the measured time");
+  auto values = shared_values_;
+  std::ranges::sort(values);
+  const auto gap = std::ranges::adjacent_find(values, [](auto a, auto b) { return b != a + 1; });
+  if (gap != values.end()) {
+    throw std::runtime_error("the counter skipped or repeated a value at " + std::to_string(*gap));
+  }
   const auto measured = static_cast<double>(latencies_.count());
   const auto ms = [this](double fraction) {
     return std::chrono::duration<double, std::milli>(latencies_.percentile(fraction)).count();

@@ -3,6 +3,7 @@
 //
 // Every key belongs to one client, and a client has one request in flight. So a counter must rise
 // by exactly 1 from one response to the next, and the version of a key-value pair must rise.
+// If there is only one key, the clients share its counter, and together must see each value once.
 // A workflow gets a new key for each run, also as its input, and must return it plus its steps.
 #pragma once
 
@@ -44,11 +45,13 @@ class closed_loop {
   const call_settings& settings_;
   const bool is_put_;
   const bool starts_runs_;
+  const bool shares_counter_;
   const std::uint64_t first_visit_;  ///< random, so that short runs do not repeat the same keys
   mutable std::mutex mutex_;
   std::uint64_t next_run_;  ///< starts at the time in microseconds, above those of earlier loops
   std::vector<client_state> clients_;
   std::vector<std::uint64_t> numbers_;  ///< the last response by key; 0: none yet
+  std::vector<std::uint64_t> shared_values_;
   std::uint64_t responses_ = 0;
   latency_histogram latencies_;
   std::string failure_;

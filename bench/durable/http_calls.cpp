@@ -32,6 +32,7 @@ request_form form_of(const call_settings& settings) {
   };
   const auto increment = "/increment" + with_body(R"({"by":1})");
   if (settings.operation == "call") return {"POST /actors/v1/bench/counter/", increment, ""};
+  if (settings.operation == "row") return {"POST /actors/v1/bench/ledger/", increment, ""};
   if (settings.operation.starts_with("large_")) {
     return {"POST /actors/v1/bench/" + settings.operation + "/", increment, ""};
   }

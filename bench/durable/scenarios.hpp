@@ -20,6 +20,7 @@ struct call_settings {
   /// put: a key-value write. call: an increment. send: an increment that also sends a message,
   /// native only. restate: an increment of a Restate object, HTTP only.
   /// keyed: an increment with a new random idempotency key, HTTP only.
+  /// row: an increment of a worker's actor that reads and writes a row, HTTP only.
   /// run: a new run of a workflow, until its result arrives, native only. sleep: the start of a run
   /// that sleeps. restate-run: like run, on Restate, HTTP only.
   /// put-large: a put of a 16-byte key and 256 random bytes, native only. large_string, large_map:
@@ -29,7 +30,7 @@ struct call_settings {
   /// native only. watch, valkey, postgres: see the functions below.
   std::string operation = "call";
   std::size_t clients = 256;
-  std::uint64_t keys = 100'000;
+  std::uint64_t keys = 100'000;  ///< at least `clients`, or 1 for a counter that they share
   std::size_t batch = 0;   ///< if not 0, so many clients share each request; call or valkey only
   bool has_lanes = false;  ///< for calls in batches
   double seconds = 5;

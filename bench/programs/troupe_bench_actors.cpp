@@ -18,10 +18,10 @@ int main(int argc, char** argv) try {
   calls->add_option("--endpoints", load.endpoints, "host:port,...")->delimiter(',')->required();
   calls->add_flag("--http", is_http, "use HTTP and the first endpoint");
   calls->add_option("--operation", load.operation, "see bench/durable/scenarios.hpp")
-      ->check(
-          CLI::IsMember({"put", "call", "keyed", "send", "restate", "run", "sleep", "restate-run",
-                         "put-large", "large_string", "large_map", "chain", "related-chain",
-                         "messages", "timers", "effects", "watch", "valkey", "postgres"}));
+      ->check(CLI::IsMember({"put",       "call",  "keyed",         "send",      "restate",
+                             "run",       "sleep", "restate-run",   "put-large", "large_string",
+                             "large_map", "chain", "related-chain", "messages",  "timers",
+                             "effects",   "watch", "valkey",        "postgres",  "row"}));
   calls->add_option("--steps", load.steps, "of a workflow")->check(CLI::Range(0, 999));
   calls->add_option("--clients", load.clients, "requests in flight")->check(CLI::Range(1, 16'384));
   calls->add_option("--keys", load.keys, "actors or keys")->check(CLI::Range(1, 100'000'000));
