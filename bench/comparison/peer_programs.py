@@ -72,4 +72,15 @@ def require_conda(installation: pathlib.Path, programs: Sequence[str], packages:
                     "conda-forge", "--override-channels", *packages], stdout=sys.stderr, check=True)
 
 
+def require_python(installation: pathlib.Path, package: str, may_install: bool) -> None:
+    """Creates a virtual environment with `package`, given as NAME==VERSION, unless it exists."""
+    if any(installation.glob(f"lib/*/site-packages/{package.partition('=')[0]}")):
+        return
+    if not may_install:
+        raise SystemExit(f"{package} is not installed in {installation}")
+    subprocess.run([sys.executable, "-m", "venv", installation], check=True)
+    subprocess.run([installation / "bin" / "pip", "install", package], stdout=sys.stderr,
+                   check=True)
+
+
 BUILDERS = {"r-nacos": build_rnacos, "etcd": build_etcd, "dragonboat": build_dragonboat}

@@ -1,8 +1,6 @@
 """temporal: Temporal's development server, and the Python SDK that loads it."""
 
 import pathlib
-import subprocess
-import sys
 
 from comparison import clusters, isolation, peer_programs
 
@@ -21,12 +19,7 @@ def require_program(installation: pathlib.Path, may_install: bool) -> str:
 
 
 def require(installation: pathlib.Path, may_install: bool) -> None:
-    if any(installation.glob("lib/*/site-packages/temporalio")):
-        return
-    if not may_install:
-        raise SystemExit(f"Temporal's SDK is not installed in {installation}")
-    subprocess.run([sys.executable, "-m", "venv", installation], check=True)
-    subprocess.run([installation / "bin" / "pip", "install", SDK], stdout=sys.stderr, check=True)
+    peer_programs.require_python(installation, SDK, may_install)
 
 
 class Temporal(clusters.Cluster):

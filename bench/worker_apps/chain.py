@@ -1,4 +1,4 @@
-"""chain ADDRESS CLIENTS SECONDS STEPS: runs the workflow of app.py with the SDK's client."""
+"""chain ADDRESS [CLIENTS SECONDS STEPS]: runs the workflow of app.py with the SDK's client."""
 
 import asyncio
 import pathlib
