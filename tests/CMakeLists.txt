@@ -268,6 +268,7 @@ if(Python3_FOUND)
   troupe_static_test("docs: the comparison with peers judges only full runs without failures"
                      bench/peer_table_test.py)
   troupe_static_test("bench: the soak distinguishes a leak from a warm-up" bench/levelling_test.py)
+  troupe_static_test("bench: comparisons are fair, and delays take effect" bench/targets_test.py)
 
   troupe_suite(durable/compiler)
   troupe_python_test("durable_compiler: the error for a mistake in an actor says what to change"

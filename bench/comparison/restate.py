@@ -37,6 +37,8 @@ def post(url: str, body: object) -> bytes | None:
 class Restate(clusters.Cluster):
     """Default settings, except that each log record is on two nodes before it is acknowledged."""
 
+    advertised_host = service_host = clusters.LOOPBACK  # through which the nodes connect
+
     def __init__(self, installation: pathlib.Path, directory: pathlib.Path,
                  partitions: int = 24) -> None:
         if not isolation.is_isolated():
@@ -50,7 +52,7 @@ class Restate(clusters.Cluster):
         self.counter_port = ports[-1]
 
     def command(self, node: int) -> list[object]:
-        peers = [f"http://{address}" for address in self.peer_endpoints]
+        peers = [f"http://{self.advertised_host}:{port}" for port in self.peer_ports.values()]
         settings = self.directory / f"node-{node}.toml"
         settings.write_text(f"""
             node-name = "n{node}"
@@ -79,8 +81,8 @@ class Restate(clusters.Cluster):
                 stderr=log, env=os.environ | {"RESTATE_LOGGING": "WARN", "NODE_ENV": "production"})
         super().wait_ready()
         admin = f"http://{clusters.LOOPBACK}:{self.admin_ports[1]}"
-        deployment = {"uri": f"http://{clusters.LOOPBACK}:{self.counter_port}"}
-        deadline = time.monotonic() + clusters.READY_SECONDS
+        deployment = {"uri": f"http://{self.service_host}:{self.counter_port}"}
+        deadline = time.monotonic() + self.ready_seconds
         while not (post(f"{admin}/deployments", deployment)
                    and post(f"http://{self.client_address(1)}/counter/x/increment", {"by": 1})):
             if time.monotonic() > deadline:

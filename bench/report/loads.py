@@ -1,5 +1,6 @@
 """loads: the rows of the benchmarks page, by the name of their table in page.md."""
 
+import re
 from typing import NamedTuple
 
 RATE, P50 = "per second", "p50 ms"
@@ -58,7 +59,30 @@ def nacos(title: str, row: str, unit: str = RATE) -> Row:
     return Row(title, "nacos", f"{row}, Troupe", (Versus("r-nacos", f"{row}, r-nacos"),), unit)
 
 
+def beside(title: str, part: str, load: str, languages: tuple[str, ...], *peers: str) -> list[Row]:
+    return [Row(title.format(language), part, f"{load}, {re.escape(language)}",
+                tuple(Versus(peer, f"{load}, {peer}", language == languages[0]) for peer in peers),
+                P50 if load.startswith("one ") else RATE) for language in languages]
+
+
+SDKS = ("TypeScript", "Python")
 TABLES = {
+    "overview": [
+        *beside("calls to {} actors", "overview", "calls", ("C++",), "Restate", "Valkey"),
+        *(Row(f"calls to {language} actors", "overview", f"calls, {language}",
+              (Versus("Restate", "calls, Restate", shown=False),)) for language in SDKS),
+        *beside("three-step runs in {}", "overview", "runs", ("C++", *SDKS), "Restate", "DBOS"),
+        Row("key-value puts", "overview", "puts, Troupe", (Versus("etcd", "puts, etcd"),))],
+    "cloud": [
+        *beside("one {} run in a cloud", "cloud", "one run", SDKS, "Restate", "DBOS"),
+        *(Row(f"calls to a single {language} actor with a table", "cloud",
+              f"busy actor with a table, {language}", own("no table", f"busy actor, {language}"))
+          for language in SDKS)],
+    "waits": [
+        Row(series, "waits", series) for series in (
+            "call, Python", "call that reads a row, Python", "step, Python",
+            "step with a free permit, Python", "run, Python", "run from the SDK's client, Python",
+            "run, TypeScript", "run, DBOS", "run, Restate")],
     "actors": [
         Row("native calls", "shards", "calls, 1 shard"),
         Row("native calls to 1,000,000 actors", "million", r"[\d,]+ actors, 256 clients"),

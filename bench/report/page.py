@@ -6,6 +6,8 @@ import statistics
 import string
 import textwrap
 
+from comparison.cloud import WAITS
+
 from .loads import RATE, TABLES
 from .markdown import table
 
@@ -52,6 +54,10 @@ def advantage(results, row, versus):
 
 
 def table_of(results, rows):
+    if rows is TABLES["waits"]:
+        return table(("operation", *WAITS), [
+            (row.title, *(cell(results, row._replace(unit=kind), row.series) for kind in WAITS))
+            for row in rows])
     if not any(row.versus for row in rows):
         return table(("cost", "Troupe"),
                      [(row.title, cell(results, row, row.series)) for row in rows])

@@ -5,7 +5,7 @@ Figures map "SERIES, UNIT" to one value per round, as in the output of bench/act
 
 from typing import Any
 
-from comparison import databases, figures, peer_programs, restate, temporal
+from comparison import databases, dbos, figures, peer_programs, restate, temporal
 from report import peer_table
 
 Figures = dict[str, list[float]]
@@ -14,6 +14,7 @@ SAMPLE_UNITS = {"rate": "per second", "p50_ms": "p50 ms", "p99_ms": "p99 ms",
                 "cpu_us": "server CPU us each", "mib": "MiB", "failures": "failures"}
 PEER_VERSIONS = {
     "Restate": restate.PACKAGES[0].rpartition("@")[2],
+    "DBOS": dbos.SDK.rpartition("=")[2],
     "Valkey": databases.PACKAGES[0].partition("=")[2],
     "PostgreSQL": databases.PACKAGES[1].partition("=")[2],
     "Temporal": temporal.SERVER_VERSION,
@@ -30,6 +31,8 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
 
     few = "--actors 1000"
     lines = {
+        **{part: f"targets {part} {times(7, seconds=2)}"
+           for part in ("overview", "cloud", "waits")},
         "restate": f"actors restate {times(5, '--actors 256')}",
         "databases": f"actors databases {times(5, few)}",
         "batches": f"actors batches {times(7, few, 2)}",
