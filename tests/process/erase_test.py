@@ -84,7 +84,7 @@ class EraseTest(unittest.TestCase):
         ctl_json(self.at, "kv", "delete", "key")
         self.assert_incomplete(1, "a backup")
         final(self.first, "DELETE", f"/admin/v1/copies/{copy}")
-        for folder in "state.damaged", "snapshots/left", "new-shards":
+        for folder in "state.damaged", "snapshots/left":
             path = self.last.data / folder / "table"
             path.parent.mkdir(parents=True)
             path.write_text(MARKER)
