@@ -164,8 +164,8 @@ struct worker_call {
   }
 
   void respond(const durable::exchange_reply& reply) const {
-    auto written =
-        durable::write_exchange(*sender.app, reply, problems, detail, host->has_level_5());
+    auto written = durable::write_exchange(*sender.app, reply, problems, detail,
+                                           app->workers()->has_level_5());
     if (!written.left_out.empty()) finish(std::move(written.left_out));
     auto out = json_text_response(std::move(written.json));
     // A worker of another version stays here, because no other node may accept its registration.
