@@ -71,6 +71,26 @@ def test_work_moves_to_the_leader_and_to_no_other_endpoint(is_worker: bool,
     run(scenario())
 
 
+@pytest.mark.parametrize("apps, searches", [("ab" * 8, 0), ("ab" * 8 + "bbb", 1)])
+def test_a_client_stays_while_its_node_leads_another_app_that_it_calls(
+        apps: str, searches: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    started: list[object] = []
+    monkeypatch.setattr(LeaderSearch, "start", lambda *arguments: started.append(arguments))
+
+    async def lead_only_a(request: web.BaseRequest) -> web.Response:
+        hint = {} if "/actors/v1/a/" in await request.text() else {"forwarded": True}
+        return web.Response(text=json.dumps({"index": 0, "status": 200, **hint}) + "\n")
+
+    async def scenario() -> None:
+        async with (node(lead_only_a, True) as endpoints,
+                    troupe.AsyncClient(endpoints=endpoints) as client):
+            for name in apps:
+                await client.ref(f"{name}/Probe", "k").call("quick")
+
+    run(scenario())
+    assert len(started) == searches
+
+
 def test_searches_without_a_lasting_effect_become_rare() -> None:
     search = LeaderSearch()
     times = [now for now in [*range(100), 200, 201] if search.note_hint(now, 1)]

@@ -29,6 +29,11 @@ export class NodeChoice<Node> {
     return this.nodes[(this.nodes.indexOf(node) + count) % this.nodes.length] ?? node;
   }
 
+  /** Moves on to the next node, unless an earlier failure or a search has already left this one. */
+  leave(failed: Node): void {
+    if (failed === this.current) this.current = this.after(failed);
+  }
+
   /**
    * For a response with the header Troupe-Forwarded. `app` is percent-encoded. It searches in the
    * background, so that no request waits for a node that is down.

@@ -152,7 +152,7 @@ export class Transport {
           this.#credentials.discard(token);
       }
       if (RETRIED.has(failure.code) || hasExpiredAgain || command?.needsRepeatAfter(failure)) {
-        this.#choice.current = this.#choice.after(index);
+        this.#choice.leave(index);
         if (failure.code === "no_leader") {
           leaderless.add(endpoint);
         } else if (!leaderless.delete(endpoint) && clock.now() - began >= attemptMs) {

@@ -93,9 +93,8 @@ export class Link {
     };
   }
 
-  /** Moves on to the next node, unless an earlier failure has done so. */
   leave(failed: Connection): void {
-    if (failed === this.node) this.#choice.current = this.#choice.after(failed);
+    this.#choice.leave(failed);
   }
 
   register(node: Connection): Promise<void> {

@@ -9,8 +9,13 @@ import { recorder } from "./turns.js";
 const Job = actor("Job", { api: { run: {} } });
 const LIMIT = { timeout: 60_000 };
 
-/** A follower, a node of an earlier release and the leader. `used` are those that got work. */
-async function threeNodes(t: TestContext): Promise<{ endpoints: string[]; used: Set<number> }> {
+/**
+ * A follower, a node of an earlier release and the leader. `used` are those that got work. With
+ * `held`, the first request waits, and the list gets the function that fails it.
+ */
+async function threeNodes(
+  t: TestContext, held?: (() => void)[],
+): Promise<{ endpoints: string[]; used: Set<number> }> {
   const used = new Set<number>();
   const probed = [{ leads: false }, { apps: ["a"] }, { leads: true }];
   const endpoints = await Promise.all(probed.map(async (reply, index) => {
@@ -22,7 +27,9 @@ async function threeNodes(t: TestContext): Promise<{ endpoints: string[]; used: 
         return true;
       }
       used.add(index);
-      if (request.url.pathname === "/actors/v1") {
+      if (held?.length === 0) {
+        held.push(() => request.respond({ code: "no_leader", message: "", retriable: true }, 503));
+      } else if (request.url.pathname === "/actors/v1") {
         request.respond('{"index":0,"status":200,"forwarded":true}\n');
       } else {
         request.respond({ registration: "r", turns: [] }, 200, { "Troupe-Forwarded": "true" });
@@ -50,6 +57,18 @@ test("a client moves to the leader, and to no other endpoint", LIMIT, async (t) 
   assert.deepEqual([...used], [0, 2]);
 });
 
+test("a client stays at the leader when a call fails at its former node", LIMIT, async (t) => {
+  const held: (() => void)[] = [];
+  const { endpoints, used } = await threeNodes(t, held);
+  const job = new Client("a", { endpoints, token: "t" }).ref(Job, "k");
+  const slow = job.call("run");
+  while (held.length === 0 && !t.signal.aborted) await setImmediate();
+  while (used.size < 2 && !t.signal.aborted) await job.call("run");
+  held[0]?.();
+  await slow;
+  assert.deepEqual([...used], [0, 2]);
+});
+
 test("searches for an unreachable leader become rare, and move nothing", async () => {
   let seconds = 0;
   const choice = new NodeChoice(["a", "b"], { now: () => 1000 * seconds });
@@ -65,7 +84,7 @@ test("searches for an unreachable leader become rare, and move nothing", async (
 test("a search does not undo a failover that has happened since it began", async () => {
   const choice = new NodeChoice(["a", "b", "c"], { now: () => 0 });
   choice.seekLeader("a", "app", (node) => Promise.resolve(`{"leads":${node === "c"}}`));
-  choice.current = "b";
+  choice.leave("a");
   await setImmediate();
   assert.equal(choice.current, "b");
 });

@@ -107,8 +107,7 @@ class Call:
             if self.lane and "position" in result:
                 batches.lanes.observe(self.app, result["position"])
             if result["status"] < 300:
-                if "forwarded" in result:
-                    self._seek_leader(endpoint)
+                self._note_route(endpoint, "forwarded" in result)
                 return Reply(result.get("body"), {"Troupe-Cursor": result.get("cursor", ""),
                                                   "Preference-Applied": result.get("applied", "")})
             self._prepare_repeat(endpoint, result)
@@ -173,13 +172,16 @@ class Call:
         except Error as error:
             self._note(error)
             raise
-        if FORWARDED in reply.headers:
-            self._seek_leader(endpoint)
+        self._note_route(endpoint, FORWARDED in reply.headers)
         return reply
 
-    def _seek_leader(self, follower: str) -> None:
-        self._caller.batches.connection.seek_leader(follower, self.app.rpartition("/")[2],
-                                                    _FORWARDED_MIN)
+    def _note_route(self, endpoint: str, is_forwarded: bool) -> None:
+        connection = self._caller.batches.connection
+        if is_forwarded:
+            connection.seek_leader(endpoint, self.app.rpartition("/")[2], _FORWARDED_MIN)
+        elif not self._is_query:
+            # Otherwise, rare commands to one app would move it from the leader of a busy one.
+            connection.forget_hints()
 
     def _encode(self) -> bytes:
         members = b'"path":"%b","message":%b' % ("/".join(self._address).encode(), self._message)

@@ -85,6 +85,9 @@ class Connection:
             following = self.endpoints.index(endpoint) + 1
             self.endpoint = self.endpoints[following % len(self.endpoints)]
 
+    def forget_hints(self) -> None:
+        self._search.hints = 0
+
     def seek_leader(self, follower: str, app: str, hints_min: int = 1) -> None:
         """For a response with the header FORWARDED. `app` is percent-encoded."""
         # A simulation chooses its nodes at random, so that it also covers forwarding.

@@ -16,18 +16,18 @@ _PAUSE_SECONDS_MAX = 32.0
 class LeaderSearch:
     def __init__(self) -> None:
         self._probes: set[asyncio.Task[None]] = set()
-        self._hints = 0
+        self.hints = 0
         self._pause = _PAUSE_SECONDS
         self._next_at = -math.inf
 
     def note_hint(self, now: float, hints_min: int) -> bool:
         """Counts a response of a node that does not lead. Returns whether to search now."""
-        self._hints += 1
-        if self._hints < hints_min or now < self._next_at:
+        self.hints += 1
+        if self.hints < hints_min or now < self._next_at:
             return False
         is_repeat = now < self._next_at + _PAUSE_SECONDS_MAX
         self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX) if is_repeat else _PAUSE_SECONDS
-        self._hints, self._next_at = 0, now + self._pause
+        self.hints, self._next_at = 0, now + self._pause
         return True
 
     def start(self, endpoints: Iterable[str],
