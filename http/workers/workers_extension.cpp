@@ -168,7 +168,7 @@ struct worker_call {
                                            app->workers()->has_level_5());
     if (!written.left_out.empty()) finish(std::move(written.left_out));
     auto out = json_text_response(std::move(written.json));
-    // A worker of another version stays here, because no other node may accept its registration.
+    // A worker of another version is usually idle or about to stop, so a move would gain little.
     if (!app->leads_a_shard() && reply.superseded_by == 0 && reply.active_version == 0) {
       out.headers.emplace_back(forwarded_header, "true");
     }
