@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 #include "durable/app_definition.hpp"
+#include "durable/encoding/unknown_fields.hpp"
 #include "durable/encoding/worker_json.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "durable/shard/types/result_check.hpp"
@@ -96,7 +98,10 @@ table_read table_read_in(const json_object& in, const schema& active) {
     in.allow({"do", "type", "key", "stamp", "table", "row", "since"});
     out.kind = table_read_kind::changes;
     out.keys.push_back(row_key_in(in, "row", **table));
-    append_number(out.from, stamp_in(in, "since"));
+    const auto since = stamp_in(in, "since");
+    // Every actor begins at 0, so anyone could list the keys of its erased rows.
+    if (since == 0 || out.stamp == 0U) in.fail({}, "no turn has the stamp 0");
+    append_number(out.from, since);
   } else if (verb == "count") {
     in.allow({"do", "type", "key", "stamp", "table", "rows"});
     out.kind = table_read_kind::find;
@@ -151,6 +156,38 @@ void append_rows(std::string& out, const schema& active, const table_read& read,
   out.append(R"(],"more":)").append(has_more ? "true}" : "false}");
 }
 
+bool contains_enum(const schema& active, const schema_type& type,
+                   std::set<std::string_view>& seen) {
+  const auto is_in = [&](const schema_type& inner) { return contains_enum(active, inner, seen); };
+  if (type.kind != type_kind::structure) {
+    return !type.names.empty() || std::ranges::any_of(type.element, is_in);
+  }
+  return seen.insert(type.name).second &&
+         std::ranges::any_of(active.structs.at(type.name),
+                             [&](const auto& field) { return is_in(field.second.type); });
+}
+
+/// A worker caches the result, so only its own schema decides whether it can read a row. The
+/// replica may have another active version than the one that has read the turn.
+void append_worker_rows(std::string& out, const schema& active, const table_read& read,
+                        const found_rows& found, fidelity detail) {
+  std::set<std::string_view> seen;
+  const bool has_enum =
+      contains_enum(active, **find_table(active, read.actor.type, read.table), seen);
+  const auto convert = [&](const schema_type& type, std::string_view bytes) {
+    auto text = value_for_worker(active, type, bytes, detail, retired_fields::stored);
+    if (!text) throw bad_member{text.error()};
+    if (has_enum && known_part_of(active, type, bytes).has_unknown_name) {
+      throw bad_member{{error_code::invalid_argument,
+                        "version " + std::to_string(active.version) +
+                            " does not know an enum value in a row of the table " + read.table,
+                        {}}};
+    }
+    return *std::move(text);
+  };
+  append_rows(out, active, read, found, int64_form::number, convert);
+}
+
 void append_failed_read(std::string& out, const error& why) {
   if (why.code == error_code::term_mismatch) {
     out += R"({"stale":true})";
@@ -188,11 +225,6 @@ raft::expected<parsed_reads, error> parse_reads(
 
 std::string write_reads(const schema& active, const std::vector<table_read>& reads,
                         const std::vector<found_rows>& found, fidelity detail) {
-  const auto convert = [&](const schema_type& type, std::string_view bytes) {
-    auto text = value_for_worker(active, type, bytes, detail, retired_fields::stored);
-    if (!text) throw bad_member{text.error()};
-    return *std::move(text);
-  };
   std::string out = R"({"results":[)";
   for (std::size_t i = 0; i < reads.size(); ++i) {
     const auto before = out.append(i == 0 ? "" : ",").size();
@@ -202,7 +234,7 @@ std::string write_reads(const schema& active, const std::vector<table_read>& rea
       } else if (before > json_output_bytes_max) {
         append_failed_read(out, {error_code::overloaded, {}, {}});
       } else {
-        append_rows(out, active, reads[i], found[i], int64_form::number, convert);
+        append_worker_rows(out, active, reads[i], found[i], detail);
       }
     } catch (const bad_member& bad) {
       out.resize(before);

@@ -34,12 +34,12 @@ void scan_page(actor_tables& tables, const table_read& read, found_rows& out) {
   tables.scan(read.table, is_reverse ? read.before : read.from, is_reverse, visit);
 }
 
-/// After going back, a worker would have no name for a later version's enum value.
+/// After going back, a worker would have no name for a later version's enum value. write_reads()
+/// checks that too, but not on a node of an earlier release, which may have sent this read.
 error check_rows_known(const schema& earlier, const table_read& read, const found_rows& found) {
   const auto type = find_table(earlier, read.actor.type, read.table);
   if (!type) return {};  // a cancelled turn of the later version
   for (const auto& row : found.rows) {
-    if (row.value.empty()) continue;  // it does not exist
     if (!known_part_of(earlier, (*type)->element.front(), row.value).has_unknown_name) continue;
     return {error_code::invalid_argument,
             "version " + std::to_string(earlier.version) +
@@ -49,8 +49,8 @@ error check_rows_known(const schema& earlier, const table_read& read, const foun
   return {};
 }
 
-/// `out` has the wanted row. Adds all the changed ones, or else sets `has_more`: a row that the
-/// handler has not asked for must not fail its read. `stamp` is that of the stored rows.
+/// `out` has the wanted row. Adds all the changed ones, or else sets `has_more`. `stamp` is that
+/// of the stored rows.
 void add_changes(const run_scope& scope, actor_tables& tables, std::uint64_t stamp,
                  const table_read& read, found_rows& out, std::size_t& bytes) {
   const auto since = persistence::read_big_endian<std::uint64_t>(read.from);
@@ -67,9 +67,7 @@ void add_changes(const run_scope& scope, actor_tables& tables, std::uint64_t sta
     listed_bytes += size_of_row(out.rows.back());
     if (listed_bytes > listed_changes_bytes_max) break;
   }
-  out.has_more = listed_bytes > listed_changes_bytes_max ||
-                 (scope.earlier != nullptr &&
-                  check_rows_known(*scope.earlier, read, out).code != error_code::ok);
+  out.has_more = listed_bytes > listed_changes_bytes_max;
   if (!out.has_more) return;
   bytes += listed_bytes;
   out.rows.resize(1);
@@ -93,7 +91,9 @@ found_rows read_table(const run_scope& scope, const table_read& read, std::size_
     const auto& key = read.keys.front();
     out.rows.push_back({key, tables.get(read.table, key).value_or("")});
     add_changes(scope, tables, stamp, read, out, bytes);
-  } else if (read.kind >= table_read_kind::scan) {
+    return out;
+  }
+  if (read.kind >= table_read_kind::scan) {
     scan_page(tables, read, out);
   } else {
     for (const auto& key : read.keys) {

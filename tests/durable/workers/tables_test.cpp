@@ -157,6 +157,9 @@ TEST_CASE("a read lists the rows that differ between two stamps, in either direc
   CHECK(s.changes(second, s.query_turn()) == R"([["a",1],["c",4],["d",4]])");
   CHECK(s.changes(first, first) == R"([["a",1]])");
   CHECK_THROWS_WITH(s.changes(json{{"stamp", "x"}}, first), Catch::Contains("since"));
+  const json empty{{"stamp", "0"}};
+  CHECK_THROWS_WITH(s.changes(empty, second), Catch::Contains("stamp 0"));
+  CHECK_THROWS_WITH(s.changes(second, empty), Catch::Contains("stamp 0"));
 }
 
 TEST_CASE("a read reports that it cannot list all changes, and still has its own row") {
@@ -318,6 +321,10 @@ TEST_CASE("an earlier version keeps a row's later fields, and cannot read a late
   s.act(std::vector<json>(1, put_of("names", "a", 1)));
   const auto cached = s.query_turn();
   s.act({put_of("entries", 1, {{"tag", "kept"}}), put_of("entries", 2, {{"mood", "wild"}})});
+  const auto turn = s.query_turn();
+  s.app = first;  // its worker reads from a replica that has not gone back yet
+  CHECK(s.changes(cached, turn, 1) == R"([[1,{"mood":"calm","text":""}]] and more)");
+  CHECK(s.read_one(turn, R"({"do":"get","table":"entries","row":2})").contains("error"));
   activate(first);
   CHECK(s.changes(cached, s.query_turn(), 1) == R"([[1,{"mood":"calm","text":""}]] and more)");
   CHECK(s.read_one(s.query_turn(), R"({"table":"entries"})").contains("error"));
