@@ -69,7 +69,8 @@ def test_concurrent_turns_each_read_the_rows_of_their_stamp(
 
     async def run_turns() -> None:
         for _ in range(150):
-            reader, stamp = CachedReader(cache, node, lists_changes), choose(range(4))
+            reader = CachedReader(cache, node, lists_changes, is_query=choose([False, True]))
+            stamp = choose(range(4))
             actor = {"type": choose("TTTU"), "key": choose("kkkl")}
             for _ in range(5):
                 read = get(stamp, choose(KEYS)) | actor | {"table": choose("tttu")}
@@ -89,7 +90,7 @@ def test_concurrent_turns_each_read_the_rows_of_their_stamp(
 
 def test_a_turn_needs_one_request_after_a_change_and_otherwise_none() -> None:
     cache, node = RowCache(), Node({0: 1, 1: 1}, {0: 1, 2: 2})
-    slow = CachedReader(cache, node, True)
+    slow = CachedReader(cache, node, True, is_query=True)
 
     def verbs_of(stamp: int, reader: CachedReader | None = None) -> list[str]:
         reader, node.verbs = reader or CachedReader(cache, node, True), []
@@ -102,7 +103,10 @@ def test_a_turn_needs_one_request_after_a_change_and_otherwise_none() -> None:
         verbs_of(9)
     assert verbs_of(1) == ["changes"]
     assert verbs_of(0, slow) == ["get"] * 4
-    assert verbs_of(1) == []
+    commands = CachedReader(cache, node, True)
+    assert verbs_of(1, commands) == []
+    assert verbs_of(0) == ["changes"]  # A late turn takes the view back.
+    assert verbs_of(1, commands) == ["changes"]
 
 
 def test_the_cache_is_bounded_and_keeps_what_is_used() -> None:

@@ -5,8 +5,7 @@
 
 import type { Page, Turn } from "./protocol.js";
 
-/** A key without a value stands for a row that does not exist. */
-type Row = readonly [key: string | number, value?: unknown];
+type Key = string | number;
 
 /** Of one actor's table. Every row that is cached under `id` is as it was at `stamp`. */
 interface View {
@@ -39,6 +38,11 @@ function copyOf(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(copyOf);
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyOf(part)]));
+}
+
+/** Copies the key: V8 keeps a whole string alive for a part that a handler has cut from it. */
+function nameOfRow(view: View, key: Key): string {
+  return `${view.id} ${JSON.stringify(String(key))}`;
 }
 
 /** Entries that are set or used join the newer half. When that is full, the older is dropped. */
@@ -123,32 +127,32 @@ export class CachedReader {
   }
 
   /** Undefined if there is no such row. */
-  async value(table: string, key: Row[0]): Promise<unknown> {
+  async value(table: string, key: Key): Promise<unknown> {
     const [cache, { stamp }] = [this.#cache, this.#turn];
     let view = cache.view(this.#nameOf(table)) ?? this.#newView(table);
     // Otherwise a slow query would keep taking the view back from the commands.
-    const isFirst = !this.#usedTables.has(table);
+    const mayMove = this.#turn.items[0]?.kind !== "query" || !this.#usedTables.has(table);
     this.#usedTables.add(table);
     if (view.stamp === stamp) {
-      const cached = cache.get(`${view.id} ${key}`) as Row | undefined;
-      if (cached) return cached[1];
-    } else if (isFirst && !view.isMoving) {
+      const cached = cache.get(nameOfRow(view, key)) as [value: unknown] | undefined;
+      if (cached) return cached[0];
+    } else if (mayMove && !view.isMoving) {
       if (this.#turn.lists_changes) return await this.#move(view, table, key);
       view = this.#newView(table);
     }
     const { rows: [row] } = await this.#send(this.#request(table, { do: "get", row: key }));
-    if (view.stamp === stamp) cache.set(`${view.id} ${key}`, row ?? [key]);
+    if (view.stamp === stamp) cache.set(nameOfRow(view, key), [row?.[1]]);
     return row?.[1];
   }
 
   /** Brings the view to the turn's stamp, and returns the value of this row. */
-  async #move(view: View, table: string, key: Row[0]): Promise<unknown> {
+  async #move(view: View, table: string, key: Key): Promise<unknown> {
     view.isMoving = true;
     try {
       const { rows, more } =
         await this.#send(this.#request(table, { do: "changes", row: key, since: view.stamp }));
       const moved = more ? this.#newView(table) : view;
-      for (const row of rows) this.#cache.set(`${moved.id} ${row[0]}`, row);
+      for (const row of rows) this.#cache.set(nameOfRow(moved, row[0]), [row[1]]);
       moved.stamp = this.#turn.stamp;
       return rows[0]?.[1];
     } finally {

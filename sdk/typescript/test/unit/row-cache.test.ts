@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import type { Page, Turn } from "#lib/worker/protocol.js";
 import { CachedReader, RowCache } from "#lib/worker/row-cache.js";
 
@@ -38,7 +40,8 @@ async function checkTurns(cache: RowCache, listsChanges: boolean): Promise<void>
   };
   const runTurn = async (): Promise<void> => {
     const turn = { type: name(), key: name(), stamp: `${below(4)}`, lists_changes: listsChanges };
-    const reader = new CachedReader(cache, turn as Turn, send);
+    const items = [{ kind: below(2) ? "call" : "query" }];
+    const reader = new CachedReader(cache, { ...turn, items } as Turn, send);
     for (let reads = 0; reads < 5; reads++) {
       const [table, row] = [name(), below(6) ? below(4) : undefined];
       const value = row === undefined
@@ -63,9 +66,9 @@ test("concurrent turns each read the rows of their stamp", async () => {
 
 test("a turn needs one request after a change, and otherwise none", async () => {
   const [cache, verbs] = [new RowCache(), [] as string[]];
-  const readerAt = (stamp: string) =>
-    new CachedReader(cache, { stamp, lists_changes: true } as Turn, (request) => {
-      const read = JSON.parse(request) as Read;
+  const readerAt = (stamp: string, kind = "call") =>
+    new CachedReader(cache, { stamp, lists_changes: true, items: [{ kind }] } as Turn, (text) => {
+      const read = JSON.parse(text) as Read;
       const page = respond(read);
       verbs.push(read.do);
       return Promise.resolve(page);
@@ -75,12 +78,31 @@ test("a turn needs one request after a change, and otherwise none", async () => 
     await reader.page("t", { do: "scan" });
     return verbs.splice(0).join();
   };
-  const slow = readerAt("0");
+  const slow = readerAt("0", "query");
   assert.equal(await verbsOf(slow), "get,get,get,get,scan");
   await assert.rejects(verbsOf(readerAt("9"))); // A request that fails must not block the next.
   assert.equal(await verbsOf(readerAt("1")), "changes,scan");
   assert.equal(await verbsOf(slow), "get,get,get,get");
-  assert.equal(await verbsOf(readerAt("1")), "");
+  const commands = readerAt("1");
+  assert.equal(await verbsOf(commands), "");
+  assert.equal(await verbsOf(readerAt("0", "query")), "changes"); // It takes the view back.
+  assert.equal(await verbsOf(commands), "changes");
+});
+
+test("a cached key does not keep the text that it was cut from", async () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc") as () => void;
+  const turn = { stamp: "1", items: [{ kind: "call" }] } as Turn;
+  const reader = new CachedReader(new RowCache(), turn, () =>
+    Promise.resolve({ count: 0, rows: [], more: false }));
+  collect();
+  const before = process.memoryUsage().heapUsed;
+  for (let texts = 0; texts < 64; texts++) {
+    await reader.value("t", String(texts).padEnd(1 << 19, "x").slice(0, 20));
+  }
+  collect();
+  assert.ok(process.memoryUsage().heapUsed - before < 8 << 20);
+  await reader.value("t", "a"); // Keeps the cache alive until here.
 });
 
 test("the cache is bounded, and keeps what is used", () => {

@@ -74,10 +74,12 @@ def _key_text(key: Any) -> bytes:
 class CachedReader:
     """The reader of one turn. The result of a `get` may have only `rows`."""
 
-    def __init__(self, cache: RowCache, reader: Reader, lists_changes: bool) -> None:
+    def __init__(self, cache: RowCache, reader: Reader, lists_changes: bool,
+                 is_query: bool = False) -> None:
         self._cache = cache
         self._reader = reader
         self._lists_changes = lists_changes
+        self._is_query = is_query
         self._used_tables: set[str] = set()
 
     def wait(self, read: _Json) -> _Json:
@@ -107,11 +109,11 @@ class CachedReader:
     def _find_row(self, read: _Json) -> bytes | _Miss:
         view = self._cache.get((read["type"], read["key"], read["table"])) or self._new_view(read)
         # Otherwise a slow query would keep taking the view back from the commands.
-        is_first = read["table"] not in self._used_tables
+        may_move = not (self._is_query and read["table"] in self._used_tables)
         self._used_tables.add(read["table"])
         if view.stamp == read["stamp"]:
             return self._cache.get((view, _key_text(read["row"]))) or _Miss(read, view)
-        if view.is_moving or not is_first:
+        if view.is_moving or not may_move:
             return _Miss(read, view)
         if not (self._lists_changes and view.stamp):
             return _Miss(read, self._new_view(read))

@@ -43,7 +43,8 @@ class TableReads:
     def for_turn(self, turn: dict[str, Any]) -> Reader:
         if "stamp" not in turn:  # It has no stored rows.
             return self
-        return CachedReader(self._cache, self, turn.get("lists_changes", False))
+        return CachedReader(self._cache, self, turn.get("lists_changes", False),
+                            is_query=turn["items"][0]["kind"] == "query")
 
     def wait(self, read: dict[str, Any]) -> dict[str, Any]:
         return self._submit(read).result()
