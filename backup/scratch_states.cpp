@@ -68,8 +68,8 @@ class scratch_states::state final : public state_batch {
   rocksdb::WriteOptions unlogged_;
 };
 
-scratch_states::scratch_states(std::string directory, std::function<bool()> is_cancelled)
-    : directory_(std::move(directory)), is_cancelled_(std::move(is_cancelled)) {
+scratch_states::scratch_states(std::string path, std::function<bool()> is_cancelled)
+    : directory_(std::move(path)), is_cancelled_(std::move(is_cancelled)) {
   constexpr int open_files_max = 64;  // the node needs the other descriptors
   rocksdb::Options options;
   persistence::set_common_options(options);

@@ -18,8 +18,8 @@ namespace troupe::groups {
 
 class scratch_states {
  public:
-  /// `directory` must not exist, and is deleted with this object. Being cancelled is a failure.
-  scratch_states(std::string directory, std::function<bool()> is_cancelled);
+  /// `path` must not exist, and is deleted with this object. Being cancelled is a failure.
+  scratch_states(std::string path, std::function<bool()> is_cancelled);
   ~scratch_states();
   scratch_states(const scratch_states&) = delete;
   scratch_states& operator=(const scratch_states&) = delete;
