@@ -121,6 +121,10 @@ status deleted_data::scrub(const std::function<bool()>& wait) {
     return to_status(listed, "list", db_.GetName());
   }
   if (auto done = replace_manifest(); !done.ok()) return done;
+  // This makes RocksDB search its folder. It otherwise overlooks for hours a write-ahead log that
+  // had no complete record when the database was opened.
+  db_.DisableFileDeletions().PermitUncheckedError();
+  db_.EnableFileDeletions().PermitUncheckedError();
   // RocksDB deletes a file in the background, after its last reader.
   while (has_obsolete_file(db_, names)) {
     if (!wait()) return {status_code::stalled, "a backup or a query still reads an older file"};

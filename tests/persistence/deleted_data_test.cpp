@@ -75,6 +75,7 @@ TEST_CASE("a scrub leaves a deleted key or an overwritten value in no file") {
   s.scrub();
   CHECK(s.files_with_marker().empty());
   s.reopen();
+  s.scrub();  // with an empty write-ahead log from before the restart
   CHECK(s.state->view()->get("kept") == "new");
 }
 
