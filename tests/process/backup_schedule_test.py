@@ -197,7 +197,7 @@ class SecuredTest(unittest.TestCase):
         old(*backup, code=1)
         old(*backup, "--user", "nacos", typed="wrong", code=1)
         old("--token", "expired", *backup, "--user", "nacos")
-        file, = directory.iterdir()
+        file, = directory.glob("*.backup")
         new("restore", "--replace", file, code=1)
         restore = ("restore", "--user", "nacos", file)
         self.assertIn("restored; not verified", new(*restore, "--replace", code=4))

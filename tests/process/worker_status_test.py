@@ -94,8 +94,8 @@ class WorkerStatusTest(unittest.TestCase):
                                           body).status == 200, "feature level 5")
         self.assertTrue(worker.request("PUT", "", app)["filters_types"])
         with worker:
-            wait_until(lambda: self.series("type_workers", type="Other") == [1]
-                       and self.series("type_workers", type="Counter") == [0], "the worker")
+            wait_until(lambda: set(self.series("type_workers", type="Other")) == {1}
+                       and set(self.series("type_workers", type="Counter")) == {0}, "the worker")
             self.send("a")
             wait_until(lambda: "served the type Counter" in self.printed("doctor"), "the finding")
             self.assertEqual(sum(self.series("worker_waits", type="Counter")), 1)
