@@ -121,7 +121,7 @@ ci_parts() {
   part process --except $QUICK_PROCESS_TESTS
   part sdk ${SDK_CHECKS#lint apps}
   part generated
-  part generated --language processes --seeds 507
+  part generated --language processes --seeds 1478
   part clients --except "$QUICK_CLIENT" "${SLOWEST_CLIENTS[@]}"
   part unit --unsanitized
   part install

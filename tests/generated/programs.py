@@ -22,7 +22,8 @@ COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replac
             "error page", "upgrade", "go back", "outage", "start again", "timer", "cancel timer",
             "cancel effect", "purge", "purge run", "retry letters", "drop letters", "pause type",
             "pause app"]
-REAL_COMMANDS = ["restore", "reshard", "rescue", "pause node", "pin"]  # They need real processes.
+# These need real processes.
+REAL_COMMANDS = ["restore", "reshard", "erase", "rescue", "pause node", "pin"]
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
             "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
             "expiry", "earlier form", "rejects", "cleanup", "give up", "named race", "progress",

@@ -104,7 +104,7 @@ class Users:
                 yield from self.purge("job", run)
             case "retry letters" | "drop letters":
                 yield from self.resolve_letters(name.split()[0])
-            case "reshard" | "rescue" | "pause node" | "pin":
+            case "reshard" | "erase" | "rescue" | "pause node" | "pin":
                 yield from required({"do": name})
                 yield from self.add(flow, handler="ok")
             case "add" | "replace":

@@ -40,7 +40,7 @@ class Stage:
         await self.start_worker(1)
         self.client = troupe.AsyncClient(endpoints=self.endpoint, timeout=timedelta(minutes=1))
         async with self.client:
-            if "restore" in self.program["commands"]:
+            if "restore a" in self.program["script"]:
                 await self.discard_cached_rows()
             for task in ("opening", "ending"):
                 await link.run_task(task, self.perform)
@@ -145,6 +145,8 @@ class Stage:
                 return await asyncio.to_thread(self.request, path, action["method"])
             case "reshard":
                 await self.reshard()
+            case "erase":
+                await self.troupectl("erase")
             case "rescue":
                 await self.rescue()
             case "pause node":
