@@ -22,11 +22,12 @@ enum route_set : unsigned {
   actor_call = 1U << 5U,
   other_read = 1U << 6U,
   other_write = 1U << 7U,
+  resharding_start = 1U << 8U,
 
   single_key = key_read | key_put | key_delete,
   key_writes = key_put | key_delete | key_transaction,
   key_routes = single_key | key_list | key_transaction,
-  all_writes = key_writes | actor_call | other_write,
+  all_writes = key_writes | actor_call | other_write | resharding_start,
   all_routes = key_routes | all_writes | other_read,
 };
 
@@ -65,7 +66,8 @@ constexpr guarantee parameter_guarantees[] = {
     {" acquire release ", key_writes,
      "take a lock with PUT, ttl_ms and If-None-Match: *, and release it with DELETE and If-Match"},
     {" idempotencykey ", all_writes, retry_advice},
-    {" dryrun validateonly ", all_writes, "this request would take effect", no_route, {}, true},
+    {" dryrun validateonly ", all_writes, "this request would take effect", resharding_start,
+     "dry_run", true},
     {" watch ", key_routes, watch_advice, key_list, "watch", true},
     {" cursor waitms ", key_read, watch_advice},
     {" wait waitindex index ", key_read | key_list, watch_advice, no_route, {}, true},
@@ -94,6 +96,10 @@ unsigned route_of(const request& r) {
   }
   if (r.path == "/kv/v1") return is_read ? key_list : key_transaction;
   if (r.path.starts_with("/actors/")) return is_read ? other_read : actor_call;
+  if (r.method == "POST" && r.path.starts_with("/admin/v1/apps/") &&
+      r.path.ends_with("/resharding")) {
+    return resharding_start;
+  }
   if (r.path.starts_with("/admin/")) return is_read ? other_read : other_write;
   return no_route;
 }
