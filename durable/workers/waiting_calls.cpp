@@ -65,8 +65,8 @@ std::uint64_t waiting_calls::expire(std::uint64_t now_ms, replies& out) {
         raft::unexpected(error{error_code::outcome_unknown,
                                "the call is stored and will run, but no worker has "
                                "finished it yet; `troupectl doctor` shows whether it "
-                               "waits for a worker or for a later version. Repeat the call "
-                               "only if you gave it an idempotency key",
+                               "waits for a worker, a later version or the end of a pause. "
+                               "Repeat the call only if you gave it an idempotency key",
                                {}}));
     at = waiting_.erase(at);
   }

@@ -73,6 +73,9 @@ class ActorOperationsTest(unittest.TestCase):
             self.app("pause", *chosen)
             self.wait_listed(f"paused: {listed}")
             self.assertIn(" ".join(["troupectl app resume", APP, *chosen]), self.doctor())
+            for words in ["paused", APP], ["resume", APP, *([] if chosen else ["worker"])]:
+                self.assertIn(" ".join(["paused until: troupectl app resume", APP, *chosen]),
+                              self.cluster.try_ctl("app", *words).stderr.decode())
             self.app("resume", *chosen)
             self.call("resumed", "ping")
             self.assertEqual(self.cluster.ctl_json("app", "list")["apps"][0]["paused_types"], [])

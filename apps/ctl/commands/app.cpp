@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <iostream>
 #include <map>
+#include <optional>
 
 #include "apps/ctl/actor_values.hpp"
+#include "apps/ctl/backup_report.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "http/wire/text_forms.hpp"
@@ -255,6 +257,26 @@ outcome list_effects(session& s, const app_arguments& given) {
   return {};
 }
 
+/// Keeps "resumed" or an empty list of actors from suggesting that all work runs. The report may
+/// still have the pause that has just `ended`: that of a type, or "" for the app's.
+void warn_of_pauses(session& s, const std::string& name, const std::optional<std::string>& ended) {
+  if (s.output == output_format::json) return;
+  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+  if (!all) return;
+  const auto warn = [&](const std::string& type) {
+    if (type == ended) return;
+    print_warning(type.empty() ? "the whole app is paused until: troupectl app resume " + name
+                               : "type " + type + " is paused until: troupectl app resume " + name +
+                                     ' ' + type);
+  };
+  for (const auto& app : all->at("apps")) {
+    if (app.at("name") != name) continue;
+    for (const auto& pause : app.value("paused_types", json())) {
+      warn(pause.at("type").is_null() ? "" : cell(pause.at("type")));
+    }
+  }
+}
+
 outcome list_paused(session& s, const app_arguments& given) {
   const auto page = send_for_json(
       s, {"GET", given.target("paused?limit=" + std::to_string(given.limit)), {}, {}, true});
@@ -272,6 +294,7 @@ outcome list_paused(session& s, const app_arguments& given) {
   }
   lines.print(std::cout);
   if (is_full) std::cout << "more may be paused; see --limit\n";
+  warn_of_pauses(s, given.app, std::nullopt);
   return {};
 }
 
@@ -343,14 +366,19 @@ outcome pause_app(session& s, const app_arguments& given) {
   return operate_app(s, given.target("pause"), "paused " + given.app);
 }
 
-outcome resume_app(session& s, const app_arguments& given) {
-  if (!given.type.empty()) return operate_type(s, given, "resume");
+outcome resume_whole_app(session& s, const app_arguments& given) {
   const auto status = send_for_json(s, {"POST", given.target("resume"), {}, {}, true});
   if (!status) return raft::unexpected<failure>(status.error());
   return report(s, *status,
                 status->value("count", 0) > 0
                     ? "resumed " + given.app
                     : "the actors that the shards of " + given.app + " paused will try again");
+}
+
+outcome resume_app(session& s, const app_arguments& given) {
+  auto done = given.type.empty() ? resume_whole_app(s, given) : operate_type(s, given, "resume");
+  if (done) warn_of_pauses(s, given.app, given.type);
+  return done;
 }
 
 outcome start_app(session& s, const app_arguments& given) {
