@@ -109,7 +109,9 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
     if (!has_same_groups && !listed.contains(its_name)) return true;
     in_series.insert(its_name);
     if (covers(head.groups, its->groups)) return false;
-    print_warning(file.second + " is not deleted: it has a removed group, or another shard count");
+    print_warning(file.second +
+                  " is not deleted: it has a removed group, or another shard count. Delete it "
+                  "yourself if you have removed or resharded an app");
     return true;
   });
   const auto saved = save_backup(
@@ -136,7 +138,9 @@ outcome backup_series::thin_out(const numbered& old, const std::vector<saved_gro
     if (!then) print_warning(path + " is neither counted nor deleted: " + then.error());
     if (!then || ++sound <= keep_) continue;
     if (is_ahead(*then, now)) {
-      print_warning(path + " is not deleted: it is ahead of the cluster, which may have lost data");
+      print_warning(path +
+                    " is not deleted: it is ahead of the cluster, which may have lost data, unless "
+                    "you have resharded an app");
     } else if (::unlink(path.c_str()) != 0) {
       return file_fails(path, "cannot be deleted");
     }
