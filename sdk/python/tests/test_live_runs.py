@@ -3,8 +3,10 @@
 import asyncio
 import dataclasses
 import datetime
+import gc
 import json
 import pathlib
+import weakref
 from unittest.mock import Mock
 
 import pydantic
@@ -365,6 +367,23 @@ def test_an_input_s_default_from_the_clock_is_recorded_but_an_earlier_journal_ma
     given = {"bill": {}}
     assert continued(flow, [], given=given)[0]["text"] == '{"input":{"bill":{"era":2}}}'
     assert continued(flow, [effect(1, "a")], given=given)[-1]["value"] == 2
+
+
+def test_a_plain_attempt_is_freed_without_the_garbage_collector():
+    attempts = []
+
+    def note() -> None:
+        attempts.append(weakref.ref(troupe.attempt()))
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.step("note", note)
+
+    gc.disable()
+    try:
+        continued(flow, [])
+        assert [each() for each in attempts] == [None]
+    finally:
+        gc.enable()
 
 
 def test_a_validator_s_rejection_fails_the_run():

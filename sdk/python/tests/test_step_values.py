@@ -7,6 +7,7 @@ import json
 import pickle
 import random
 import time
+from collections import deque
 from collections.abc import Awaitable, Callable
 from datetime import date, datetime, timedelta, timezone
 from typing import Any
@@ -17,7 +18,7 @@ import pytest
 import troupe
 from troupe._errors import Mismatch
 from troupe._values.codecs import Codec, Field, Record, Types
-from troupe._workflow import arguments, rejects
+from troupe._workflow import arguments, columns, rejects
 from troupe._workflow.effects import Effect
 from troupe._workflow.frozen.unhinted import UNHINTED
 
@@ -56,11 +57,60 @@ def test_steps_that_differ_in_a_secret_have_different_hashes_and_do_not_show_it(
 
 def test_the_copy_of_a_model_shares_nothing_that_can_change() -> None:
     login = Login(password="x")
-    twin = arguments.copied(login)
+    [twin] = columns.save([login])()
     assert twin == login
     twin.tags.append("a")
     twin.day = 6
     assert (login, login.model_fields_set) == (Login(password="x"), {"password"})
+
+
+class Folder(pydantic.BaseModel, extra="allow"):
+    items: list[Any] = []
+    _client: object = None
+
+    @functools.cached_property
+    def links(self) -> list[Any]:
+        return [self, self]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Box:
+    items: list[Any]
+
+
+def test_each_attempt_gets_the_arguments_as_they_were_at_the_call() -> None:
+    def nested() -> list[Any]:
+        return [1, [], Folder(), True, Box([[1.0], {}]), {"b": [2], 1: None}, (), ([3], "a"), {4},
+                Folder.model_validate({"items": [Folder(items=[5]), NOW], "more": [6]}), Box([]),
+                deque([[7]], 2), [Color.RED, b"x"], {"c": {}}]
+
+    def clear(value: Any) -> None:
+        if isinstance(value, (Folder, Box)):
+            clear([value.items, getattr(value, "more", None)])
+        elif isinstance(value, (list, tuple, dict, set, deque)):
+            for each in value.values() if isinstance(value, dict) else value:
+                clear(each)
+            if not isinstance(value, tuple):
+                value.clear()
+
+    effect = Effect.of(print, tuple(nested()), {"named": nested()}, {})
+    saved = effect.saved()
+    for _ in range(2):
+        clear([effect.args, effect.kwargs])
+        effect = saved.copied()
+        assert repr([effect.args, effect.kwargs]) == repr([tuple(nested()), {"named": nested()}])
+
+
+def test_the_copy_of_a_model_shares_a_private_value_but_no_cached_one() -> None:
+    folder = Folder()
+    folder._client = client = object()
+    folder.links.append("a")
+    copies = columns.save([Folder(), folder])
+    for _ in range(2):
+        folder._client = None
+        folder.links.clear()
+        _, folder = copies()
+        assert folder._client is client and folder.links[2:] == ["a"]
 
 
 def codec(hint: Any) -> Codec:

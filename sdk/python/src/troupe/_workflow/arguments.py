@@ -1,10 +1,9 @@
-"""The arguments of a step are values: this hashes, copies and shows them.
+"""The arguments of a step are values: this hashes and shows them.
 
 A history of thousands of models may pass through here for every step, so the common types do not
-go through `copy.deepcopy` or a codec.
+go through a codec.
 """
 
-import copy
 import dataclasses
 import enum
 import functools
@@ -23,7 +22,6 @@ _SIMPLE = frozenset({str, int, bool, type(None)})
 _COLLECTIONS = (list, dict, tuple, set, frozenset, deque)
 _GENERATED = object()  # In place of a default that a factory makes.
 _SHOWN_BYTES_MAX = 4096
-_assign = object.__setattr__  # A model or dataclass may be frozen.
 
 
 def digest(value: Any) -> str:
@@ -86,39 +84,6 @@ def _canonical_scalar(value: Any) -> Any:
     except DefinitionError:
         raise TypeError(f"a step's arguments must be values, and a {type(value).__name__} is none; "
                         "let the function reach it through self, a closure or a global") from None
-
-
-def copied(value: Any) -> Any:
-    kind = value.__class__
-    if kind in _SIMPLE or kind is float:
-        return value
-    if kind is list:
-        return list(map(copied, value)) if value else []
-    if kind is tuple:
-        return tuple(map(copied, value))
-    if kind is dict:
-        twin = value.copy()
-        for key, each in value.items():
-            if type(each) not in _SIMPLE:
-                twin[key] = copied(each)
-        return twin
-    if (fields := _defaults(kind)) is None:
-        try:
-            return copy.deepcopy(value)
-        except TypeError:  # A read-only collection rejects the filling of its copy.
-            return value
-    if pydantic.BaseModel not in kind.__mro__:
-        twin = copy.copy(value)
-        for name, _ in fields:
-            _assign(twin, name, copied(getattr(value, name)))
-        return twin
-    extra, private = value.__pydantic_extra__, value.__pydantic_private__
-    twin = object.__new__(kind)
-    _assign(twin, "__pydantic_fields_set__", value.__pydantic_fields_set__.copy())
-    _assign(twin, "__pydantic_extra__", None if extra is None else copied(extra))
-    _assign(twin, "__pydantic_private__", None if private is None else private.copy())
-    _assign(twin, "__dict__", copied(value.__dict__))
-    return twin
 
 
 @functools.lru_cache(maxsize=1024)

@@ -4,7 +4,7 @@ import functools
 import inspect
 import types
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, ClassVar
 
@@ -13,7 +13,7 @@ from typing_extensions import Self, TypedDict
 from .._backoff import pause_ms
 from .._errors import DefinitionError, Reject, Retry, misdeclared
 from .._values.codecs import Codec, milliseconds, text
-from . import arguments, rejects, results
+from . import arguments, columns, rejects, results
 from .rejects import Classes
 
 # No attempt starts this long after the retry period, so that a receiver may forget its keys.
@@ -78,6 +78,7 @@ class Effect:
     at_most_once: bool = False
     limit: Limit | None = None
     rejects: Classes = ()
+    copies: columns.Copies | None = None  # Once it is saved, in place of `args` and `kwargs`.
 
     @staticmethod
     def of(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any],
@@ -123,12 +124,18 @@ class Effect:
     def has_rate(self) -> bool:
         return self.limit is not None and self.limit.per is not None
 
+    def saved(self) -> Self:
+        """With the arguments as they are now."""
+        if columns.IMMUTABLE.issuperset(map(type, (*self.args, *self.kwargs.values()))):
+            return self
+        return replace(self, args=(), kwargs={}, copies=columns.save([self.args, self.kwargs]))
+
     def copied(self) -> Self:
-        """With its own copy of the arguments."""
-        twin = object.__new__(type(self))
-        vars(twin).update(vars(self), args=arguments.copied(self.args),
-                          kwargs=arguments.copied(self.kwargs))
-        return twin
+        """A saved effect with its own copy of the arguments, for one attempt."""
+        if self.copies is None:
+            return self
+        args, kwargs = self.copies()
+        return replace(self, args=args, kwargs=kwargs, copies=None)
 
     def watch_copies(self) -> Callable[[Any], str] | None:
         """Call the returned function with the result, to learn of a change that was lost."""

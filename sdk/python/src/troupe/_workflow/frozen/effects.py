@@ -42,6 +42,9 @@ class CopyingEffect(Effect):
                             "has no value; use troupe.attempt().result for the step's result")
         return cls.of_run(function, args, options)
 
+    def saved(self) -> Self:
+        return self.copied()
+
     def copied(self) -> Self:
         assert self.scopes
         function, args = self.scopes.snapshot(self.function, self.args)

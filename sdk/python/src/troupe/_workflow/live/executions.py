@@ -154,14 +154,16 @@ class Execution(Link, Generic[R]):
         """Returns whether it has ended. Otherwise it continues in `run_async`."""
         if not self._may_run():
             return True
+        # They will refer to this attempt. A cycle would keep its arguments until a full collection.
+        variables = self._variables.copy()
         try:
-            value = self._variables.run(self._call)
+            value = variables.run(self._call)
         except BaseException as error:
             self.leave_code()
             self._failed(error)
             return True
         if isawaitable(value):
-            self._pending = value
+            self._pending, self._variables = value, variables
             return False
         self.leave_code()
         self._returned(value)

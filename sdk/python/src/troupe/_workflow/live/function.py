@@ -752,7 +752,7 @@ class Function:
                            f"fit: {mismatch}")
         if effect.has_rate and not self._journal.has_level_5:
             self.end_stuck(str(needs_level_5("a rate")))
-        return Plan(effect.copied(), result, variables_for_attempts(), self._now_ms())
+        return Plan(effect.saved(), result, variables_for_attempts(), self._now_ms())
 
     def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
                      key_basis: list[Any] | None = None) -> LiveStep[Any]:

@@ -36,7 +36,12 @@ _CHECKS_MAX = 10_000  # Further runs are replayed from their start each time.
 _REPEAT = ", as a late repeat"
 
 
-def _shown(effect: Effect) -> Any:
+def _with_arguments(saved: Effect) -> Effect:
+    return saved.copied() if saved.copies else saved
+
+
+def _shown(saved: Effect) -> Any:
+    effect = _with_arguments(saved)
     return from_json(shown(effect.args, effect.kwargs) or '["..."]')
 
 
@@ -132,7 +137,7 @@ class _Attempt(Execution):
         if stub := faults.stubs.get(self._name):
             effect = dataclasses.replace(effect, function=stub)
             self.plan = dataclasses.replace(self.plan, effect=effect)
-            if mismatch := effect.mismatch():
+            if mismatch := _with_arguments(effect).mismatch():
                 self._stage.world.fail(TypeError(
                     f"the stub of {self._name} does not take the step's arguments: {mismatch}"))
 
