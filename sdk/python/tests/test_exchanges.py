@@ -14,6 +14,7 @@ from aiohttp import web
 import conformance_app
 import troupe
 from troupe._network.connection import _error_of
+from troupe._worker.threads import Threads
 
 
 def error(status, code, retriable=False, message=""):
@@ -311,6 +312,13 @@ async def flow(w: troupe.Workflow, name: str) -> None:
     await asyncio.gather(*(w.step("hang", hang, name * 4000) for _ in range(4 if name else 1)))
 
 
+@flows.actor(name="Probe")
+class Blocker:
+    @troupe.api
+    def blocked(self, c: troupe.Context) -> None:
+        gate.wait()
+
+
 class RunDealer(Dealer):
     """Hands out the turns of one live run."""
 
@@ -347,6 +355,21 @@ def test_an_attempt_waits_for_its_record_and_ends_when_its_run_is_taken_over():
 
     run(scenario())
     assert len(attempts) == 1 and "d" not in dealer.results
+
+
+@pytest.mark.parametrize("blocked", [1, 2])
+def test_an_async_attempt_begins_although_the_jobs_after_its_turn_block(blocked, monkeypatch):
+    monkeypatch.setattr("troupe._worker.worker.Threads", lambda work, _: Threads(work, 1))
+    dealer = RunDealer()
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.turn("a", 0)
+            await dealer.turn("b", 1, waits=False)
+            dealer.turns += Dealer(*((str(n), "blocked", False) for n in range(blocked))).turns
+            await dealer.until(lambda: attempts)
+
+    run(scenario())
 
 
 def test_an_append_fits_the_limit_of_a_proxy_and_is_repeated_exactly():

@@ -59,6 +59,9 @@ _RETIRING = ("in C++, with TROUPE_RETIRED_FIELDS", "with Annotated[T, troupe.Ret
 # After a response, quick handlers get this long to finish, so that one request can return their
 # results and ask for more.
 _GATHER_SECONDS = 0.002
+# That is extended up to this while work is queued, because a request costs as much as dozens of
+# quick handlers.
+_GATHER_SECONDS_MAX = 0.02
 
 
 def _refusal(why: str) -> Error:
@@ -348,6 +351,7 @@ class Worker:
             # A run that is live here has been alone since its first turn.
             if each.get("alone") and not each.get("run", {}).get("appends"):
                 self._alone[turn.id] = turn
+        self._gather()  # Before the first job can end.
         self._dispatch([turn for turn in turns if turn.id not in self._alone])
         if request.message.get("alone") in self._alone:
             self._solo = request.message["alone"]
@@ -378,14 +382,23 @@ class Worker:
             self._fatal = request.task.exception()
         if self._outbox.waiting or self._fatal:
             self._changed.set()
-        if self._gathering is None:
-            self._gathering = self.loop.call_later(_GATHER_SECONDS, self._gathered)
+        self._gather()
 
-    def _gathered(self) -> None:
-        # Threads announce no results while turns wait for one of them.
-        self._gathering = (self.loop.call_later(_GATHER_SECONDS, self._gathered)
-                           if self._threads.waiting else None)
-        self._changed.set()
+    def _gather(self, until: float | None = None) -> None:
+        if self._gathering is None:
+            self._gathering = self.loop.call_later(_GATHER_SECONDS, self._gathered,
+                                                   until or self.clock() + _GATHER_SECONDS_MAX)
+
+    def _gathered(self, until: float) -> None:
+        """Hands over what the pool's threads have held back, even if their next jobs block."""
+        self._gathering = None
+        is_late = self.clock() >= until
+        if self._threads.waiting or self._runs.has_queued:
+            self._gather(None if is_late else until)
+        if is_late or not (self._gathering and self._threads.waiting):
+            self._runs.start_queued()
+        if is_late or not self._gathering:
+            self._changed.set()
 
     async def _post(self, request: _Request, is_watched: bool = True) -> Any:
         """Unless `_tick` watches the request, its time is limited as a whole."""
@@ -631,9 +644,13 @@ class Worker:
             self._run_plain(job)
         else:
             following = job()
-        if self._ended and not self._threads.waiting and not self._is_announced:
-            self._is_announced = True
-            self._announce()
+        # Waking another thread costs more than a quick job, so the last job does it for all.
+        if not (self._gathering and self._threads.waiting):
+            self._runs.start_queued()
+            expects_more = self._gathering and self._runs.has_queued
+            if self._ended and not (self._is_announced or expects_more):
+                self._is_announced = True
+                self._announce()
         if following:
             self._threads.follow(following)
 

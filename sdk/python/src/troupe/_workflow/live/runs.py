@@ -254,7 +254,14 @@ class LiveRuns:
     def _queue(self, execution: Execution) -> None:
         self._queued.add(execution)
         self._unstarted.append(execution)
-        if not self._is_starting:
+
+    @property
+    def has_queued(self) -> bool:
+        return bool(self._queued)
+
+    def start_queued(self) -> None:
+        """Wakes the handlers' loop for the `async` attempts that jobs have queued. Thread-safe."""
+        if self._unstarted and not self._is_starting:
             self._is_starting = True
             self._call(self._worker.handler_loop, self._start_tasks)
 
