@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
 def tracer() -> "Tracer | None":
     """A program with a provider has imported the API, so no other pays for that import."""
-    find = getattr(sys.modules.get("opentelemetry.trace"), "get_tracer_provider", None)
+    api = sys.modules.get("opentelemetry.trace")
+    find = api and getattr(api, "get_tracer_provider", None)
     return _tracer_of(find()) if find else None
 
 

@@ -245,7 +245,8 @@ class ActorType:
         return found
 
     def load(self, state: dict[str, Any], rows: Rows | None = None) -> Any:
-        return self._construct(self._with_tables(self.state.decode(state), rows))
+        values = self.state.decode(state)
+        return self._construct(self._with_tables(values, rows) if self.tables else values)
 
     def _with_tables(self, values: dict[str, Any], rows: Rows | None) -> dict[str, Any]:
         for name, table in self.tables.items():

@@ -27,13 +27,6 @@ _BYTES_MAX = 1 << 20
 _RETRY_MS_MIN, _RETRY_MS_MAX = 100, 60_000
 
 
-def _validated(validate: Callable[..., Any], *given: Any) -> Any:
-    try:
-        return validate(*given)
-    except (ValueError, OverflowError) as error:
-        raise CodedReject("invalid_argument", str(error)) from None
-
-
 class Turn:
     """Plain handlers run in `run_plain`, on any thread, and the others in `run_async`. The two
     alternate until `is_done`."""
@@ -160,7 +153,10 @@ class Turn:
                 context._is_open = item["kind"] != "query"
                 if rows:
                     rows.may_write = context._is_open
-                params = _validated(handler.validate, item["params"])
+                try:
+                    params = handler.validate(item["params"])
+                except (ValueError, OverflowError) as error:
+                    raise CodedReject("invalid_argument", str(error)) from None
                 self._may_retry = retries
                 value = handler.function(actor, context, **params)
             if value is not None and type(value) not in (int, str) and isawaitable(value):

@@ -92,6 +92,8 @@ def _adapter(cls: type) -> pydantic.TypeAdapter[Any]:
 
 
 def _serialised(value: Any) -> Any:
+    if type(value) in _SIMPLE:
+        return value
     if isinstance(value, _COLLECTIONS):
         if len(value) > _SHOWN_BYTES_MAX // 2:
             raise OverflowError
@@ -99,8 +101,6 @@ def _serialised(value: Any) -> Any:
             return {str(_serialised(key)): _serialised(each) for key, each in value.items()}
         parts = list(map(_serialised, value))
         return sorted(parts, key=repr) if isinstance(value, (set, frozenset)) else parts
-    if type(value) in _SIMPLE:
-        return value
     if is_struct(type(value)) or isinstance(value, datetime) and value.tzinfo is None:
         return _adapter(value.__class__).dump_python(value, mode="json", warnings=False)
     return encode_untyped(value)

@@ -85,13 +85,15 @@ class Effect:
            options: StepOptions) -> "Effect":
         if not callable(function):
             raise TypeError("pass the function and its arguments, as in w.step(name, f, x)")
-        if unknown := options.keys() - StepOptions.__optional_keys__:
+        if options and (unknown := options.keys() - StepOptions.__optional_keys__):
             raise TypeError(f"a step has no option {min(unknown)!r}")
         made = Effect(function, args, kwargs, **options)
         if getattr(made.target, "__name__", "") == "<lambda>":
             raise TypeError("a lambda has no return hint, and reads its variables too late; pass "
                             "the function and its arguments, as in w.step(name, charge, card, "
                             "cents=500) or step.undo(refund, card)")
+        if not options:
+            return made
         if made.retries is not None and (type(made.retries) is not int or made.retries < 0):
             raise ValueError(f"retries must be None or an integer from 0, not {made.retries!r}")
         made.rejects = rejects.checked(made.rejects)
@@ -118,7 +120,8 @@ class Effect:
         return function
 
     def hash_of_arguments(self) -> str:
-        return arguments.digest(arguments.canonical([self.args, self.kwargs]))
+        named = arguments.canonical(self.kwargs) if self.kwargs else {}
+        return arguments.digest([list(map(arguments.canonical, self.args)), named])
 
     @property
     def has_rate(self) -> bool:

@@ -3,7 +3,9 @@
 import functools
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine
+from types import FunctionType, MethodType
 from typing import Annotated, Any, get_args, get_origin
+from weakref import WeakKeyDictionary
 
 from pydantic_core import from_json, to_json
 
@@ -14,6 +16,7 @@ from .._values.exact import is_same
 # Marks a value that `w.run` has stored with the name of its class, for want of a hint.
 CLASS_TAG = "$troupe.class"
 IGNORED = Codec("json", lambda _: None, lambda _: None)
+_hints: WeakKeyDictionary[FunctionType, Any] = WeakKeyDictionary()
 
 
 def has_tag(encoded: Any) -> bool:
@@ -35,6 +38,16 @@ def _untagged(encoded: Any) -> Any:
 
 
 def hint_of(function: Callable[..., Any]) -> Any:
+    """Resolving a hint such as "list[Room]" costs as much as the rest of a step."""
+    plain = function.__func__ if isinstance(function, MethodType) else function
+    if type(plain) is not FunctionType:
+        return _resolve_hint(function)
+    if plain not in _hints:
+        _hints[plain] = _resolve_hint(plain)
+    return _hints[plain]
+
+
+def _resolve_hint(function: Callable[..., Any]) -> Any:
     if inspect.isclass(function):
         return function if is_struct(function) else Any
     is_object = not inspect.isroutine(function) and not hasattr(function, "__wrapped__")
@@ -47,6 +60,8 @@ def codec_for(hint: Any, is_strict: bool, must_be_equal: bool) -> Codec:
     usual = codec_of(hint, is_strict, narrows=not must_be_equal)
 
     def encode(value: Any) -> Any:
+        if type(value) is hint and hint in (str, int, bool):  # It is its own JSON.
+            return usual.encode(value)
         encoded = without_reserved_key(usual.encode(value))
         if hint is Any:  # A member of an enum would pass for its value.
             encoded = from_json(to_json(encoded))

@@ -83,4 +83,4 @@ class Arrivals:
                 return Arrival(0, None, notice)
             elif is_interruptible:
                 found.append(Arrival(notice["position"], None, notice))
-        return min(found, default=None)
+        return min(found) if found else None

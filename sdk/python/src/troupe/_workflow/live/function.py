@@ -25,7 +25,7 @@ import random
 import sys
 import traceback
 import types
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
@@ -81,7 +81,7 @@ class Function:
         self._endings = Endings()
         self._task_order = TaskOrder(journal)
         self._task_creators: dict[types.CodeType, dict[str, Any]] = {}  # Only `w.run` reads them.
-        self._equal_effects: Counter[tuple[str, str]] = Counter()  # By name and check.
+        self._equal_effects: dict[tuple[str, str], int] = defaultdict(int)  # By name and check.
         self._cancelling: list[Entry] = []  # Until all branches wait.
         self._given_up: list[LiveStep[Any]] = []  # Until the end has dealt with them.
         self._time_ms: int = journal.start["time_ms"]
@@ -615,8 +615,7 @@ class Function:
         for step in steps:
             step._races += is_race
             self._arrivals.watch(step, wake)
-        if all((only_waits(step._entry.record) or step._entry.record["do"] == "child")
-               and not step._order for step in steps):
+        if all(map(_is_interruptible, steps)):
             self._allow_interruption(future)
         try:
             winner: LiveStep[Any] = yield from future
@@ -855,6 +854,11 @@ class Function:
     def log(self, message: str, args: tuple[object, ...]) -> None:
         if self._is_open() and not self._is_repeating:
             log.info("%s %r: %s", self.workflow.name, self.key, message % args if args else message)
+
+
+def _is_interruptible(step: LiveStep[Any]) -> bool:
+    record = step._entry.record
+    return (only_waits(record) or record["do"] == "child") and not step._order
 
 
 def _current_execution() -> Execution | None:
