@@ -3,7 +3,8 @@
 import { InvalidValue } from "../errors.js";
 
 const DEPTH_MAX = 32;
-const LONG_NUMBER = /(?:^|[:,[\s])-?\d{16}/;
+/** With its 16 digits written out, V8 skips most of a text, and is several times as fast. */
+const LONG_NUMBER = /(?:^|[:,[\s])-?\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const SURROGATE = /\p{Surrogate}/gu;
 
@@ -91,8 +92,8 @@ export function writeMembers(value: object, depth: number, write: Write): string
   return `{${text}}`;
 }
 
-/** Writes a value without a schema. It must read back as it is, so a Date is an error. */
-export function writeJson(value: unknown, depth = 0): string {
+/** Undefined for an object, and for a value that would not read back as it is. */
+export function writeScalar(value: unknown): string | undefined {
   if (value === null || value === undefined) return "null";
   if (typeof value === "string") return writeString(value);
   if (typeof value === "boolean") return String(value);
@@ -100,9 +101,16 @@ export function writeJson(value: unknown, depth = 0): string {
   if (typeof value === "bigint" && !Number.isSafeInteger(Number(value))) {
     if (value >= -(2n ** 63n) && value < 2n ** 64n) return String(value);
   }
+  return undefined;
+}
+
+/** Writes a value without a schema. It must read back as it is, so a Date is an error. */
+export function writeJson(value: unknown, depth = 0): string {
+  const text = writeScalar(value);
+  if (text !== undefined) return text;
   if (Array.isArray(value)) return writeArray(value, depth, writeJson);
   if (isPlainObject(value)) return writeMembers(value, depth, writeJson);
   let what: string = typeof value === "number" ? String(value) : `a ${typeof value}`;
-  if (typeof value === "object") what = `a ${value.constructor.name}`;
+  if (typeof value === "object") what = `a ${value?.constructor.name}`;
   throw new InvalidValue(`${what} is not a JSON value; convert it, or declare its type`);
 }

@@ -4,7 +4,9 @@
 
 import { InvalidValue } from "../errors.js";
 import { literalDefaults } from "./defaults.js";
-import { deeper, inside, isPlainObject, writeArray, writeJson, writeString } from "./json.js";
+import {
+  deeper, inside, isPlainObject, writeArray, writeJson, writeScalar, writeString,
+} from "./json.js";
 import { BYTES, DOUBLE, type Format } from "./scalars.js";
 
 type Members = [key: string, value: unknown][];
@@ -145,19 +147,24 @@ function isWrapped(json: unknown): json is { $tagged: unknown } {
   return isPlainObject(json) && Object.hasOwn(json, "$tagged");
 }
 
+/** Shared, because a new error would cost a stack trace for every value with a Date. */
+const NEEDS_TAG = /* @__PURE__ */ new Error("the value needs a tag");
+
 /** Plain JSON, as earlier releases wrote it, if that holds the value. */
 function writeWith(style: Style, value: unknown): string {
   const write = (one: unknown, depth: number): string => {
     if (isPlainObject(one)) return writeObject(style.membersOf(one), depth, write);
     const needsTag = Array.isArray(one) ? style.propertiesOf?.(one).length
       : one === undefined && style !== STORED;
-    if (needsTag) throw new InvalidValue("needs a tag");
-    return Array.isArray(one) ? writeArray(one, depth, write) : writeJson(one, depth);
+    if (needsTag) throw NEEDS_TAG;
+    const text = Array.isArray(one) ? writeArray(one, depth, write) : writeScalar(one);
+    if (text === undefined) throw NEEDS_TAG;
+    return text;
   };
   try {
     if (!isWrapped(value)) return write(value, 0);
   } catch (error) {
-    if (!(error instanceof InvalidValue)) throw error;
+    if (error !== NEEDS_TAG && !(error instanceof InvalidValue)) throw error;
   }
   return wrap(value, 0, style);
 }

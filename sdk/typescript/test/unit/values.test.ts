@@ -304,3 +304,10 @@ test("a step's arguments are compared without literal defaults and empty collect
   assert.equal(essence(added, '{"a":0,"tags":[]}'), essence({}, '{"a":0}'));
   assert.equal(essence(added, '{"a":0,"count":0,"tags":[]}'), '[{"a":0,"count":0}]');
 });
+
+test("the smallest integers that a number would round are exact wherever they appear", () => {
+  for (const n of [2n ** 53n + 1n, -(2n ** 53n) - 1n]) {
+    assert.deepEqual([`${n}`, `[${n}]`, `[0,${n}]`, `{"a":${n}}`, `\n${n}`].map(parseJson),
+      [n, [n], [0, n], { a: n }, n]);
+  }
+});
