@@ -27,7 +27,7 @@ export interface RunScope {
   /** The function's `w`. */
   readonly workflow?: object;
   readonly attempt?: {
-    readonly given: UndoAttempt<unknown>;
+    given(): UndoAttempt<unknown>;
     readonly nowMs: number;
     random(): number;
     /** The action has done something that no retry can repair. */

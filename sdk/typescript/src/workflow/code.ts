@@ -1,6 +1,6 @@
 // A workflow's code, and the rules for steps that both engines share.
 
-import { createHash } from "node:crypto";
+import crypto from "node:crypto";
 import * as z from "zod";
 import { actor, type Actor } from "../actor.js";
 import { Codec } from "../values/codec.js";
@@ -70,12 +70,16 @@ export function resultCodec(schema: z.ZodType): Codec {
 }
 
 export function hash(text: string): string {
-  return createHash("sha256").update(text).digest("hex").slice(0, 32);
+  // From Node.js 20.12. It takes a third of the time, because it creates no native object.
+  const { hash: hashOnce } = crypto as { hash?: (name: string, text: string, as: "hex") => string };
+  const digest =
+    hashOnce?.("sha256", text, "hex") ?? crypto.createHash("sha256").update(text).digest("hex");
+  return digest.slice(0, 32);
 }
 
 /** From 0 to below 1. */
 export function randomOf(seed: string, index: number): number {
-  return createHash("sha256").update(`${seed}:${index}`).digest().readUIntBE(0, 6) / 2 ** 48;
+  return Number.parseInt(hash(`${seed}:${index}`).slice(0, 12), 16) / 2 ** 48;
 }
 
 export function never(): Promise<never> {

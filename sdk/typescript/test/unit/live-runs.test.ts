@@ -8,6 +8,7 @@ import { App, attempt, Reject, workflow, type WorkflowContext } from "troupe";
 import * as z from "zod";
 import { realClock } from "#lib/clock.js";
 import type { RunTurn } from "#lib/worker/protocol.js";
+import { hash, randomOf } from "#lib/workflow/code.js";
 import { driver } from "#lib/workflow/live/driver.js";
 import { LiveRuns } from "#lib/workflow/live/runs.js";
 import { recorder } from "./turns.js";
@@ -524,4 +525,9 @@ test("below level 5, awaiting or querying another run names the level", async ()
     const { error } = await endOf(async (w) => w.workflow(Flow, "other")[name]());
     assert.match(String(error), /needs feature level 5/);
   }
+});
+
+test("hashes and random numbers are those that released workers have recorded", () => {
+  assert.deepEqual([hash("é😀"), randomOf("seed", 7)],
+    ["1184d1f608158eea09d2975655758922", 0.05902693991175312]);
 });

@@ -229,7 +229,8 @@ export class WorkerProbe extends Reader implements Probe {
     const stub = this.#faults.stubs.get(effect.name);
     const { key: run } = step.execution.run;
     const call = (): unknown =>
-      (stub ? stub({ ...attempt, run, args: argumentsOf(effect) }) : callAction(effect, attempt));
+      (stub ? stub({ ...attempt, run, args: argumentsOf(effect) })
+        : callAction(effect, () => attempt));
     const { action } = step.plan.effect;
     const findChange = effect.action !== action && this.#budget.take("copy", action) &&
       watchCopy(action, effect.action);

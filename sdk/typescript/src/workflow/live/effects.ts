@@ -54,9 +54,9 @@ function holdsPermit({ entry, plan }: EffectStep): boolean {
   return entry.isLimited && plan.effect.options.limit?.perMs === undefined;
 }
 
-export function callAction(effect: Effect, attempt: UndoAttempt<unknown>): unknown {
+export function callAction(effect: Effect, attempt: () => UndoAttempt<unknown>): unknown {
   const { action, isOrdinary } = effect;
-  return isOrdinary ? action(...argumentsOf(effect)) : action(attempt);
+  return isOrdinary ? action(...argumentsOf(effect)) : action(attempt());
 }
 
 export class Effects {
@@ -318,7 +318,7 @@ export class Effects {
       attempt: {
         given: attempt,
         nowMs: effect.nowMs,
-        random: () => randomOf(attempt.key, randoms++),
+        random: () => randomOf(attempt().key, randoms++),
         misuse: (error) => {
           if (this.#close(step, running, error.message)) this.#stick(step, describe(error));
         },
@@ -346,7 +346,7 @@ export class Effects {
     context.runInAsyncScope(() => origin.run(scope, () => {
       try {
         const { probe } = this.#run.code;
-        const returned = (probe ? probe.attempt(step, attempt, effect)
+        const returned = (probe ? probe.attempt(step, attempt(), effect)
           : within(this.#startSpan(step, running), () => callAction(effect, attempt))) as
           Partial<PromiseLike<unknown>> | undefined;
         if (typeof returned?.then !== "function") return succeed(returned);
@@ -366,10 +366,13 @@ export class Effects {
     return (running.span = startWork(code.type.name, key, work));
   }
 
-  #attemptOf(step: EffectStep, running: Running, number: number): UndoAttempt<unknown> {
+  /** Creates it on first use, because its key costs a hash, and many actions never ask for it. */
+  #attemptOf(step: EffectStep, running: Running, number: number): () => UndoAttempt<unknown> {
     const undone = step.undoes?.step;
     const hasResult = undone?.entry?.outcome?.state === "completed";
-    return {
+    const result = hasResult ? step.execution.decode(undone) : undefined;
+    let attempt: UndoAttempt<unknown> | undefined;
+    return () => (attempt ??= {
       key: this.#keyOf(step),
       number,
       get signal() {
@@ -380,8 +383,8 @@ export class Effects {
         if (isRunning) this.#publish(step, number, value);
       },
       undoneKey: undone?.kind === "effect" ? this.#keyOf(undone as EffectStep) : "",
-      result: hasResult ? step.execution.decode(undone) : undefined,
-    };
+      result,
+    });
   }
 
   #publish({ entry, plan }: EffectStep, attempt: number, value: unknown): void {

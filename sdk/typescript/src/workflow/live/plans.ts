@@ -75,8 +75,8 @@ export function planEffect(
     members: limit === undefined ? "" : limitMember(limit),
     decode: codec ? (text) => codec.decodeStrictly(text) : untyped,
     effect: {
-      name, action: action as Effect["action"], isOrdinary: false, options, encode, ...place,
-      context: new AsyncResource("troupe"),
+      name, action: action as Effect["action"], isOrdinary: false, args: undefined, options, encode,
+      index: place.index, nowMs: place.nowMs, context: new AsyncResource("troupe"),
     },
   };
 }
@@ -108,8 +108,9 @@ export function planStep(
   while (compared.length > 0 && compared.at(-1) === undefined) compared.pop();
   const shown = Buffer.byteLength(text) > SHOWN_BYTES_MAX
     ? ',"truncated":true' : `,"shown":${JSON.stringify(text)}`;
+  // A spread that adds a member gives each copy its own hidden class in V8, which slows every use.
   return {
-    request: { ...request, check: ORDINARY + hash(writeEssence(compared)) },
+    request: { do: "effect", name: request.name, check: ORDINARY + hash(writeEssence(compared)) },
     members: args.length > 0 ? members + shown : members,
     decode: (result, isOrdinary) =>
       (isOrdinary && result === "null" && !options.result ? undefined : decode(result, isOrdinary)),

@@ -17,7 +17,7 @@ export function currentScope(): RunScope | undefined {
  * const charge = (cents: number) => cards.charge(cents, { idempotencyKey: attempt().key });
  */
 export function attempt<T = unknown>(): UndoAttempt<T> {
-  const current = currentScope()?.attempt?.given;
+  const current = currentScope()?.attempt?.given();
   if (!current) throw new Error("attempt() works only in the function of a live run's step");
   return current as UndoAttempt<T>;
 }
