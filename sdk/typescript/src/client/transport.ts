@@ -244,7 +244,8 @@ async function attempt(
     }
     const json = status === 202 && !text ? null : parseJson(text);
     const hasWaited = /\bwait=/.test(response.headers.get("Preference-Applied") ?? "");
-    return { json, cursor, hasWaited, isForwarded: response.headers.has("Troupe-Forwarded") };
+    const isForwarded = response.headers.get("Troupe-Forwarded") !== null;
+    return { json, cursor, hasWaited, isForwarded };
   } catch (error) {
     command?.noteFailure(error);
     throw error;
