@@ -126,6 +126,8 @@ test("a query sees one state across pages, beside commands and a clear", async (
   assert.equal(await before, 1099);
   await sim.killLeader();
   assert.equal(await ledger.call("audit"), 1299);
+  // Otherwise the next audit would find its pages in the cache, and need no repeat.
+  await ledger.call("deposit", { from: 1300, count: 1 });
   const repeated = ledger.call("audit");
   await ledger.call("close");
   assert.equal(await repeated, 0);
