@@ -70,7 +70,7 @@ test("a slow handler delays no other result, and a cancellation aborts it", asyn
   await stop();
 });
 
-test("a worker names the types that it serves, which its app and cluster must support", async (t) => {
+test("a worker names the types it serves, which its app and cluster must support", async (t) => {
   const only = await node(t);
   for (const types of [[], ["Other"]]) await assert.rejects(start([only], { types }), /types/);
   await assert.rejects(start([only], { types: [Job] }), /feature level 5/);
