@@ -2,7 +2,6 @@
 it began and ended, and its concurrency."""
 
 import asyncio
-import contextlib
 import sys
 import time
 from datetime import timedelta
@@ -14,7 +13,7 @@ core = asyncio.Lock()  # Stands for anything that a process has only one of.
 
 
 async def work(tenant: str, seconds: float, is_serial: bool) -> None:
-    async with core if is_serial else contextlib.nullcontext():
+    async with core if is_serial else asyncio.Lock():
         began = time.time()
         await asyncio.sleep(seconds)
     with open(sys.argv[1], "a", encoding="utf-8") as steps:

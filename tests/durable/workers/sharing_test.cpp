@@ -123,7 +123,7 @@ TEST_CASE("a run keeps its place in a share between its turns, and the rest coun
   SECTION("so does time") {
     n.now_ms += worker_share::run_result_ms;
     n.settle();
-    CHECK(n.received[1].size() == worker_share::size_first);
+    CHECK(n.take(1).size() == worker_share::size_first);
   }
   SECTION("another type has its own share") {
     n.call("a");
