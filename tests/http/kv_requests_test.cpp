@@ -31,8 +31,6 @@ TEST_CASE("a parameter that asks for a guarantee which the route lacks is reject
       {"GET", "/kv/v1/a?wait_ms=9", "watch=true"},
       {"GET", "/kv/v1?watch=1", "true"},
       {"POST", "/admin/v1/groups/kv/transfer?dry_run=true", "would take effect"},
-      {"POST", "/admin/v1/apps/shop/resharding?shards=2&dryRun=true", "would take effect"},
-      {"DELETE", "/admin/v1/apps/shop/resharding?dry_run=true", "would take effect"},
   };
   for (const auto& [method, target, advice] : requests) {
     const auto r = c.send(method, target, "");

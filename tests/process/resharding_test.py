@@ -102,6 +102,10 @@ class ReshardingTest(unittest.TestCase):
         assert_rejected(3, 2, "power of two")
         assert_rejected(16, 1, "shards_max(16)")
         self.assertIn("pauses for about", cluster.ctl("app", "reshard", "bank", 4, "--dry-run"))
+        with contextlib.closing(last.client()) as client:
+            for method, query in ("POST", "shards=4&dryRun=true"), ("DELETE", "dry_run=true"):
+                response = client.request(method, f"/admin/v1/apps/bank/resharding?{query}")
+                self.assertIn(b"would take effect", response.body)
         self.assertEqual(progress(last)["state"], "none")
         with bank.transfers(cluster) as lines:
             # The node freezes the app, and then cannot create its files.
