@@ -16,6 +16,7 @@ STEP_SECONDS = 0.1
 BURST = 160
 OUTAGE = 400
 MANY = 10_000
+QUIET_TENANTS = 7
 STARTS_AT_ONCE = 200
 SECONDS_MAX = 300
 
@@ -79,11 +80,12 @@ def quiet_tenant(run: Run, workflow: str, concurrency: int) -> None:
     step_seconds = 0.25
     with with_workers(run, 1, concurrency) as cluster:
         start(cluster, workflow, MANY, step_seconds)
-        asked = time.time()
-        start(cluster, workflow, 1, step_seconds, "quiet")
-        cluster.wait_until(lambda: steps_of(run, "quiet"), "the quiet tenant's step has run")
-        run.found.add(f"wait of a quiet tenant behind {MANY:,} {workflow} runs / one step",
-                      (steps_of(run, "quiet")[0][0] - asked) / step_seconds, at_most=3)
+        for tenant in (f"quiet{number}" for number in range(QUIET_TENANTS)):
+            asked = time.time()
+            start(cluster, workflow, 1, step_seconds, tenant)
+            cluster.wait_until(lambda: steps_of(run, tenant), "the quiet tenant's step has run")
+            run.found.add(f"wait of a quiet tenant behind {MANY:,} {workflow} runs / one step",
+                          (steps_of(run, tenant)[0][0] - asked) / step_seconds, at_most=3)
 
 
 def waiting_steps(run: Run) -> None:
