@@ -301,6 +301,8 @@ class ActorRoutesTest(unittest.TestCase):
         for method, path in routes:
             answer = request(self.node, method, path.replace("{app}", "shop"))
             missing = needs.get(path.rpartition("/")[2])
+            if method == "POST" and path.endswith("/resharding"):
+                missing = "shards"
             self.assertEqual(answer.status, 400 if missing else 200, path)
             if missing:
                 self.assertRegex(json.loads(answer.body)["message"], rf"\b{missing}\b", path)
