@@ -104,7 +104,10 @@ struct registration_call {
     if (host && fidelity_of(call->request(), *host) == durable::fidelity::exact) {
       body["exact_json"] = true;
     }
-    if (host && host->has_level_5()) body["filters_types"] = true;
+    if (parameters query; query.add_form(call->request().query) &&
+                          query.find("filters_types") == "true" && host && host->has_level_5()) {
+      body["filters_types"] = true;
+    }
     if (app->has_live_runs) body["live_runs"] = true;
     if (!warning.empty()) body["warning"] = warning;
     if (!outcome.change.empty()) {

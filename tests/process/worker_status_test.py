@@ -92,7 +92,8 @@ class WorkerStatusTest(unittest.TestCase):
         self.addCleanup(client.close)
         wait_until(lambda: client.request("POST", f"{worker.path}/turns{worker.query}",
                                           body).status == 200, "feature level 5")
-        self.assertTrue(worker.request("PUT", "", app)["filters_types"])
+        self.assertNotIn("filters_types", worker.request("PUT", "", app))
+        self.assertTrue(worker.request("PUT", "?filters_types=true", app)["filters_types"])
         with worker:
             wait_until(lambda: set(self.series("type_workers", type="Other")) == {1}
                        and set(self.series("type_workers", type="Counter")) == {0}, "the worker")

@@ -101,7 +101,7 @@ export class Link {
     // Without the previous registration, a repeat would undo a removal of the app.
     const previous = this.#registration && `"previous":${JSON.stringify(this.#registration)},`;
     const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}` +
-      (this.#keepsRuns ? "&keep_runs=true" : "");
+      (this.#keepsRuns ? "&keep_runs=true" : "") + (this.#hasTypes ? "&filters_types=true" : "");
     const { schema, jsonSchemas, hasWorkflows } = this.#app;
     const put = async (schemas: string, live: string): Promise<unknown> => {
       try {

@@ -435,6 +435,8 @@ class Worker:
         if self._app._workflows:
             schema["live_runs"] = True
         query = urlencode({"worker": self._name}) + ("&keep_runs=true" if self._keep_runs else "")
+        if "types" in self._hints:
+            query += "&filters_types=true"
         first_error: Error | None = None
         while True:
             try:
