@@ -136,8 +136,9 @@ raft::expected<resharding_progress, error> progress_of_resharding(const resharde
   }
   if (last->phase != placement::resharding_phase::building) return progress;
   for (const auto& [id, described] : describe_nodes(via, app, last->shards.size())) {
-    if (described)
+    if (described) {
       progress.read_bytes[id] = described->fields.at("read_bytes").get<std::uint64_t>();
+    }
   }
   return progress;
 }

@@ -149,8 +149,9 @@ std::vector<std::uint64_t> write_snapshots(const shard_build& job) {
 void install_snapshots(const shard_build& job, persistence::state_store& states) {
   for (const auto& shard : job.attempt.shards) {
     if (!shard.peers.contains(job.self)) continue;
-    if (const auto opened = states.open_group(shard.id, {}); !opened)
+    if (const auto opened = states.open_group(shard.id, {}); !opened) {
       throw_if_failed(opened.error());
+    }
     throw_if_failed(states.install_snapshot(shard.id, snapshot_path(job, shard),
                                             persistence::table_origin::this_node));
   }

@@ -131,8 +131,9 @@ void caller_gate::send_queued(const queue_id& id, std::unique_lock<std::mutex> l
       std::unique_lock ending(self->mutex_);
       auto& queue = self->queues_.at(id);
       --queue.in_flight;
-      if (has_run)
+      if (has_run) {
         queue.window.note_call(std::chrono::steady_clock::now() - sent, !queue.waiting.empty());
+      }
       self->send_queued(id, std::move(ending));
     };
     const auto left = next.deadline - sent;

@@ -94,8 +94,9 @@ class resharding {
     for (const auto& shard : from_) move_channels(shard);
     for (auto& w : to_) {
       // A delayed freeze, or an old shard's batch, may reach a new shard of the same name.
-      if (is_live())
+      if (is_live()) {
         w.batch.put(row_key(row_kind::restore), encode_fields(restore_mark{wanted_.number}));
+      }
       renumber_dead_letters(w);
       settle(w);  // a shard may have work for its driver without any backlog
       w.record.status.next_tick_ms = next_tick_ms(w.record);

@@ -21,8 +21,9 @@ void replica_barrier::note_leaders(const std::vector<group_listing>& listings) {
       const auto name = cell(replica.at("name"));
       // A group that is not founded yet has neither a term nor a leader.
       const bool leads = replica.at("role") == "leader" || terms.at(name) == 0;
-      if (!leads || replica.at("available") != true || replica.at("term") != terms.at(name))
+      if (!leads || replica.at("available") != true || replica.at("term") != terms.at(name)) {
         continue;
+      }
       const auto last = replica.at("last").get<std::uint64_t>();
       auto& target = targets_.try_emplace(name, last).first->second;
       target = std::min(target, last);

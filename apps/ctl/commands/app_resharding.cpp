@@ -76,8 +76,9 @@ outcome reshard_app(session& s, const resharding_arguments& given) {
   if (!now) return raft::unexpected(now.error());
   // A repeated command watches what the first one has begun.
   const auto& goal = now->at(now->at("state") == "building" ? "new_shards" : "shards");
-  if (given.cancels || (goal == given.count && !given.is_dry_run))
+  if (given.cancels || (goal == given.count && !given.is_dry_run)) {
     return report_resharding(s, given);
+  }
 
   const auto query =
       "?shards=" + std::to_string(given.count) + (given.is_dry_run ? "&dry_run=true" : "");

@@ -24,8 +24,9 @@ bool has_workflow_named(const schema& active, const std::string& type) {
 }  // namespace
 
 void work_run::pause_with_type(const actor_address& actor) {
-  if (!is_type_paused(w_.record.status, actor.type) || !has_workflow_named(active_, actor.type))
+  if (!is_type_paused(w_.record.status, actor.type) || !has_workflow_named(active_, actor.type)) {
     return;
+  }
   const auto key = row_key(row_kind::paused_run, actor);
   if (w_.batch.get(key) || load_actor(w_.batch, w_.record, actor).revision == 0) return;
   w_.batch.put(key, encode_fields(actor));  // first, because the order leads back here

@@ -273,14 +273,15 @@ TEST_CASE("a client that asks only the old number of shards lists all actors of 
   const durable::actors_query query{"purse"};
   for (const std::uint32_t assumed : {2U, 4U}) {
     durable::gathered_pages pages;
-    REQUIRE(eventually([&] {
+    const auto all_reply = [&] {
       pages = {};
       for (std::uint32_t i = 0; i < assumed; ++i) {
         const auto shard = remote->group(codec::shard_group_name("purses", i, assumed));
         pages.add(shard.query(encode(query), {patience}).get(), query.limit);
       }
       return pages.replies == assumed;
-    }));
+    };
+    REQUIRE(eventually(all_reply));
     CHECK(pages.total.keys == keys);
   }
 }

@@ -43,8 +43,9 @@ TEST_CASE("tenants take turns for permits, after the requests from level 4") {
   live_shard s(app_of_tenants(), 0, {}, codec::group_level::level_4);
   for (const auto* const key : {"a/1", "a/2", "a/3"}) s.start(key, limited_step(1));
   s.level = codec::group_level::level_5;
-  for (const auto* const key : {"a/4", "a/5", "a/6", "b/1", "c/1", "c/2"})
+  for (const auto* const key : {"a/4", "a/5", "a/6", "b/1", "c/1", "c/2"}) {
     s.start(key, limited_step(1));
+  }
   for (const auto* const key : {"a/2", "a/5", "b/1"}) {
     REQUIRE(s.apply(control_command{actor_action::erase, {"Flow", key}}).success);
   }
@@ -72,8 +73,9 @@ TEST_CASE("a step with a free permit begins in the entry that has started it") {
   CHECK_FALSE(s.status().has_deliveries());
   const auto replayed = flow_turn(s, "a", "w");
   std::string kinds;
-  for (const auto& record : replayed["run"]["records"])
+  for (const auto& record : replayed["run"]["records"]) {
     kinds += record["kind"].get<std::string>() + ' ';
+  }
   CHECK(kinds == "start step ready attempt result step ready attempt ");
 }
 
@@ -112,8 +114,9 @@ TEST_CASE("a shard knows how many steps wait for permits, and since when") {
 
 TEST_CASE("a rate's permit is free one period after its attempt began, even if that still runs") {
   live_shard s;
-  for (const auto* const key : {"a", "b"})
+  for (const auto* const key : {"a", "b"}) {
     s.start(key, limited_step(1, R"("max":1,"per_ms":1000)"));
+  }
   s.advance(2000);  // an unused permit does not count yet
   s.append("a", attempt_record(1));
   s.advance(999);

@@ -172,8 +172,9 @@ TEST_CASE("a read reports that it cannot list all changes, and still has its own
   s.act({put_of("names", "a", 1), erase_of("names", "c")});
   const auto put_many = [&](int count, std::size_t key_bytes) {
     std::vector<json> puts(static_cast<std::size_t>(count));
-    for (auto& one : puts)
+    for (auto& one : puts) {
       one = put_of("names", std::string(key_bytes, 'k') + std::to_string(count--), 1);
+    }
     s.act(puts);
   };
   SECTION("after a restart") {
