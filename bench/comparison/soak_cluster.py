@@ -8,11 +8,13 @@ import signal
 import subprocess
 import time
 import types
+import urllib.request
 from collections.abc import Iterator
 
 from comparison import clusters, sdks
 
 MIB = 1 << 20
+BLOCK_CACHE_BYTES = 64 * MIB
 FAULT_SECONDS = 3
 # A restart hides a leak, so node 1, the clients and one worker of each SDK are never restarted.
 FAULTS: list[tuple[str, int | str]] = [
@@ -46,12 +48,23 @@ class SoakCluster(clusters.Troupe):
 
     def wait_ready(self) -> None:
         super().wait_ready()
+        self.fill_block_cache()
         for sdk in sdks.SOAK_APPS:
             self.start(f"{sdk} worker")
             self.start(f"{sdk} spare")
         for sdk in sdks.SOAK_APPS:
             self.wait_until((self.directory / f"{sdk} worker.ready").exists, f"{sdk} is serving")
             self.start(f"{sdk} client")
+
+    def fill_block_cache(self) -> None:
+        """Orders alone would take over an hour to fill RocksDB's cache, which looks like a leak."""
+        value = os.urandom(MIB // 4)
+        for method, body in ("PUT", value), ("GET", None), ("DELETE", None):
+            for key in range(2 * BLOCK_CACHE_BYTES // len(value)):
+                url = f"http://{self.client_address(1)}/kv/v1/filler-{key}"
+                request = urllib.request.Request(url, body, method=method)
+                with urllib.request.urlopen(request, timeout=60) as response:
+                    response.read()
 
     def stop(self) -> None:
         """The data is thrown away."""
