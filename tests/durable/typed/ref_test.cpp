@@ -165,7 +165,7 @@ TEST_CASE_METHOD(fixture, "a new shard count changes a call's ID only if it chan
   CHECK(result_of(called));
 }
 
-TEST_CASE_METHOD(fixture, "a lost call does not follow a separator to a shard of a new count") {
+TEST_CASE_METHOD(fixture, "a lost call only asks a shard of a new count for its result") {
   using troupe::durable::shard_of;
   std::string key = "o/1";
   while (shard_of("order", key, 4) != 0 || shard_of("order", key, 4, "/") != 1) key.insert(0, "o");
@@ -183,6 +183,8 @@ TEST_CASE_METHOD(fixture, "a lost call does not follow a separator to a shard of
   schema described;
   described.actors["order"].shard_separator = "/";
   complete(troupe::raft::unexpected(check_owner(described, {"order", key}, {0, 4})));
+  CHECK(sent_call().id.position == UINT64_MAX);  // which no shard runs
+  reply(call_reply{.is_stale = true, .position = 7});
   CHECK(shard->requests.empty());
   CHECK(result_of(called).error().code == error_code::outcome_unknown);
 }
