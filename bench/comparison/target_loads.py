@@ -92,7 +92,7 @@ class SingleClient:
 
 @contextlib.contextmanager
 def single_client(cluster: Any, host: str) -> Iterator[Any]:
-    """DBOS has no remote client, so one of its processes stands in."""
+    """DBOS has no remote client, so one of its processes acts as the client."""
     if isinstance(cluster, dbos.Dbos):
         yield cluster.apps[0]
         return
