@@ -1,7 +1,6 @@
 #include "durable/host/waiting_polls.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -35,8 +34,6 @@ struct waiting_polls::poll {
   std::optional<response> last_reply{};
   bool is_last_query = false;
   bool is_cancelled = false;
-  bool expects_events = false;              ///< this replica has applied some since the last query
-  bool is_local_query = false;              ///< see send_queries()
   bool has_changed = false;                 ///< since the query in flight was sent
   std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
   poll_places::place place{};               ///< until remove()
@@ -108,29 +105,25 @@ void waiting_polls::cancel(const poll_ptr& p) {
   p->end_early();
 }
 
-// A poll's first query is linearizable, and gives it the cursor after which it waits. A state with
-// events after that cursor is committed and even newer, so a local query that finds some is as good
-// as a linearizable one. Any other local reply is discarded, because a replica that restarts may be
-// behind the cursor for a moment.
+// Always linearizable, because each query may reach another replica. One that restarts may be
+// behind the cursor, and one that a restore has not reached may have discarded events after it.
 //
 // Polls with the same query share it, which is as good as their own, because it starts after all of
 // them.
 void waiting_polls::send_queries(const std::vector<poll_ptr>& polls, std::uint64_t now_ms) {
-  using request = std::tuple<std::string, std::chrono::milliseconds, consistency>;
+  using request = std::pair<std::string, std::chrono::milliseconds>;
   std::map<request, std::vector<poll_ptr>> sharing;
   std::vector<decltype(sharing)::iterator> in_order;
   for (const auto& p : polls) {
     p->is_last_query = now_ms >= p->wait_end_ms;
     const auto left_ms = p->deadline_ms > now_ms ? p->deadline_ms - now_ms : 1;
     const auto timeout = std::min(query_options{}.timeout, std::chrono::milliseconds(left_ms));
-    const auto level = p->is_local_query ? consistency::local : consistency::linearizable;
-    const auto [at, is_new] = sharing.try_emplace({encode(shard_query{p->query}), timeout, level});
+    const auto [at, is_new] = sharing.try_emplace({encode(shard_query{p->query}), timeout});
     if (is_new) in_order.push_back(at);
     at->second.push_back(p);
   }
   for (const auto at : in_order) {
-    const auto& [query, timeout, level] = at->first;
-    send_(raft::bytes(std::string(query)), {timeout, level},
+    send_(raft::bytes(std::string(at->first.first)), {.timeout = at->first.second},
           [self = shared_from_this(), waiting = std::move(at->second)](const result& outcome) {
             for (const auto& p : waiting) self->replied(p, outcome);
           });
@@ -139,13 +132,7 @@ void waiting_polls::send_queries(const std::vector<poll_ptr>& polls, std::uint64
 
 void waiting_polls::replied(const poll_ptr& p, result outcome) {
   std::optional<event_cursor> wait_after;
-  if (p->is_local_query) {
-    const auto reply = decode_reply<poll_reply>(outcome ? outcome->data.view() : "");
-    if (!reply || reply->events.empty()) {
-      outcome = p->last_reply.value();
-      wait_after = p->query.after;
-    }
-  } else if (outcome && !p->is_last_query) {
+  if (outcome && !p->is_last_query) {
     const auto reply = decode_reply<poll_reply>(outcome->data.view());
     if (reply && !has_update(p->query, *reply)) wait_after = reply->cursor;
   }
@@ -165,7 +152,7 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
   }
   p->query.after = wait_after;
   p->last_reply = *std::move(outcome);
-  set_due(p, std::exchange(p->has_changed, false) || p->is_local_query ? 0 : p->wait_end_ms);
+  set_due(p, std::exchange(p->has_changed, false) ? 0 : p->wait_end_ms);
   const bool is_next = due_.begin()->second == p;
   lock.unlock();
   if (is_next || frees_queue) wake_();
@@ -184,7 +171,6 @@ void waiting_polls::committed(const commit_summary& summary) {
     const auto found = handled.has_changed ? by_actor_.find(handled.actor) : by_actor_.end();
     if (found == by_actor_.end()) continue;
     for (const auto& p : found->second) {
-      if (!handled.is_quiet) p->expects_events = true;
       if (!handled.is_quiet || p->query.revision) mark_changed(p);
     }
   }
@@ -245,8 +231,6 @@ std::uint64_t waiting_polls::run(std::uint64_t now_ms) {
       late.push_back(p);
     } else {
       ++in_flight_;
-      p->is_local_query = std::exchange(p->expects_events, false) && p->last_reply &&
-                          !p->is_local_query && now_ms < p->wait_end_ms;
       due.push_back(p);
     }
   }

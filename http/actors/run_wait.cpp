@@ -68,8 +68,9 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
                 continue_with(&run_waiter::queried));
   }
 
-  /// The run has ended after the first query. So a state with that event is newer than every write
-  /// that preceded the request, and needs no read barrier.
+  /// A linearizable poll has shown that the run ended after the first query. So a state with that
+  /// event, in the same epoch, is newer than every write or restore that preceded the request, and
+  /// needs no read barrier.
   void query_locally() {
     app_->query(app_->shard_of(status_.actor), status_, {options_.timeout, consistency::local},
                 continue_with(&run_waiter::queried_locally));

@@ -74,49 +74,16 @@ TEST_CASE("a poll repeats its query from the last cursor when its own actor chan
   CHECK(r.polls->size() == 0);
 }
 
-TEST_CASE("a poll reads the events that woke it without a read barrier") {
+TEST_CASE("a poll that starts after a restore returns no event of the discarded history") {
+  const poll_reply restored{.cursor = {1, 2, 3}};
+  const poll_reply discarded{.events = {{"e", {1, 2, 4}}}, .cursor = {1, 2, 4}};
   rig r;
   r.add("a");
-  CHECK(r.last_level == consistency::linearizable);
-  r.reply();
-  r.change("a");
+  r.reply(restored);  // from another replica
+  r.change("a");      // this one still applies the old log
   r.polls->run(2);
-  CHECK(r.last_level == consistency::local);
-  r.reply({.events = {{"e", {}}}});
-  CHECK(r.completed.size() == 1);
-}
-
-TEST_CASE("a poll's first query is linearizable even if a commit has woken it") {
-  rig r;
-  r.add("a");
-  r.add("a");
-  r.change("a");
-  r.polls->run(2);
-  CHECK(r.queries.size() == 2);
-  CHECK(r.last_level == consistency::linearizable);
-}
-
-TEST_CASE("a poll discards a local reply without events, which may be from a lagging replica") {
-  rig r;
-  const auto cancel = r.add("a");
-  r.reply();
-  r.change("a");
-  r.polls->run(2);
-  const bool is_expired = GENERATE(false, true);
-  const poll_reply lagging{.is_expired = is_expired, .cursor = {1, 2, 1}};
-  SECTION("it asks again") {
-    r.reply(lagging);
-    r.polls->run(3);
-    CHECK(r.last_level == consistency::linearizable);
-    CHECK(r.reply().after == event_cursor{1, 2, 3});
-    CHECK(r.completed.empty());
-  }
-  SECTION("it was cancelled") {
-    cancel();
-    r.reply(lagging);
-    const auto last = decode_reply<poll_reply>(r.completed.at(0)->data.view());
-    CHECK(last->cursor == event_cursor{1, 2, 3});
-  }
+  r.reply(r.last_level == consistency::local ? discarded : restored);
+  CHECK(r.completed.empty());
 }
 
 TEST_CASE("a change without an event wakes only a poll of the revision") {
