@@ -7,6 +7,7 @@ threads, so it allows at least the rate that a single I/O thread would.
 import collections
 import contextlib
 import pathlib
+import re
 import subprocess
 from collections.abc import Mapping
 from typing import Any
@@ -17,6 +18,9 @@ from comparison.contest import Load
 CORES = 16
 SAMPLE_US = 2_000
 SHARE_MIN = 0.005
+# The two parts of a worker host that run on one thread at a time, by the frames that show them.
+HOST_PARTS = {"the worker host's loop": "worker_host::step",
+              "the worker host's mutex": "durable::(dispatcher|relay|waiting_calls)::"}
 
 
 def read(pid: int) -> dict[tuple[str, str], float]:
@@ -31,38 +35,43 @@ def read(pid: int) -> dict[tuple[str, str], float]:
     return found
 
 
-def bounds(us: Mapping[str, float], host_us: float, shards: int) -> Results:
+def bounds(us: Mapping[str, float], host_us: Mapping[str, float], shards: int) -> Results:
     """Operations per second, from the microseconds that one costs each kind of thread. `host_us`
-    is the part of them in the worker host, which all shards of an app share."""
+    has the parts of them in the worker host, which all shards of an app share."""
     serial_us = {f"{CORES} cores": sum(us.values()) / CORES,
                  "applying": us.get("processors", 0) / min(shards, CORES // 2),
                  "the log writer": us.get("log_writer", 0), "write-back": us.get("write_back", 0),
-                 "the worker host": host_us}
+                 **host_us}
     return {f"bound from {name}, per second": 1e6 / one for name, one in serial_us.items() if one}
 
 
-def host_samples(stacks: str) -> collections.Counter[int]:
-    """By process, from the output of `perf script`. Includes the host's work outside its lock."""
+def host_samples(stacks: str, function: str) -> collections.Counter[int]:
+    """By process, from the output of `perf script`. A lambda of the function does not count,
+    because it may run later."""
+    frame = re.compile(rf"^\s*\w+ [\w:]*{function}[\w~]*$", re.MULTILINE)
     return collections.Counter(int(stack.split()[0]) for stack in stacks.split("\n\n")
-                               if "worker_host::" in stack)
+                               if frame.search(stack))
 
 
-def worker_host_us(load: Load, cluster: Any, pids: list[int]) -> float:
-    """User time per operation in the busiest worker host. It has no thread of its own, so this
+def worker_host_us(load: Load, cluster: Any, pids: list[int]) -> dict[str, float]:
+    """CPU time per operation in the busiest worker host. It has no thread of its own, so this
     samples stacks. perf records for as long as `cat` runs."""
     data = cluster.directory / "perf.data"
-    with subprocess.Popen(["perf", "record", "-qNB", "--no-bpf-event", "-e", "cpu-clock:u",
+    with subprocess.Popen(["perf", "record", "-qNB", "--no-bpf-event", "-e", "cpu-clock",
                            "-c", str(1_000 * SAMPLE_US), "--call-graph", "dwarf,16384", "-o", data,
                            "-p", ",".join(map(str, pids)), "sh", "-c", "echo; exec cat"],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
         if not (perf.stdout and perf.stdout.readline()):
-            raise SystemExit("perf cannot record; omit --perf to measure only the threads")
+            raise SystemExit("perf cannot record; run as root in a network namespace that has only "
+                             "loopback, or omit --perf")
         results = load(cluster)
-    samples = host_samples(subprocess.check_output(
-        ["perf", "script", "--no-inline", "-F", "pid,ip,sym", "-i", data], text=True))
-    if not samples:
+    stacks = subprocess.check_output(
+        ["perf", "script", "--no-inline", "-F", "pid,ip,sym", "-i", data], text=True)
+    samples = {part: host_samples(stacks, function) for part, function in HOST_PARTS.items()}
+    if not all(samples.values()):
         raise SystemExit("perf found no stack of the worker host; trouped must have its symbols")
-    return SAMPLE_US * max(samples.values()) / results["requests"]
+    return {part: SAMPLE_US * max(counts.values()) / results["requests"]
+            for part, counts in samples.items()}
 
 
 def by_thread(load: Load, shards: int, samples_stacks: bool) -> Load:
@@ -79,9 +88,9 @@ def by_thread(load: Load, shards: int, samples_stacks: bool) -> Load:
         us = max(nodes, key=lambda node: sum(node.values()))
         total = results["busiest node's CPU us each"] = sum(us.values())
         results["rate with a single I/O thread"] = 1e6 / us["I/O"]
-        host_us = worker_host_us(load, cluster, list(before)) if samples_stacks else 0
+        host_us = worker_host_us(load, cluster, list(before)) if samples_stacks else {}
         shares = {f"% in {name}": 100 * used / total
-                  for name, used in (us | {"the worker host": host_us}).items()
+                  for name, used in (us | host_us).items()
                   if used > SHARE_MIN * total}
         return results | shares | bounds(us, host_us, shards)
     return measure

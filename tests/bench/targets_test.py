@@ -103,13 +103,14 @@ class CloudTest(unittest.TestCase):
 class ThreadTimesTest(unittest.TestCase):
     def test_more_shards_move_the_first_limit_from_applying_to_the_worker_host(self) -> None:
         for shards, name, rate in (1, "applying", 20_000), (16, "the worker host", 50_000):
-            bounds = thread_times.bounds({"I/O": 100, "processors": 50}, 20, shards)
+            bounds = thread_times.bounds({"I/O": 100, "processors": 50}, {"the worker host": 20},
+                                         shards)
             self.assertEqual(min(bounds.items(), key=lambda bound: bound[1]),
                              (f"bound from {name}, per second", rate))
 
-    def test_a_stack_with_several_frames_of_the_worker_host_counts_once(self) -> None:
-        stacks = " 7\n\t1 worker_host::send\n\t2 worker_host::step\n\n 8\n\t3 main\n\n"
-        self.assertEqual(thread_times.host_samples(stacks), {7: 1})
+    def test_a_stack_counts_once_and_a_callback_does_not_count(self) -> None:
+        stacks = " 7\n\t1 a::relay::send\n\t2 a::relay::step\n\n 8\n\t3 relay::step()::{lambda}\n\n"
+        self.assertEqual(thread_times.host_samples(stacks, "relay::"), {7: 1})
 
 
 if __name__ == "__main__":
