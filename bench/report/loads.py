@@ -33,9 +33,6 @@ def own(name: str, series: str, shown: bool = True) -> tuple[Versus]:
 def worker(language: str) -> list[Row]:
     is_first = language == "TypeScript"
     return [
-        Row(f"{language} calls", "workers", f"{language}, 256 clients", (
-            Versus("Restate, one partition", "Restate with one partition, 256 clients",
-                   shown=is_first),)),
         Row(f"one {language} call", "workers", f"{language}, 1 client",
             (Versus("Restate", "Restate, 1 client", shown=is_first),), P50),
         Row(f"one {language} call, table of 100,000 rows", "tables", f"{language}, 100,000 rows",
@@ -45,8 +42,6 @@ def worker(language: str) -> list[Row]:
 def runs(language: str) -> list[Row]:
     peer, is_first = "Restate with one partition", language == "TypeScript"
     return [
-        Row(f"{language} workflow runs", "runs", f"{language}, 256 clients",
-            (Versus("Restate, one partition", f"{peer}, 256 clients", shown=is_first),)),
         Row(f"one {language} workflow run", "runs", f"{language}, 1 client",
             (Versus("Restate, one partition", f"{peer}, 1 client", shown=is_first),), P50)]
 
@@ -72,7 +67,7 @@ TABLES = {
         *(Row(f"calls to {language} actors", "overview", f"calls, {language}",
               (Versus("Restate", "calls, Restate", shown=False),)) for language in SDKS),
         *beside("three-step runs in {}", "overview", "runs", ("C++", *SDKS), "Restate", "DBOS"),
-        Row("key-value puts", "overview", "puts, Troupe", (Versus("etcd", "puts, etcd"),))],
+        Row("HTTP puts", "overview", "puts, Troupe", (Versus("etcd", "puts, etcd"),))],
     "cloud": [
         *beside("one {} run in a cloud", "cloud", "one run", SDKS, "Restate", "DBOS"),
         *(Row(f"calls to a single {language} actor with a table", "cloud",
@@ -94,8 +89,6 @@ TABLES = {
           for language in ("TypeScript", "Python")),
         Row("HTTP calls with idempotency keys", "keyed", "with keys",
             own("without keys", "without keys", shown=False)),
-        Row("HTTP calls to 1,000 actors", "restate", "256 in flight: Troupe",
-            (Versus("Restate", "256 in flight: Restate"),)),
         Row("one HTTP call", "restate", "1 in flight: Troupe",
             (Versus("Restate", "1 in flight: Restate"),), P50),
         Row("events delivered to 1,000 watchers", "costs", "events delivered")],
@@ -109,8 +102,8 @@ TABLES = {
         Row("bytes that a node writes to disk per byte of keys and values", "costs", "",
             unit="disk bytes per payload byte and node")],
     "workflows": [
-        Row("workflow runs", "workflows", f"Troupe, ({BEST}) in flight", tuple(
-            Versus(peer, f"{peer}, ({BEST}) in flight") for peer in ("Restate", "Temporal"))),
+        Row("workflow runs", "workflows", f"Troupe, ({BEST}) in flight",
+            (Versus("Temporal", f"Temporal, ({BEST}) in flight"),)),
         Row("one workflow run", "workflows", "Troupe, 1 in flight", tuple(
             Versus(peer, f"{peer}, 1 in flight") for peer in ("Restate", "Temporal")), P50)],
     "workers": [
@@ -129,8 +122,7 @@ TABLES = {
             (Versus("dragonboat", "group, dragonboat"),)),
         Row("writes to 100 groups", "raft", "group, 100 groups",
             own("one group", "group, one group", shown=False)),
-        Row("native puts", "raft", "kv, native client", (Versus("etcd", "kv, etcd"),)),
-        Row("HTTP puts", "raft", "kv, HTTP", (Versus("etcd", "kv, etcd", shown=False),))],
+        Row("native puts", "raft", "kv, native client", (Versus("etcd", "kv, etcd"),))],
     "failover": [
         Row("longest time without a write", "failover", "Troupe", (Versus("etcd", "etcd"),),
             "gap ms")],

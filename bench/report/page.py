@@ -96,7 +96,8 @@ def conditions(results):
             f"{machine['file_system']}", []).append(name)
     main, *others = sorted(runs, key=lambda run: -len(runs[run]))
     of_main = results[runs[main][0]]
-    peers = ", ".join(f"{name} {version}" for name, version in of_main["peers"].items())
+    peers = ", ".join(dict.fromkeys(f"{name} {version}" for result in results.values()
+                                    for name, version in result["peers"].items()))
     return textwrap.fill(" ".join([
         f"Measured {main}, where a sync took {of_main['machine']['sync_ms']:.1g} ms.",
         *(f"`bench/all --only {','.join(runs[run])}` ran {run}." for run in others),
