@@ -21,6 +21,7 @@ set(fuzz_target_sources
   ${root}/durable/shard_report.cpp
   ${root}/durable/turns.cpp
   ${root}/durable/trace_link.cpp
+  ${root}/durable/type_pauses.cpp
   ${root}/durable/shard/types/result_check.cpp
   ${root}/durable/shard/storage/rows.cpp
   ${root}/durable/workers/exchange_json.cpp
