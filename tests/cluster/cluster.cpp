@@ -256,7 +256,9 @@ relay_app::records cluster::records_of(const relay_app& app, std::uint32_t shard
 }
 
 void cluster::require_progress_of_workers(const node_set& via) {
-  constexpr std::chrono::seconds pause_max{15};
+  // A silent worker holds its turn for 8 s, and the next result may spend 5 s on a node that is cut
+  // off. The calls that have queued up, about 60, then run one at a time, for up to 0.11 s each.
+  constexpr std::chrono::seconds pause_max{20};
   const auto down = unavailable(shards_of_fleet(), via, pause_max);
   require(down.empty(), "workers make no progress in " + joined(down));
 }
