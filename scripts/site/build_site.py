@@ -2,7 +2,7 @@
 """Builds the manual's site in build/site/html with MkDocs. Any warning fails the build.
 
 The site has the pages in the root and under docs/, and every file that they link to. Each folder of
-docs/ is a section of the navigation. Its pages come in the order of the README's index, and those
+docs/ is a section of the navigation. Its pages come in the order of docs/README.md, and those
 that are not listed there follow by name. The API references are generated from the code.
 """
 
@@ -23,6 +23,7 @@ SOURCE = WORK / "source"
 HTML = WORK / "html"
 NPM = WORK / "npm"
 HOME = pathlib.Path("README.md")
+CONTENTS = pathlib.Path("docs/README.md")
 # The order and titles of the sections. Other folders follow, under their own names.
 SECTIONS = {"tutorials": "Tutorials", "concepts": "Concepts", "cookbook": "Cookbook",
             "how-to": "How-to guides", "reference": "Reference", "nacos": "Nacos",
@@ -34,10 +35,9 @@ CHINESE = "README.zh-CN.md"
 
 
 def manual() -> list[pathlib.Path]:
-    """The pages under docs/, in reading order. A folder's README is its first page."""
-    # The index is at the end of the README, so the last link to a page counts.
-    places = {path: place for place, path in enumerate(site_pages.converted(ROOT, HOME)[1])}
-    return sorted((path.relative_to(ROOT) for path in ROOT.glob("docs/**/*.md")),
+    """The pages of the sections, in reading order. A folder's README is its first page."""
+    places = {path: place for place, path in enumerate(site_pages.converted(ROOT, CONTENTS)[1])}
+    return sorted((path.relative_to(ROOT) for path in ROOT.glob("docs/*/**/*.md")),
                   key=lambda path: (len(path.parts), path.name != "README.md",
                                     places.get(path, sys.maxsize), path))
 
@@ -45,9 +45,9 @@ def manual() -> list[pathlib.Path]:
 def navigation(pages: list[pathlib.Path]) -> list[object]:
     sections: dict[str, list[object]] = {folder: [] for folder in SECTIONS}
     for page in pages:
-        sections.setdefault(page.parts[1].removesuffix(".md"), []).append(page.as_posix())
+        sections.setdefault(page.parts[1], []).append(page.as_posix())
     sections["reference"] += API_REFERENCES
-    return [{"Overview": str(HOME)},
+    return [{"Overview": str(HOME)}, {"Contents": str(CONTENTS)},
             *({SECTIONS.get(folder, folder.capitalize()): names}
               for folder, names in sections.items() if names),
             {"Project": PROJECT}, {"中文": CHINESE}]
@@ -105,7 +105,7 @@ def restrict_search(pages: list[pathlib.Path]) -> None:
 
 def main() -> int:
     documents = manual()
-    pages = [HOME, *documents, *map(pathlib.Path, (*PROJECT, CHINESE))]
+    pages = [HOME, CONTENTS, *documents, *map(pathlib.Path, (*PROJECT, CHINESE))]
     copy_with_linked_files(pages)
     add_generated_files()
     settings = {"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": str(SOURCE), "site_dir": str(HTML),
