@@ -71,6 +71,14 @@ response refusal_over_http(const request& r, const denial& why, std::uint64_t no
                                   {"path", r.path}});
 }
 
+/// Such as "The token lacks the permission call:add on @actor:shop:cart/ann".
+std::string describe_missing(std::string_view subject, const resource& what, access_mode how) {
+  auto text = std::string(subject) + " lacks the permission " + what.action;
+  if (what.action.empty()) text += how == access_mode::read ? 'r' : 'w';
+  text += " on " + what.namespace_id + ':' + what.group;
+  return what.name.empty() ? text : text + ':' + what.name;
+}
+
 }  // namespace
 
 guard::guard(std::shared_ptr<authenticator> who, std::function<std::uint64_t()> now_ms)
@@ -88,15 +96,18 @@ struct guard::asked {
 template <class Condition>
 void guard::conclude(const exchange_ptr& call, const std::string& user,
                      const Condition& is_permitted, const std::function<void()>& pass,
-                     const std::function<void()>& again) const {
+                     const std::function<void()>& again,
+                     const std::function<std::string()>& explain) const {
   if (is_permitted()) {
     call->set_user(user);
     return pass();
   }
-  who_->when_current([this, call, is_permitted, again](bool is_current) {
-    call->post([this, call, is_permitted, again, is_current] {
-      if (is_current && is_permitted()) return again();
-      const auto why = is_current ? denial{403, "authorization failed!"} : accounts_not_current();
+  who_->when_current([this, call, is_permitted, again, explain](bool is_current) {
+    call->post([this, call, is_permitted, again, explain, is_current] {
+      if (!is_current) return call->respond(refusal_(call->request(), accounts_not_current()));
+      if (is_permitted()) return again();
+      denial why{403, "authorization failed!"};
+      if (const auto cause = explain ? explain() : ""; !cause.empty()) why.text += ' ' + cause;
       call->respond(refusal_(call->request(), why));
     });
   });
@@ -181,16 +192,37 @@ void guard::admit_end_user(const asked& a, const std::string& token) const {
   });
 }
 
+std::string guard::missing_for_end_user(const end_user_claims& claims, resource what,
+                                        access_mode how) const {
+  if (!claims.permits(what, how)) return describe_missing("The token", what, how);
+  if (!is_enabled()) return {};
+  const auto& issuer = claims.issuer.account.user;
+  if (who_->accounts().permits(issuer, what, how)) {
+    what.action = processors::auth::action_issue;
+    if (who_->accounts().permits(issuer, what, access_mode::narrow)) return {};
+  }
+  return describe_missing("The token's issuer", what, how);
+}
+
+std::string guard::missing_permission(const std::string& user, const asked& a) const {
+  if (a.need.what != access_class::permitted) return {};
+  const auto& claims = a.call->end_user();
+  for (const auto& each : a.need.touched(a.call->request(), a.form)) {
+    if (!each.is_actor && !each.is_worker) break;  // Nacos clients expect the text of Nacos
+    if (claims) {
+      if (auto text = missing_for_end_user(*claims, each, a.need.how); !text.empty()) return text;
+    } else if (!who_->accounts().permits(user, each, a.need.how)) {
+      return describe_missing("The user", each, a.need.how);
+    }
+  }
+  return {};
+}
+
 bool guard::may_as_end_user(const end_user_claims& claims, const asked& a) const {
   if (!a.need.admits_end_users) return false;
   if (a.need.what != access_class::permitted) return a.need.what == access_class::signed_in;
   return std::ranges::all_of(a.need.touched(a.call->request(), a.form), [&](resource each) {
-    if (!claims.permits(each, a.need.how)) return false;
-    if (!is_enabled()) return true;
-    const auto& issuer = claims.issuer.account.user;
-    if (!who_->accounts().permits(issuer, each, a.need.how)) return false;
-    each.action = processors::auth::action_issue;
-    return who_->accounts().permits(issuer, each, access_mode::narrow);
+    return missing_for_end_user(claims, std::move(each), a.need.how).empty();
   });
 }
 
@@ -204,7 +236,9 @@ bool guard::confirm(const exchange_ptr& call, const access_need& need) const {
   const auto repeat = [this, call] {
     call->respond(refusal_(call->request(), accounts_not_current()));
   };
-  conclude(call, call->user(), is_permitted, repeat, repeat);
+  conclude(call, call->user(), is_permitted, repeat, repeat, [this, call, need] {
+    return missing_permission(call->user(), {call, need, nullptr, {}});
+  });
   return false;
 }
 
@@ -225,8 +259,9 @@ void guard::judge(const asked& a, const std::string& user) const {
     return may(user, {call, need, form, {}});
   };
   if (!is_permitted()) {
-    return conclude(a.call, user, is_permitted, a.pass,
-                    [this, a] { admit(a.call, a.need, a.pass); });
+    const auto again = [this, a] { admit(a.call, a.need, a.pass); };
+    return conclude(a.call, user, is_permitted, a.pass, again,
+                    [this, user, a] { return missing_permission(user, a); });
   }
   a.call->set_user(user);
   a.pass();

@@ -54,6 +54,11 @@ class guard {
  private:
   struct asked;
   void admit_end_user(const asked& a, const std::string& token) const;
+  /// Empty if both the token and its issuer permit this. Otherwise the permission that is missing.
+  [[nodiscard]] std::string missing_for_end_user(const end_user_claims& claims, resource what,
+                                                 access_mode how) const;
+  /// The first permission on an actor or for a worker that the sender is missing, or else empty.
+  [[nodiscard]] std::string missing_permission(const std::string& user, const asked& a) const;
   [[nodiscard]] bool may_as_end_user(const end_user_claims& claims, const asked& a) const;
   void judge(const asked& a, const std::string& user) const;
   [[nodiscard]] bool may(const std::string& user, const asked& a) const;
@@ -63,7 +68,8 @@ class guard {
   /// `again`, because the sender's credentials may have ended in the same update.
   template <class Condition>
   void conclude(const exchange_ptr& call, const std::string& user, const Condition& is_permitted,
-                const std::function<void()>& pass, const std::function<void()>& again) const;
+                const std::function<void()>& pass, const std::function<void()>& again,
+                const std::function<std::string()>& explain = {}) const;
 
   std::shared_ptr<authenticator> who_;
   wording refusal_;

@@ -179,6 +179,23 @@ class EndUsersTest(PermissionsCase):
             self.assertEqual(self.send(token, *route.split()).status, 403, route)
         self.assertEqual(self.send("", "GET", f"{SHOP}/order?accessToken={token}").status, 200)
 
+    def test_a_rejection_names_the_missing_permission(self):
+        def check(token, route, holder, permission):
+            self.assertEqual(self.send(token, *route[:3]).json()["message"],
+                             f"authorization failed! {holder} lacks the permission {permission}")
+
+        issuer, _ = self.add_backend("named", "rw", "issue")
+        for app, kind in TYPES.items():
+            needed = f"call:show on @actor:{app}:{kind}/"
+            for token in (self.issue(issuer, app, "call:shwo"),
+                          self.issue(issuer, app, "call:show", type="odrer", prefix="a")):
+                check(token, ROUTES[app]["query"], "The token", needed + "a1")
+            check(issuer, ROUTES[app]["other key"], "The user", needed + "b1")
+        check(issuer, ("PUT", "/workers/v1/idle", {}), "The user", "w on @worker:idle")
+        token = self.issue(issuer, "shop", "r")
+        self.permit("DELETE", "named", "*:*/a*", "issue")
+        check(token, ROUTES["shop"]["query"], "The token's issuer", "issue on @actor:shop:order/a1")
+
     def test_a_start_with_a_signal_needs_both_actions(self):
         # These types are not workflows, which a node finds out after the permission.
         for app in ROUTES:
