@@ -181,6 +181,7 @@ int parse_and_run(int argc, char** argv) {
   command selected;
   describe(app, given);
   add_commands(app, selected);
+  ignore_leading_zeros(app);
   decode_variables(app);
   reject_empty_values(app, may_be_empty());
   const auto program = describe_commands(app);

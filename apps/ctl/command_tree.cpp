@@ -98,6 +98,14 @@ void reject_empty_below(CLI::App& app, const std::string& path,
   }
 }
 
+std::string without_leading_zeros(std::string number) {
+  const auto begin = std::min(number.find_first_not_of(" \t+-"), number.size());
+  auto end = begin;
+  while (number[end] == '0' && number[end + 1] >= '0' && number[end + 1] <= '9') ++end;
+  number.erase(begin, end - begin);
+  return number;
+}
+
 }  // namespace
 
 described_command describe_commands(const CLI::App& app) {
@@ -148,6 +156,15 @@ void decode_variables(CLI::App& app) {
     option->transform([](const std::string& value) { return codec::decode_variable(value).text; });
   }
   for (auto* below : app.get_subcommands({})) decode_variables(*below);
+}
+
+void ignore_leading_zeros(CLI::App& app) {
+  for (auto* option : app.get_options()) {
+    const auto type = option->get_type_name();
+    if (!type.starts_with("INT") && !type.starts_with("UINT")) continue;
+    option->transform([](const std::string& value) { return without_leading_zeros(value); });
+  }
+  for (auto* below : app.get_subcommands({})) ignore_leading_zeros(*below);
 }
 
 void reject_invalid_variables(CLI::App& app) {

@@ -42,6 +42,9 @@ std::string unknown_word(const described_command& program, const std::vector<std
 /// Makes each option that has an environment variable decode its value (codec/saved_text.hpp).
 void decode_variables(CLI::App& app);
 
+/// Makes integer options and arguments ignore leading zeros. CLI11 would read 010 as 8.
+void ignore_leading_zeros(CLI::App& app);
+
 /// After parsing: throws CLI::ParseError for a variable whose value is invalid. CLI11 2.4 ignores
 /// such a variable, so a mistyped TROUPE_ENDPOINTS would send the command to the default cluster.
 void reject_invalid_variables(CLI::App& app);

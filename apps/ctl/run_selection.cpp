@@ -7,27 +7,21 @@
 
 #include "apps/ctl/actor_values.hpp"
 #include "apps/ctl/shown_text.hpp"
+#include "apps/ctl/time_text.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
 
-/// Seconds since 1970, for a time in UTC, a date, or an age such as 90m.
+/// Milliseconds since 1970, for a time, a date in UTC, or an age such as 90m.
 std::optional<std::int64_t> run_time_in(const std::string& text) {
   const std::map<char, std::int64_t> units{{'s', 1}, {'m', 60}, {'h', 3'600}, {'d', 86'400}};
   const auto digits = text.find_first_not_of("0123456789");
   if (digits > 0 && digits < 10 && digits + 1 == text.size() && units.contains(text.back())) {
-    return std::time(nullptr) - std::stoll(text) * units.at(text.back());
+    return (std::time(nullptr) - std::stoll(text) * units.at(text.back())) * 1'000;
   }
-  for (const auto* form : {"%Y-%m-%dT%H:%M:%SZ", "%Y-%m-%d"}) {
-    std::tm parts{};
-    const char* const rest = strptime(text.c_str(), form, &parts);
-    if (rest == nullptr || *rest != '\0') continue;
-    const auto day = parts.tm_mday;
-    const auto seconds = timegm(&parts);
-    if (parts.tm_mday == day && seconds >= 0) return seconds;  // it turns 31 April into 1 May
-  }
-  return std::nullopt;
+  const auto ms = read_time_ms(text.find(':') == std::string::npos ? text + "T00:00:00Z" : text);
+  return ms >= 0 ? ms : std::nullopt;
 }
 
 }  // namespace
@@ -41,12 +35,13 @@ std::string run_arguments::filter_query() const {
 std::vector<CLI::Option*> add_run_filter(CLI::App& to, run_arguments& given) {
   const auto add_time = [&](const char* option, const char* parameter, const char* help) {
     const auto set = [&given, option, parameter](const std::string& text) {
-      const auto seconds = run_time_in(text);
-      if (!seconds) {
-        throw CLI::ValidationError(
-            option, "must be like 2025-01-31T12:00:00Z, 2025-01-31, or an age: 90s, 5m, 2h or 7d");
+      const auto ms = run_time_in(text);
+      if (!ms) {
+        throw CLI::ValidationError(option,
+                                   "must be like 2025-01-31T12:00:00Z, with Z or an offset such as "
+                                   "+08:00; 2025-01-31; or an age: 90s, 5m, 2h or 7d");
       }
-      given.filter[parameter] = std::to_string(std::max<std::int64_t>(*seconds, 0) * 1'000);
+      given.filter[parameter] = std::to_string(std::max<std::int64_t>(*ms, 0));
     };
     return to.add_option_function<std::string>(option, set, help);
   };
@@ -60,9 +55,9 @@ std::vector<CLI::Option*> add_run_filter(CLI::App& to, run_arguments& given) {
           to.add_option_function<std::uint32_t>("--version", set_version,
                                                 "only runs of this version of the app"),
           add_time("--started-after", "started_after_ms",
-                   "only runs that started since this UTC time, date or age, such as 2h"),
+                   "only runs that started since this time, UTC date or age, such as 2h"),
           add_time("--started-before", "started_before_ms",
-                   "only runs that started before this UTC time, date or age")};
+                   "only runs that started before this time, UTC date or age")};
 }
 
 raft::expected<std::vector<std::string>, failure> find_workflows(session& s,

@@ -30,6 +30,22 @@ described_command small_program() {
 
 }  // namespace
 
+TEST_CASE("leading zeros do not change a number, and stay in a text") {
+  CLI::App app;
+  std::vector<int> numbers;
+  unsigned id = 0;
+  std::string key;
+  auto* const put = app.add_subcommand("put");
+  put->add_option("id", id)->check(CLI::Range(9, 10));
+  put->add_option("key", key);
+  put->add_option("--numbers", numbers)->delimiter(',');
+  ignore_leading_zeros(app);
+  app.parse("put 010 007 --numbers 0,00,09,-010,100,0x10");
+  CHECK(id == 10);
+  CHECK(key == "007");
+  CHECK(numbers == std::vector{0, 0, 9, -10, 100, 16});
+}
+
 TEST_CASE("a mistyped word is reported with the closest match") {
   const auto program = small_program();
   const auto error_for = [&program](const std::vector<std::string>& words) {

@@ -3,6 +3,7 @@
 import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
 
 from actor_operations_test import wait_for_level_3
 from actor_routes_test import AUTH
@@ -126,10 +127,13 @@ class WorkflowCommandsTest(unittest.TestCase):
             page = node.get_json(f"{RUNS}?runs=list&prefix=m&started_{name}_ms={middle}")
             self.assertEqual([run["key"] for run in page["runs"]],
                              [run["key"] for run in runs if matches(run["started_ms"])])
+            local = datetime.fromtimestamp(middle / 1000, timezone(timedelta(hours=8)))
+            self.assertEqual(self.keys("--prefix", "m", f"--started-{name}", local.isoformat()),
+                             [run["key"] for run in page["runs"]])
         self.assertEqual(self.keys("--prefix", "m", "--version", "2"), [])
         self.assertEqual(self.keys("--prefix", "m", "--started-before", "1d"), [])
         self.assertEqual(self.keys("--prefix", "m", "--started-after", "2020-01-01", "--limit",
-                                   "12"), keys[:12])
+                                   "012"), keys[:12])
 
         page = ask(node, "POST", f"/admin/v1/apps/{APP}/terminate-runs?type=shipment&prefix=m"
                                  "&limit=4").json()

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <ctime>
 #include <map>
 
 #include "apps/ctl/import/inventory.hpp"
+#include "apps/ctl/time_text.hpp"
 
 namespace troupe::apps::importing {
 namespace {
@@ -25,19 +25,9 @@ std::int64_t time_at(const json& object, const char* name) {
   const auto value = object.value(name, json());
   if (value.is_number_unsigned() && value != 0) return value.get<std::int64_t>();
   const auto text = text_at(object, name);
-  std::tm parts{};
-  const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  if (rest == nullptr) return unknown_time_ms;
-  std::int64_t ms = 0;
-  if (*rest == '.') {
-    ++rest;
-    for (std::int64_t unit = 100; *rest >= '0' && *rest <= '9'; unit /= 10, ++rest) {
-      ms += (*rest - '0') * unit;
-    }
-  }
-  std::tm zone{};
-  strptime(rest, "%z", &zone);
-  return std::max<std::int64_t>(0, (timegm(&parts) - zone.tm_gmtoff) * 1'000 + ms);
+  auto ms = read_time_ms(text);
+  if (!ms) ms = read_time_ms(text + 'Z');
+  return ms ? std::max<std::int64_t>(0, *ms) : unknown_time_ms;
 }
 
 struct history_row {
