@@ -274,8 +274,33 @@ class state_times {
   /// Empty if it has none.
   [[nodiscard]] document describe(const schema_type& state) const {
     std::vector<std::string> numbered;
-    auto structs = document::array();
-    if (places_in(state, numbered).is_null()) return structs;
+    if (places_in(state, numbered).is_null()) return {};
+    return with_structs(document::array(), std::move(numbered));
+  }
+
+  /// As for a struct with these fields.
+  [[nodiscard]] document describe(const by_name<schema_type>& fields) const {
+    std::vector<std::string> numbered(1);
+    auto members = document::object();
+    for (const auto& [name, type] : fields) {
+      if (auto found = places_in(type, numbered); !found.is_null()) members[name] = found;
+    }
+    if (members.empty()) return {};
+    return with_structs(document::array({std::move(members)}), std::move(numbered));
+  }
+
+  [[nodiscard]] document describe_effects() const {
+    by_name<schema_type> values;
+    for (const auto& [name, effect] : active_.effects) {
+      values[name + ".request"] = effect.request;
+      values[name + ".result"] = effect.result;
+    }
+    return describe(values);
+  }
+
+ private:
+  /// Appends the numbered structs that are missing, and those that they contain.
+  [[nodiscard]] document with_structs(document structs, std::vector<std::string> numbered) const {
     while (structs.size() < numbered.size()) {
       auto members = document::object();
       for (const auto& [name, field] : active_.structs.at(numbered[structs.size()])) {
@@ -287,7 +312,6 @@ class state_times {
     return structs;
   }
 
- private:
   static bool has_time(const schema_type& type) {
     return type.unit == "ms since 1970" || std::ranges::any_of(type.element, has_time);
   }
@@ -560,6 +584,7 @@ std::string openapi_document(const schema& active, const openapi_options& option
   auto paths = document::object();
   openapi_types types(active, options);
   const state_times times(active);
+  const auto effect_times = times.describe_effects();
   for (const auto& [type, actor] : active.actors) {
     const auto prefix = "/actors/v1/" + active.app + "/" + type;
     const auto add = [&, is_workflow = actor.is_workflow](const std::string& suffix,
@@ -569,6 +594,9 @@ std::string openapi_document(const schema& active, const openapi_options& option
     };
     auto list = list_operation(active, type, types);
     if (auto found = times.describe(actor.state); !found.empty()) list["x-troupe-times"] = found;
+    const auto table_times = times.describe(actor.tables);
+    if (!table_times.empty()) list["x-troupe-table-times"] = table_times;
+    if (actor.is_workflow && !effect_times.empty()) list["x-troupe-effect-times"] = effect_times;
     add("", "get", std::move(list));
     for (const auto& [name, handler] : actor.handlers) {
       if (!handler.is_public) continue;

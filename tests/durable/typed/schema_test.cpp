@@ -136,6 +136,26 @@ TEST_CASE("the OpenAPI document's list operation has a parameter for each indexe
   CHECK_FALSE(schemas.contains("item"));
 }
 
+TEST_CASE("the OpenAPI document locates the times in tables and in a workflow's effects") {
+  auto described = shop_schema();
+  const schema_type time{.unit = "ms since 1970"};
+  const schema_type visit{.kind = type_kind::structure, .name = "visit"};
+  described.structs["visit"]["at"].type = time;
+  described.effects["pack"].result = visit;
+  auto& tables = described.actors["order"].tables;
+  tables["seen"] = {.kind = type_kind::map, .element = {time}};
+  tables["visits"] = {.kind = type_kind::map, .element = {visit}};
+  described.actors["stock"].is_workflow = true;
+  auto paths = nlohmann::json::parse(openapi_document(described))["paths"];
+  auto& orders = paths["/actors/v1/shop/order"]["get"];
+  auto& runs = paths["/actors/v1/shop/stock"]["get"];
+  CHECK(orders["x-troupe-table-times"].dump() ==
+        R"([{"seen":["time"],"visits":[1]},{"at":"time"}])");
+  CHECK(runs["x-troupe-effect-times"].dump() == R"([{"pack.result":1},{"at":"time"}])");
+  CHECK_FALSE(orders.contains("x-troupe-effect-times"));
+  CHECK_FALSE(runs.contains("x-troupe-table-times"));
+}
+
 TEST_CASE("the OpenAPI document describes each field type, and its references resolve") {
   const auto defined = troupe::app("all").actors<holder>().definition();
   auto document = nlohmann::json::parse(openapi_document(defined.value()->schema));
