@@ -119,7 +119,8 @@ void fields(auto& f, codec::is<row_type_command> auto& m) {
 }
 
 void fields(auto& f, codec::is<control_command> auto& m) {
-  f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::resume_type)});
+  f("action", m.action,
+    codec::as::at_most{static_cast<std::uint64_t>(actor_action::retry_steps_now)});
   f("actor", m.actor);
   f("timer", m.timer);
 }

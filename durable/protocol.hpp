@@ -325,6 +325,8 @@ enum class actor_action : std::uint8_t {
   // They need level 5.
   pause_type = 7,
   resume_type = 8,
+  /// Ends the pauses between the attempts of a run's effects. Needs level 5. Error: refused.
+  retry_steps_now = 9,
 };
 
 /// Error: invalid_argument, for an unknown type or timer, or an actor of another shard.

@@ -444,8 +444,12 @@ class app_check {
     const auto& run = workers_.retried_run;
     remedy fix("check the service that the step calls, or deploy a fix");
     if (can_be_named(run)) {
+      // `cancel` ends no retries under the rule `interrupt`, or of a shielded step or an undo step.
       fix.ctl(". To see the run: ", actor_command("show", name_, run, "workflow"))
-          .ctl("; to end it: ", actor_command("cancel", name_, run, "workflow"), true);
+          .ctl("; to retry at once, from feature level 5: ",
+               actor_command("retry-now", name_, run, "workflow"))
+          .ctl("; to end it without undoing its steps: ",
+               actor_command("terminate", name_, run, "workflow"), true);
     }
     note_actor(kind_named("effect_failing"), run,
                "run " + run + " has retried a step for " + seconds_text(workers_.retried_ms) +

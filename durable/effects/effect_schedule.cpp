@@ -184,7 +184,8 @@ void effect_schedule::wake_retry(std::uint64_t id) {
   for (auto& [name, type] : types_) {
     if (const auto active = type.active.find(id); active != type.active.end()) {
       active->second.is_woken = true;
-    } else if (!type.waiting.ids_in(id, id + 1).empty()) {
+    } else if (histories_.contains(id) && !type.waiting.ids_in(id, id + 1).empty()) {
+      // Without a history, it waits for its turn and not for a time.
       type.waiting.add_retry(id, 0, type.waiting.remove(id));
     }
   }

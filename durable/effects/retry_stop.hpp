@@ -14,8 +14,8 @@ inline constexpr std::string_view retry_stop_name = "troupe_stop_retries";
 /// attempt must wait for its type's `concurrency`.
 inline constexpr std::string_view only_if_queued = " queued";
 
-/// From level 5, a built-in effect with the same request tells the leader that the other effect has
-/// got a permit of its rate.
+/// From level 5, a built-in effect with the same request ends the other effect's wait: it has got a
+/// permit of its rate, or an operator wants its next attempt now.
 inline constexpr std::string_view retry_wake_name = "troupe_wake_retry";
 
 }  // namespace troupe::durable

@@ -157,7 +157,7 @@ bool shard_gate::frees_space(std::string_view command) const {
   if (const auto* all = std::get_if<resolve_all_command>(&sent->command)) return !all->retry;
   const auto action = std::get<control_command>(sent->command).action;
   return action != actor_action::resume && action != actor_action::resume_type &&
-         action != actor_action::retry_run;
+         action != actor_action::retry_run && action != actor_action::retry_steps_now;
 }
 
 bool shard_gate::finishes_deletion(std::string_view command) const {

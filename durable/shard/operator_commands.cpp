@@ -13,6 +13,14 @@
 #include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
+namespace {
+
+std::string_view run_order_for(actor_action action) {
+  if (action == actor_action::terminate_run) return run_order::terminate;
+  return action == actor_action::retry_run ? run_order::retry : run_order::retry_now;
+}
+
+}  // namespace
 
 reply entry_run::finish_with(const control_reply& done) {
   finish_writing();
@@ -47,7 +55,7 @@ reply entry_run::control_type(const std::string& type, bool pauses) {
 
 reply entry_run::operator()(const control_command& control) {
   const auto& actor = control.actor;
-  if (control.action >= actor_action::pause_type) {
+  if (control.action == actor_action::pause_type || control.action == actor_action::resume_type) {
     return control_type(actor.type, control.action == actor_action::pause_type);
   }
   if (control.action == actor_action::resume && actor == actor_address{}) {
@@ -92,13 +100,12 @@ reply entry_run::operator()(const control_command& control) {
       end_pause(w_, actor);
       break;
     case actor_action::terminate_run:
-    case actor_action::retry_run: {
-      const bool is_retry = control.action == actor_action::retry_run;
-      problem = work_.order_run(actor, is_retry ? run_order::retry : run_order::terminate);
+    case actor_action::retry_run:
+    case actor_action::retry_steps_now:
+      problem = work_.order_run(actor, run_order_for(control.action));
       if (problem.code != error_code::ok) return failed_reply(std::move(problem));
       done.count = 1;
       break;
-    }
     case actor_action::cancel_timer: {
       const auto timer = find_timer(w_.batch, actor, control.timer);
       if (!timer) return failed_reply(error_code::invalid_argument, "timer: does not exist");

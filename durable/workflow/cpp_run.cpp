@@ -6,6 +6,7 @@
 
 #include "codec/checksum.hpp"
 #include "durable/effects/failure_facts.hpp"
+#include "durable/effects/retry_stop.hpp"
 #include "durable/workflow/earlier_steps.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_progress.hpp"
@@ -330,6 +331,13 @@ bool cpp_run::is_stopped(step_number number) {
 
 void cpp_run::review_step(step_number number) {
   if (is_stopped(number)) store_.stop_retries(number);
+}
+
+/// Only the shard's leader knows which effects are between attempts.
+void cpp_run::end_retry_delay(step_number number) {
+  const auto& step = journal_.step(number);
+  if (step.awaits_permit()) return;
+  backend_.effect({.name = std::string(retry_wake_name)}, std::to_string(step.id));
 }
 
 bool cpp_run::review_earlier_steps() {

@@ -38,6 +38,7 @@ class cpp_run final : public run_engine {
   void set_timer(std::optional<std::int64_t> due_ms) override;
   void stop_child(step_number number, bool terminates) override;
   void stop_step(step_number number) override;
+  void end_retry_delay(step_number number) override;
   void review_step(step_number number) override;
   bool review_earlier_steps() override;
   void report_to_parent() override;

@@ -132,8 +132,10 @@ class step_lister {
   std::string progress_of(step_number number, const journal_step& recorded) {
     std::string text;
     if (recorded.failed_attempt != 0) {
-      text = "attempt " + std::to_string(recorded.failed_attempt) + " failed: ";
-      text += journal_.payload_of(number);
+      const auto attempt = "attempt " + std::to_string(recorded.failed_attempt) + ' ';
+      text = journal_.payload_of(number);
+      // The TypeScript SDK names the attempt itself.
+      if (!text.starts_with(attempt)) text.insert(0, attempt + "failed: ");
     }
     if (recorded.stage == effect_stage::waiting) {
       text.append(text.empty() ? "" : "; ").append("it waits for the limit ");

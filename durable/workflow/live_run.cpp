@@ -433,6 +433,14 @@ void live_run::set_step_timer(step_number number) {
                      {.name = std::string(live_wake_name)}, std::string(encoded_defaults));
 }
 
+/// The timer does the rest, so limits and an operator's pause apply as to any other retry.
+void live_run::end_retry_delay(step_number number) {
+  const auto& step = journal_.step(number);
+  if (step.stage != effect_stage::pausing || step.due_ms <= backend_.now_ms()) return;
+  journal_.change_step(number).due_ms = backend_.now_ms();
+  set_step_timer(number);
+}
+
 void live_run::ask_for_permit(step_number number) {
   const auto& step = journal_.step(number);
   shard_.perform(

@@ -123,6 +123,7 @@ class live_run final : public run_engine {
   void set_timer(std::optional<std::int64_t> due_ms) override;
   void stop_child(step_number number, bool terminates) override;
   void stop_step(step_number number) override;
+  void end_retry_delay(step_number number) override;
   void review_step(step_number number) override;
   void report_to_parent() override;
   void before_saving() override;

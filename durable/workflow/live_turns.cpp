@@ -465,8 +465,10 @@ void live_run::record_failure(run_record record) {
   journal_.append(record);
   change_.has_progress = true;
   count_failed_attempt(change_.attempts, record);
-  change_.failure = describe_step(number, {step.request.kind, step.request.name}) + ", attempt " +
-                    std::to_string(step.attempts) + ": " + why.substr(0, why.find('\n'));
+  const auto attempt = "attempt " + std::to_string(step.attempts);
+  change_.failure = describe_step(number, {step.request.kind, step.request.name}) + ", " +
+                    (why.starts_with(attempt + ' ') ? "" : attempt + ": ") +
+                    why.substr(0, why.find('\n'));
   if (live_.timers >= step_timers_max) return arm(number);
   journal_.change_step(number).stage = effect_stage::pausing;
   ++live_.timers;

@@ -34,6 +34,7 @@ inline constexpr std::string_view erase = "erase";
 inline constexpr std::string_view pause = "pause";
 inline constexpr std::string_view pause_with_type = "pause with type";
 inline constexpr std::string_view unpause = "unpause";
+inline constexpr std::string_view retry_now = "retry now";
 /// From the shard itself, to a live run.
 inline constexpr std::string_view decline_offers = "decline offers";
 }  // namespace run_order

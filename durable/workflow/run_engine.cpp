@@ -147,6 +147,7 @@ encoded_outcome run_engine::resume() {
 encoded_outcome run_engine::wake(std::string_view message) {
   if (message == run_order::terminate) return terminate("an operator terminated the run");
   if (message == run_order::retry) return retry();
+  if (message == run_order::retry_now) return retry_now();
   if (state_.phase.empty()) return unchanged();
   if (message == run_order::erase) return erase();
   if (message == run_order::pause_with_type) {
@@ -256,6 +257,15 @@ encoded_outcome run_engine::retry() {
   journal_.header().ended_ms = 0;
   if (!repeat_failed_steps()) {
     return refuse("no failed step has ended it, or another step has started since");
+  }
+  return save();
+}
+
+encoded_outcome run_engine::retry_now() {
+  // Effects go on after the end of their run.
+  if (!is_unfinished() && !has_pending_work()) return reject_finished();
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    if (journal_.step(number).request.kind == step_kind::effect) end_retry_delay(number);
   }
   return save();
 }

@@ -83,6 +83,8 @@ class run_engine {
   [[nodiscard]] virtual bool outlasts_termination(step_number /*number*/) { return false; }
   /// Repeats the steps whose failure has ended the run. Returns false if there are none.
   virtual bool repeat_failed_steps() = 0;
+  /// If this pending effect is between two attempts, the next one becomes due.
+  virtual void end_retry_delay(step_number number) = 0;
   /// When the function next needs the run's timer.
   [[nodiscard]] virtual std::optional<std::int64_t> next_work_ms() { return std::nullopt; }
   virtual void do_timed_work() {}
@@ -133,6 +135,7 @@ class run_engine {
   void begin_journal(std::string_view input);
   void finish();
   void report_to_waiters();
+  encoded_outcome retry_now();
   encoded_outcome erase();
   void stop_remaining_steps();
   encoded_outcome wake_finished();

@@ -308,6 +308,7 @@ void add_app_routes(router& routes, const app_source& apps) {
   post("resume-runs", operate_runs, run_operation::resume);
   post("terminate-runs", operate_runs, run_operation::terminate);
   post("retry-runs", operate_runs, run_operation::retry);
+  post("retry-now-runs", operate_runs, run_operation::retry_now);
   post("delete-runs", operate_runs, run_operation::erase);
   post("retry", resolve_dead_letters, true);
   post("drop", resolve_dead_letters, false);

@@ -35,6 +35,9 @@ durable::shard_command command_for_run(run_operation operation, const durable::a
     return durable::control_command{action::terminate_run, run};
   }
   if (operation == run_operation::retry) return durable::control_command{action::retry_run, run};
+  if (operation == run_operation::retry_now) {
+    return durable::control_command{action::retry_steps_now, run};
+  }
   if (operation == run_operation::erase) return durable::control_command{action::erase, run};
   // A run on an SDK's own engine gets the call once a worker runs.
   return durable::call_command{.actor = run,

@@ -11,7 +11,7 @@ from programs import FLOWS, MINUTE_MS, TIMER_MS
 
 Task = Generator[dict, dict, object]
 ROUTES = {"retry": "retry-runs", "terminate": "terminate-runs", "delete": "delete-runs",
-          "pause": "pause-actor"}
+          "pause": "pause-actor", "retry now": "retry-now-runs"}
 PAGES = [404, 502, 302, 503, 405, 504]
 PAUSE_MS = 20_000  # During a plan, the simulator cannot skip it.
 LONG_PAUSE_MS = 2 * MINUTE_MS  # Longer than a worker owns a run.
@@ -132,6 +132,9 @@ class Users:
                 yield {"do": "wait", "ms": pause_ms}
                 yield from self.find_waiting_runs()
                 yield from self.insist(admin("resume-actor", type="job", key=run))
+            case "retry":  # The first is for failing steps, and the second for a failed run.
+                yield from self.control("retry now", run)
+                yield from self.control(name, run)
             case "pause type":
                 yield from self.pause_all(pause_ms, type="job" if number % 3 else "ledger")
             case "pause app":

@@ -95,6 +95,10 @@ class LiveRunCommandsTest(unittest.TestCase):
                        'troupe_app_runs_ended_total{app="shop",type="order",phase="failed"} 1'):
             wait_until(lambda: series in scraped(node), series)
 
+        self.assertIn("ended any pause before a retry; order/common is running",
+                      cluster.ctl("workflow", "retry-now", "shop", "order", "common"))
+        self.assertIn("runs asked to retry: 1",
+                      cluster.ctl("workflow", "retry-now", "shop", "--phase", "running"))
         worker.terminate()
         worker.wait()
         self.assertIn("runs terminated: 1",

@@ -320,11 +320,9 @@ struct bulk_outcome {
   }
 
   [[nodiscard]] std::string text(const std::string& command) const {
-    const std::map<std::string, std::string> done{{"cancel", "cancelled"},
-                                                  {"resume", "resumed"},
-                                                  {"terminate", "terminated"},
-                                                  {"retry", "retried"},
-                                                  {"delete", "deleted"}};
+    const std::map<std::string, std::string> done{
+        {"cancel", "cancelled"}, {"resume", "resumed"},           {"terminate", "terminated"},
+        {"retry", "retried"},    {"retry-now", "asked to retry"}, {"delete", "deleted"}};
     auto out = "runs " + done.at(command) + ": " + std::to_string(count);
     for (const auto& one : failures) {
       out += "\nnot " + done.at(command) + ": " + cell(one.at("count")) + ", such as " +
@@ -374,6 +372,7 @@ outcome operate(session& s, const run_arguments& given) {
       operation_target(given, given.type) + "&key=" + http::percent_encode(given.key);
   const auto done = send_for_json(s, {"POST", target, {}, {}, true});
   if (!done) return raft::unexpected<failure>(done.error());
+  if (given.name == "retry-now") return report_phase(s, given, "ended any pause before a retry; ");
   if (given.name != "delete") return report_phase(s, given, {});
   return report(s, *done, printable("deleted " + given.type + '/' + given.key));
 }
@@ -440,6 +439,7 @@ void add_workflow_commands(CLI::App& app, command& selected) {
   }
   add("terminate", "end runs at once as failed, without compensation", operate);
   add("retry", "continue failed runs from the steps that failed", operate);
+  add("retry-now", "begin the next attempt of failing steps without their pause", operate);
   add("delete", "terminate runs, and remove them", operate);
 }
 

@@ -447,6 +447,9 @@ TEST_CASE("the leaders' reports on an app's workers are combined") {
   CHECK_THAT(only_finding(retried), Contains("effect_failing") &&
                                         Contains("run t/b has retried a step for 2000 s: down") &&
                                         Contains("troupectl workflow show shop t b"));
+  CHECK_THAT(only_finding(retried), Contains("troupectl workflow retry-now shop t b") &&
+                                        Contains("troupectl workflow terminate shop t b") &&
+                                        !Contains("cancel"));
   CHECK(diagnose(retried).findings.at(0).actor == "t/b");
 
   auto stuck = with({.version = 3, .missing_version = 2});

@@ -9,6 +9,7 @@ namespace {
 using codec::group_level;
 
 const std::string limited_step = step_record(1, "effect", R"(,"limit":{"name":"db","max":1})");
+const std::string long_failure = R"({"kind":"failure","step":1,"error":"down","retry_ms":600000})";
 
 /// Its function has read that both of its steps are uncertain.
 void make_stuck(live_shard& s, const std::string& members) {
@@ -128,6 +129,48 @@ TEST_CASE("a paused run gives up its permit or its place, and asks again afterwa
   control_run(s, actor_action::resume, "b");
   s.append("c", attempt_record(1) + ',' + result_record(1));
   CHECK(s.news("b") == "ready");
+}
+
+TEST_CASE("retry-now ends the pause of a failing step from level 5, but no sleep") {
+  const bool has_ended = GENERATE(false, true);
+  live_shard s(group_level::level_4);
+  s.start("a", step_record(1, "effect") + ',' + attempt_record(1) + ',' +
+                   step_record(2, "sleep", R"(,"after_ms":600000)"));
+  s.append("a", long_failure + (has_ended ? ',' + end_record("completed") : ""));
+  CHECK_FALSE(s.apply(control_command{actor_action::retry_steps_now, {"Flow", "a"}}).success);
+  s.level = group_level::level_5;
+  s.advance(1000);
+  CHECK(s.news("a") == "(no turn)");
+  for (int i = 0; i < 2; ++i) control_run(s, actor_action::retry_steps_now);
+  s.advance(0);
+  CHECK_THAT(s.news("a"), Catch::Matchers::EndsWith("ready") &&
+                              !Catch::Matchers::EndsWith("ready ready"));
+  CHECK(flow_query(s, "a", "steps").at("steps").at(1).at("state") != "completed");
+}
+
+TEST_CASE("after retry-now, a step still waits for a permit and for the end of a pause") {
+  const bool is_paused = GENERATE(false, true);
+  live_shard s;
+  s.start("a", limited_step);
+  s.append("a", attempt_record(1) + ',' + long_failure);
+  if (is_paused) control_run(s, actor_action::pause);
+  if (!is_paused) s.start("b", limited_step);
+  control_run(s, actor_action::retry_steps_now);
+  CHECK(s.news("a") == "(no turn)");
+  if (is_paused) control_run(s, actor_action::resume);
+  if (!is_paused) s.append("b", attempt_record(1) + ',' + result_record(1));
+  s.advance(0);
+  CHECK(s.news("a").ends_with("ready"));
+}
+
+TEST_CASE("a failing step names its attempt once, even if the worker has named it") {
+  const std::string sent = GENERATE("down", "attempt 1 failed: down");
+  live_shard s;
+  s.start("a", step_record(1, "effect") + ',' + attempt_record(1));
+  s.append("a", R"({"kind":"failure","step":1,"retry_ms":9,"error":")" + sent + "\"}");
+  const auto reported = s.summary.turns.runs.at(0).failure;
+  CHECK(reported.ends_with(sent == "down" ? "), attempt 1: down" : "), " + sent));
+  CHECK(flow_query(s, "a", "steps").at("steps").at(0).at("error") == "attempt 1 failed: down");
 }
 
 TEST_CASE("a purge keeps the results of a run's calls and sleeps") {

@@ -254,6 +254,31 @@ TEST_CASE("from level 5, a paused run does not block a limit") {
   CHECK(c.end("paused") == "completed: paused");
 }
 
+TEST_CASE("retry-now gives a failing effect one further attempt with the same key") {
+  const auto slow = app("jobs").workflows<scripted>().effect<echo>(
+      [](const echo&, const attempt&) { return std::string(); },
+      {.retry_delay_min = 10min, .retry_delay_max = 10min});
+  scripted_cluster c([](workflow& w, const job&) { return w.effect(echo{"a"}).get(); }, slow,
+                     at_level(5));
+  std::vector<std::string> keys;
+  c.sim.stub<echo>([&](const echo& e, const attempt& a) -> outcome<std::string> {
+    keys.emplace_back(a.key);
+    if (keys.size() < 3) throw std::runtime_error("the service is down");
+    return e.text;
+  });
+  const auto retry_now = [&] { return c.control(durable::actor_action::retry_steps_now); };
+  CHECK_THAT(retry_now(), Contains("has not been started"));
+  c.send(job{});
+  for (const std::size_t attempts : {1U, 2U}) {
+    c.sim.run_for(5s);
+    REQUIRE(keys.size() == attempts);
+    CHECK(retry_now().empty());
+  }
+  CHECK(c.end() == "completed: a");
+  CHECK(keys == std::vector(3, keys.front()));
+  CHECK_THAT(retry_now(), Contains("has already completed"));
+}
+
 TEST_CASE("a limit that cannot work makes the run stuck, and says why") {
   const auto end_of = [](const app& tested, const step_limit& limit, int level = 4) {
     scripted_cluster c([&](workflow& w, const job&) { return w.effect(echo{}, limit).get(); },

@@ -187,6 +187,7 @@ class stage final : public durable::simulation_hooks {
                                                               {"cancel-timer", cancel_timer},
                                                               {"delete-runs", erase},
                                                               {"terminate-runs", terminate_run},
+                                                              {"retry-now-runs", retry_steps_now},
                                                               {"retry-runs", retry_run}};
     const durable::control_command command{
         routes.at(route), {query.at("type"), query.at("key")}, query.value("timer", "")};
