@@ -82,13 +82,13 @@ def unknown(root: pathlib.Path) -> typing.Iterator[str]:
                 yield f"{page}:{line}: this C++ is in no example:\n{block[1]}"
 
 
-def unknown_python(root: pathlib.Path) -> typing.Iterator[str]:
-    """The same for the Python of the READMEs. The SDK's test runs those examples."""
+def unknown_in_readmes(root: pathlib.Path) -> typing.Iterator[str]:
+    """The same for the Python and TypeScript of the READMEs. The SDKs' tests run those examples."""
     for page in sorted(root.glob("README*.md")):
         text = page.read_text(encoding="utf-8")
-        for block in re.findall(r"^```python\n(.*?)^```$", text, re.M | re.S):
-            if not is_in_example(root, "python", block):
-                yield f"{page.name}: this Python is in no example:\n{block}"
+        for language, block in re.findall(r"^```(python|ts)\n(.*?)^```$", text, re.M | re.S):
+            if not is_in_example(root, language, block):
+                yield f"{page.name}: this code is in no example:\n{block}"
 
 
 def untranslated(root: pathlib.Path) -> typing.Iterator[str]:
@@ -103,7 +103,7 @@ def untranslated(root: pathlib.Path) -> typing.Iterator[str]:
 def main() -> int:
     here = pathlib.Path(__file__).resolve()
     root = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else here.parents[2]
-    found = [*unknown(root), *unknown_python(root), *untranslated(root)]
+    found = [*unknown(root), *unknown_in_readmes(root), *untranslated(root)]
     for pattern in GUIDES:
         for page in sorted(root.glob(pattern)):
             found += unchecked(root, page)
