@@ -1,30 +1,31 @@
-# Run as a script: cmake -DOUT=file.cpp -DFOLDER=web -P EmbedFiles.cmake
-# Embeds a folder's files in one source file that defines troupe::http::console_files().
+# Run as a script by troupe_embed_files() in Folder.cmake, which describes the variables. Writes the
+# source file OUT.
 set(types_html "text/html;charset=UTF-8")
 set(types_css "text/css;charset=UTF-8")
 set(types_js "text/javascript;charset=UTF-8")
 set(types_svg "image/svg+xml")
 
-file(GLOB_RECURSE files RELATIVE "${FOLDER}" "${FOLDER}/*.html" "${FOLDER}/*.css" "${FOLDER}/*.js"
-     "${FOLDER}/*.svg")
-list(SORT files)
 set(arrays "")
 set(entries "")
 set(number 0)
-foreach(name ${files})
+foreach(name ${FILES})
   file(READ "${FOLDER}/${name}" hex HEX)
   string(REGEX REPLACE "(..)" "0x\\1," bytes "${hex}")
-  get_filename_component(kind "${name}" LAST_EXT)
-  string(SUBSTRING "${kind}" 1 -1 kind)
-  string(MD5 tag "${hex}")
+  set(http_fields "")
+  if(FOR_HTTP)
+    get_filename_component(kind "${name}" LAST_EXT)
+    string(SUBSTRING "${kind}" 1 -1 kind)
+    string(MD5 tag "${hex}")
+    set(http_fields "\"${types_${kind}}\", \"\\\"${tag}\\\"\", ")
+  endif()
   string(APPEND arrays "constexpr unsigned char file_${number}[] = {${bytes}};\n")
-  string(APPEND entries "    {\"${name}\", \"${types_${kind}}\", \"\\\"${tag}\\\"\", text(file_${number})},\n")
+  string(APPEND entries "    {\"${name}\", ${http_fields}text(file_${number})},\n")
   math(EXPR number "${number} + 1")
 endforeach()
-file(WRITE "${OUT}" "// Made from web/.
-#include \"http/console_files.hpp\"
+file(WRITE "${OUT}" "// Written by cmake/EmbedFiles.cmake.
+#include \"${HEADER}\"
 
-namespace troupe::http {
+namespace ${NAMESPACE} {
 
 namespace {
 
@@ -36,11 +37,11 @@ std::string_view text(const unsigned char (&bytes)[size]) {
 
 }  // namespace
 
-const std::vector<console_file>& console_files() {
-  static const std::vector<console_file> all = {
+const std::vector<${TYPE}>& ${TYPE}s() {
+  static const std::vector<${TYPE}> all = {
 ${entries}  };
   return all;
 }
 
-}  // namespace troupe::http
+}  // namespace ${NAMESPACE}
 ")

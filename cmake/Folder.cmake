@@ -94,3 +94,22 @@ function(troupe_folder name)
   set_target_properties(troupe_${name} PROPERTIES EXPORT_NAME ${name})
   add_library(troupe::${name} ALIAS troupe_${name})
 endfunction()
+
+# troupe_embed_files(TARGET HEADER path NAMESPACE name TYPE name FOLDER path [FOR_HTTP] FILES names...)
+# Compiles these files of FOLDER into the target. HEADER declares the struct TYPE, and the function
+# TYPEs() that returns one for each file. The struct has the file's name, with FOR_HTTP its content
+# type and entity tag, and then its content.
+function(troupe_embed_files target)
+  cmake_parse_arguments(arg "FOR_HTTP" "HEADER;NAMESPACE;TYPE;FOLDER" "FILES" ${ARGN})
+  set(source "${CMAKE_CURRENT_BINARY_DIR}/${arg_TYPE}s.cpp")
+  set(script "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake")
+  list(SORT arg_FILES)
+  list(TRANSFORM arg_FILES PREPEND "${arg_FOLDER}/" OUTPUT_VARIABLE paths)
+  add_custom_command(OUTPUT "${source}"
+    COMMAND ${CMAKE_COMMAND} -DOUT=${source} -DHEADER=${arg_HEADER} -DNAMESPACE=${arg_NAMESPACE}
+            -DTYPE=${arg_TYPE} -DFOLDER=${arg_FOLDER} -DFOR_HTTP=${arg_FOR_HTTP}
+            "-DFILES=${arg_FILES}" -P "${script}"
+    DEPENDS ${paths} "${script}" VERBATIM)
+  target_sources(${target} PRIVATE "${source}")
+  set_source_files_properties("${source}" PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+endfunction()

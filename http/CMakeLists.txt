@@ -29,11 +29,8 @@ target_sources(troupe_http PRIVATE $<TARGET_OBJECTS:troupe_http_client>)
 troupe_use_precompiled(json troupe_http)
 
 # The console's files become part of the program.
-file(GLOB_RECURSE web_files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/web/*")
-set(embedded "${CMAKE_CURRENT_BINARY_DIR}/console_files.cpp")
-add_custom_command(OUTPUT "${embedded}"
-  COMMAND ${CMAKE_COMMAND} -DOUT=${embedded} -DFOLDER=${PROJECT_SOURCE_DIR}/web
-          -P "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake"
-  DEPENDS ${web_files} "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake" VERBATIM)
-target_sources(troupe_http PRIVATE "${embedded}")
-set_source_files_properties("${embedded}" PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+set(web "${PROJECT_SOURCE_DIR}/web")
+file(GLOB_RECURSE web_files CONFIGURE_DEPENDS RELATIVE "${web}" "${web}/*")
+list(FILTER web_files INCLUDE REGEX "\\.(html|css|js|svg)$")
+troupe_embed_files(troupe_http HEADER http/console_files.hpp NAMESPACE troupe::http
+                   TYPE console_file FOLDER "${web}" FOR_HTTP FILES ${web_files})
