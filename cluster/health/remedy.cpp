@@ -1,38 +1,12 @@
 #include "cluster/health/remedy.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
+
+#include "cluster/health/shell_word.hpp"
 
 namespace troupe::health {
 namespace {
-
-/// For text that a terminal would not show, or not copy, as it is.
-std::string escaped_word(const std::string& text) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string quoted = "$'";
-  for (const unsigned char c : text) {
-    if (c >= ' ' && c <= '~' && c != '\'' && c != '\\') {
-      quoted += static_cast<char>(c);
-    } else {
-      quoted.append("\\x").append(1, digits[c >> 4U]).append(1, digits[c & 15U]);
-    }
-  }
-  return quoted + "'";
-}
-
-/// An address is whatever a peer has claimed, and a key is a user's, so they may hold anything.
-std::string shell_word(const std::string& text) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '.' || c == ':' || c == '_' || c == '-' || c == '/';
-  };
-  const auto is_printable = [](unsigned char c) { return c >= ' ' && c <= '~'; };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
-  if (!std::ranges::all_of(text, is_printable)) return escaped_word(text);
-  std::string quoted = "'";
-  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
 
 bool destroys_data(action what) {
   using enum action;
