@@ -9,6 +9,14 @@ troupe_app_part(troupectl_commands
           Boost::headers Threads::Threads troupe_sockets troupe_http_client troupe_health_rules
           troupe_link_relay)
 
+# The templates of `troupectl new`, without what running them in the checkout leaves behind.
+set(starter "${PROJECT_SOURCE_DIR}/examples/starter")
+set(patterns *.py *.ts *.hpp *.cpp .gitignore CMakeLists.txt README.md package.json tsconfig.json)
+list(TRANSFORM patterns PREPEND "${starter}/*/")
+file(GLOB starter_files CONFIGURE_DEPENDS RELATIVE "${starter}" ${patterns})
+troupe_embed_files(troupectl_commands HEADER apps/ctl/starter/files.hpp NAMESPACE troupe::apps
+                   TYPE starter_file FOLDER "${starter}" FILES ${starter_files})
+
 if(TROUPE_NACOS)
   target_link_libraries(troupectl_commands PUBLIC troupe_nacos_settings)
   target_compile_definitions(troupectl_commands PRIVATE TROUPE_NACOS)

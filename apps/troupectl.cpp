@@ -118,6 +118,7 @@ troupe::raft::expected<session, std::string> open_session(const arguments& given
 }
 
 void add_commands(CLI::App& app, command& selected) {
+  add_new_command(app, selected);
   add_local_command(app, selected);
   add_status_command(app, selected);
   add_top_command(app, selected);

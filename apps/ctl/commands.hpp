@@ -28,6 +28,7 @@ using command = std::function<outcome(session&)>;
 /// Adds subcommands to `app`; the one that is given on the command line puts itself into
 /// `selected`.
 void add_status_command(CLI::App& app, command& selected);
+void add_new_command(CLI::App& app, command& selected);
 void add_local_command(CLI::App& app, command& selected);
 void add_top_command(CLI::App& app, command& selected);
 void add_group_commands(CLI::App& app, command& selected);

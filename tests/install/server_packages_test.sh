@@ -142,6 +142,16 @@ installs_from_git() {
     (cd "$WORK/from-git" && node --input-type=module -e 'import { App } from "troupe"')
 }
 
+# new_project LANGUAGE: the portable build makes no Debian packages, so C++ gets a prefix there.
+new_project() {
+  local prefix=()
+  if [ "$1" = cpp ] && is_portable; then
+    prefix=("$WORK/prefix")
+    cmake --install "$BUILD" --prefix "$WORK/prefix" || return
+  fi
+  python3 tests/install/new_project_test.py "$1" "$PACKAGES" "${prefix[@]}"
+}
+
 install_packages packages-deb.txt
 install_packages packages-sdk.txt
 install_packages_for npm packages-npm.txt
@@ -173,6 +183,15 @@ check "npm: TROUPED takes precedence" kit_runs_named_server typescript_kit
 check "npm: the server brings its libraries" is_self_contained "$IN_PROJECT"
 check "npm: the server brings their licences" has_licences "$IN_PROJECT/licenses"
 check "npm: the SDK installs from a git URL" installs_from_git
+
+for language in python typescript cpp; do
+  NAME="troupectl new $language: the printed commands install, run, call and test the project"
+  if unshare --map-root-user --net ip link set lo up 2>/dev/null; then
+    check "$NAME" new_project "$language" && tail -n 1 "$WORK/output"
+  else
+    echo "skipped $NAME: it needs ip and a private network namespace"
+  fi
+done
 
 check "the server's packages name the systems that they run on" names_its_systems "$IN_PROJECT"
 if is_portable; then
