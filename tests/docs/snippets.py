@@ -19,7 +19,10 @@ import references
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 import manual_page  # noqa: E402
 
-GUIDES = ("docs/tutorials/*.md", "docs/cookbook/*.md", "docs/how-to/*.md")
+GUIDES = ("docs/tutorials/*.md", "docs/cookbook/*.md", "docs/how-to/*.md",
+          "docs/concepts/workflow-rules.md")
+# Of this page, only the blocks in language tabs are checked.
+TABBED = "docs/reference/workflows.md"
 # Of these pages, only the C++ is checked.
 PAGES = ("README.md", "README.zh-CN.md", "docs/reference/cpp.md", "docs/concepts/actors.md")
 EXAMPLES = {"cpp": ["examples/**/*.?pp"], "python": ["examples/**/*.py"],
@@ -91,6 +94,14 @@ def unknown_in_readmes(root: pathlib.Path) -> typing.Iterator[str]:
                 yield f"{page.name}: this code is in no example:\n{block}"
 
 
+def unknown_in_tabs(root: pathlib.Path, page: pathlib.Path) -> typing.Iterator[str]:
+    text = page.read_text(encoding="utf-8")
+    for tabs in re.findall(r"<!-- tabs -->.*?<!-- /tabs -->", text, re.S):
+        for part in manual_page.PART.finditer(tabs):
+            if part["body"] and not is_in_example(root, part["language"], part["body"]):
+                yield f"{page.relative_to(root)}: this tab is in no example:\n{part['body']}"
+
+
 def untranslated(root: pathlib.Path) -> typing.Iterator[str]:
     """README.zh-CN.md has the blocks of README.md, whose commands manual_test.py runs."""
     english, chinese = ([re.sub(r" +# .*", "", part["body"])
@@ -104,6 +115,7 @@ def main() -> int:
     here = pathlib.Path(__file__).resolve()
     root = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else here.parents[2]
     found = [*unknown(root), *unknown_in_readmes(root), *untranslated(root)]
+    found += unknown_in_tabs(root, root / TABBED)
     for pattern in GUIDES:
         for page in sorted(root.glob(pattern)):
             found += unchecked(root, page)

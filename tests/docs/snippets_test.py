@@ -41,6 +41,16 @@ class SnippetsTest(unittest.TestCase):
                 page.write_text(text, encoding="utf-8")
                 self.assertEqual(len(list(snippets.unchecked(root, page))), reports)
 
+    def test_a_tab_must_come_from_an_example(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "examples").mkdir()
+        (root / "examples/known.py").write_text("known = 1\n", encoding="utf-8")
+        page = root / "page.md"
+        for code, reports in ("known = 1", 0), ("known = 2", 1):
+            page.write_text(f"{SCRIPT}<!-- tabs -->\n```python\n{code}\n```\n<!-- /tabs -->\n",
+                            encoding="utf-8")
+            self.assertEqual(len(list(snippets.unknown_in_tabs(root, page))), reports)
+
 
 if __name__ == "__main__":
     unittest.main()
