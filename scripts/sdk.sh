@@ -183,9 +183,13 @@ on_runtime() {
   if [[ $1 == python* ]]; then
     local SDK_BIN=$prefix/bin
     language=python name=$("$SDK_BIN/python" --version)
-    sdk_check "$name: install the SDK" \
-      "$SDK_BIN/python" -m pip install hypothesis openai opentelemetry-sdk pytest ./sdk/python ||
-      return
+    # Pydantic AI needs Python 3.11, so an older one tests the SDK without that extra.
+    local extras
+    mapfile -t extras < <(
+      sed -nE 's/^((fastmcp|pydantic-ai).*)  #.*/\1/p' tests/sdk/requirements.txt
+    )
+    sdk_check "$name: install the SDK" "$SDK_BIN/python" -m pip install hypothesis openai \
+      opentelemetry-sdk pytest "${extras[@]}" ./sdk/python || return
   elif [[ $1 != nodejs* ]]; then
     local -x WORKER_RUNTIME=$prefix/bin/bun DENO_NO_UPDATE_CHECK=1
     [[ $1 == bun* ]] || WORKER_RUNTIME="$prefix/bin/deno run --allow-all"

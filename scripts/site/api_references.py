@@ -22,10 +22,11 @@ def generate_python(output: pathlib.Path, environment: pathlib.Path) -> None:
     if not (environment / "bin/pip").exists():
         subprocess.run([sys.executable, "-m", "venv", environment], check=True)
     subprocess.run([environment / "bin/pip", "install", "--quiet", "--disable-pip-version-check",
-                    "--requirement", HERE / "requirements.txt", ROOT / "sdk/python"], check=True)
+                    "--requirement", HERE / "requirements.txt", f"{ROOT}/sdk/python[pydantic-ai]"],
+                   check=True)
     subprocess.run([environment / "bin/python", "-W", "error::UserWarning", "-m", "pdoc",
                     "--no-show-source", "--template-directory", HERE / "pdoc",
-                    "--output-directory", output, "troupe", "troupe.testing"],
+                    "--output-directory", output, "troupe", "troupe.testing", "troupe.pydantic_ai"],
                    cwd=environment, check=True)
 
 

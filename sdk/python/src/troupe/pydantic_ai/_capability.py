@@ -1,0 +1,97 @@
+"""The capability that attaches an agent to the calling workflow.
+
+The agent's loop is workflow code, so it follows the workflow's rule: its timestamps come from
+`w.now`, its IDs from `w.random`, and everything else that varies from steps.
+"""
+
+import uuid
+from collections.abc import Callable, Mapping
+from datetime import datetime, timedelta
+from typing import Any
+
+from pydantic_ai import AgentRunResult, RunContext, UserError
+from pydantic_ai import durable_exec as durable
+from pydantic_ai.agent import EventStreamHandler
+from pydantic_ai.capabilities import WrapRunHandler
+from pydantic_ai.models import Model
+from pydantic_ai.tools import AgentDepsT
+
+from .._workflow.context import current_workflow
+from .._workflow.effects import StepOptions
+from . import _failures, _private, _steps
+
+_MODEL_TIMEOUT = timedelta(minutes=10)  # A long response exceeds a step's usual minute.
+
+
+class TroupeDurability(_private.Durability[AgentDepsT]):
+    """Makes an agent's model requests and tool calls steps of the workflow that runs it. Anywhere
+    else, also inside a step, the agent works as it does without this capability.
+
+        agent = Agent(model, name="support", capabilities=[TroupeDurability()])
+
+        @app.workflow(cancellation="stop")
+        async def ticket(w: troupe.Workflow, question: str) -> str:
+            return (await agent.run(question)).output
+    """
+
+    engine_spec = durable.DurabilityEngineSpec(
+        engine_name="Troupe", durable_unit_noun="step", durable_container_noun="workflow",
+        codec=durable.JSON_CODEC, thread_wakeable_loop=False,
+        toolset_lifecycles={"function": "enter-outside-durable", "mcp": "enter-outside-durable",
+                            "dynamic": "enter-never"},
+        unsupported_runtime_toolset_kinds=frozenset({"function", "mcp", "dynamic"}))
+    """@private"""
+
+    def __init__(self, *, model_options: StepOptions | None = None,
+                 tool_options: StepOptions | None = None, models: Mapping[str, Model] | None = None,
+                 event_stream_handler: EventStreamHandler[AgentDepsT] | None = None,
+                 name: str | None = None) -> None:
+        """`model_options` and `tool_options` take the keywords of `Workflow.options`, and a tool's
+        `metadata={"troupe": {…}}` overrides the latter. `models` names further models for
+        `agent.run(model=…)`. `event_stream_handler` runs inside steps, and gets a model's events as
+        they arrive. `name` starts the steps' names, and defaults to the agent's."""
+        super().__init__(models=models, event_stream_handler=event_stream_handler, name=name)
+        self._model_options = _steps.checked({"timeout": _MODEL_TIMEOUT, **(model_options or {})},
+                                             "model_options")
+        self._tool_options = _steps.checked(tool_options or {}, "tool_options")
+
+    # Only Pydantic AI calls the rest, so "@private" keeps it out of the API reference.
+
+    @property
+    def in_durable_context(self) -> bool:
+        """@private"""
+        return current_workflow() is not None
+
+    def get_durable_operation_backend(self) -> _steps.Backend:
+        """@private"""
+        return _steps.Backend(self.name, self._model_options, self._tool_options)
+
+    def get_default_run_id(self) -> str | None:
+        """@private"""
+        w = current_workflow()
+        return str(uuid.UUID(int=w.random.getrandbits(128), version=4)) if w else None
+
+    def get_default_conversation_id(self, run_id: str) -> str | None:
+        """@private"""
+        return durable.conversation_id_from_run_id(run_id) if self.in_durable_context else None
+
+    def get_run_clock(self) -> Callable[[], datetime] | None:
+        """@private"""
+        w = current_workflow()
+        return (lambda: w.now) if w else None
+
+    async def wrap_run(self, ctx: RunContext[AgentDepsT], *,
+                       handler: WrapRunHandler) -> AgentRunResult[Any]:
+        """@private"""
+        if (w := current_workflow()) is None:
+            return await handler()
+        if _private.has_max_concurrency(ctx):
+            raise UserError(f"the agent {self.name!r} has max_concurrency, but runs cannot share a "
+                            "lock; use model_options={'limit': troupe.Limit(…)}")
+        try:
+            with (_private.in_workflow(lambda: w.now),
+                  durable.replay_scope(is_replaying=lambda: w.is_replaying)):
+                return await super().wrap_run(ctx, handler=handler)
+        except Exception as error:
+            _failures.mark_as_outcome(error)
+            raise
