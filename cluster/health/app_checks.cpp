@@ -448,7 +448,7 @@ class app_check {
       fix.ctl(". To see the run: ", actor_command("show", name_, run, "workflow"))
           .ctl("; to retry at once, from feature level 5: ",
                actor_command("retry-now", name_, run, "workflow"))
-          .ctl("; to end it without undoing its steps: ",
+          .ctl("; to end it without undoing its steps (a finished run needs delete): ",
                actor_command("terminate", name_, run, "workflow"), true);
     }
     note_actor(kind_named("effect_failing"), run,
