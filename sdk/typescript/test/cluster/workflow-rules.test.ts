@@ -47,7 +47,7 @@ test("the simulation reports a random number unless it is the run's", async (t) 
 });
 
 test("the simulation reports an assigned variable that is used at once", async (t) => {
-  await assert.rejects(resultOf(t, (w) => rules.quoteWrong(w, 0)), /is not deterministic/);
+  await assert.rejects(resultOf(t, (w) => rules.quoteWrong(w, 0)), /differs from its replay/);
   assert.equal(await resultOf(t, (w) => rules.quoteRight(w, 0)), "500");
 });
 
