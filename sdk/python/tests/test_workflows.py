@@ -719,3 +719,20 @@ def test_a_worker_starts_if_an_earlier_sdk_has_frozen_a_generated_default(site, 
     site.deploy(exits, declare=declare(lambda: 0))
     site.deploy(exits, declare=declare(lambda: int(time.time() / 1e12)))
     assert "a generated default stays frozen" in caplog.text
+
+
+def test_a_watch_after_the_result_has_the_events_since_the_start(site):
+    async def flow(w: troupe.Workflow) -> None:
+        await w.sleep(MS)
+
+    async def last_phase():
+        async with troupe.AsyncClient(endpoints=site.cluster.endpoints) as client:
+            run = client.workflow(site.flow, "k")
+            await run.start()
+            await run.result()
+            async with contextlib.aclosing(run.watch()) as events:
+                return await anext(event.value.phase async for event in events
+                                   if event.value.phase != "running")
+
+    site.deploy(flow)
+    assert asyncio.run(asyncio.wait_for(last_phase(), 20)) == "completed"

@@ -419,6 +419,7 @@ class AsyncRun(Generic[P, R]):
         self._workflow = workflow
         self._ref = ref
         self._start_cursor = ""
+        self._awaited_cursor = ""  # The value of `_start_cursor` at the last call of `result`.
 
     async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """A repeat with the same input changes nothing, and another input is rejected."""
@@ -482,8 +483,10 @@ class AsyncRun(Generic[P, R]):
         client = self._ref._client
         system = client._connection.system
         deadline = math.inf if timeout is None else system.monotonic() + seconds(timeout, "timeout")
-        cursor, self._start_cursor = self._start_cursor, ""
-        if cursor and not client._holds_status:
+        cursor = self._start_cursor
+        has_just_started = cursor != self._awaited_cursor
+        self._awaited_cursor = cursor
+        if has_just_started and not client._holds_status:
             await self._wait_for_event(cursor, _SHORT_RUN_SECONDS, deadline - system.monotonic())
         while True:
             began = system.monotonic()
@@ -505,7 +508,8 @@ class AsyncRun(Generic[P, R]):
                 await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
 
     async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[RunEvent], None]:
-        """Every event after `cursor`; by default since this object's `start`, or from now on."""
+        """Every event after `cursor`; by default since this object's `start`, or from now on.
+        It does not end with the run, so leave the loop at the phase that you wait for."""
         with contextlib.closing(self._ref._watch(cursor or self._start_cursor or None)) as watch:
             while True:
                 for event in await watch.next():
