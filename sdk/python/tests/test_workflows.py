@@ -736,3 +736,24 @@ def test_a_watch_after_the_result_has_the_events_since_the_start(site):
 
     site.deploy(flow)
     assert asyncio.run(asyncio.wait_for(last_phase(), 20)) == "completed"
+
+
+def test_users_text_cannot_forge_a_log_record_or_control_a_terminal(site, caplog):
+    text = "é 5%s\nforged\r\x1b[2J\x9b\u2028\u202e"
+
+    def fail() -> None:
+        raise ValueError(text) from OSError(text)
+
+    async def flow(w: troupe.Workflow) -> None:
+        w.log(text)
+        await w.options(retries=0).step(text, fail)
+
+    site.deploy(flow)
+    with caplog.at_level(logging.INFO):
+        (run := site.run(text)).start()
+        assert text in settled(run).error
+    lines = caplog.text.split("\n")
+    assert all(line.isprintable() and not line.startswith("forged") for line in lines)
+    for start in ("': ", "  | ValueError: ", "  | OSError: "):
+        assert start + "é 5%s\n  | forged\\x0d\\x1b[2J\\x9b\\u2028\\u202e\n" in caplog.text
+    assert ValueError in [record.exc_info[0] for record in caplog.records if record.exc_info]

@@ -1,9 +1,11 @@
-"""The package's exceptions, and how a failure is described with the user's line."""
+"""The package's exceptions, and how a failure is described and logged."""
 
+import contextlib
 import functools
 import inspect
 import logging
 import os
+import re
 import sysconfig
 import traceback
 from collections.abc import Iterable
@@ -24,6 +26,32 @@ _MESSAGE_BYTES_MAX = 4000  # Leaves room for that.
 _CAUSES_MAX = _FRAMES_MAX = 8
 _PACKAGE = os.path.dirname(__file__) + os.sep
 _LIBRARIES = (_PACKAGE, "<", sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
+# As in a node's log: control characters, line separators, and overrides of the text's direction.
+_CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+_CONTINUATION = "  | "
+
+
+def _escape(found: re.Match[str]) -> str:
+    if found[0] == "\n":
+        return "\n" + _CONTINUATION
+    code = ord(found[0])
+    return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}"
+
+
+def _escape_record(record: logging.LogRecord) -> bool:
+    """Records quote users' text, which must not pass for another record or control a terminal.
+    Line breaks are marked instead of escaped, so that a stack stays readable."""
+    # A handler reports a record that cannot be formatted; a filter would raise in the caller.
+    with contextlib.suppress(Exception):
+        if _CONTROL.search(message := record.getMessage()):
+            record.msg, record.args = _CONTROL.sub(_escape, message), ()
+        if record.exc_info:  # Formatters print `exc_text` if it is set.
+            stack = logging.Formatter().formatException(record.exc_info)
+            record.exc_text = _CONTINUATION + _CONTROL.sub(_escape, stack)
+    return True
+
+
+log.addFilter(_escape_record)
 
 
 class Reject(Exception):

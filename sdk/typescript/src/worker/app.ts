@@ -12,6 +12,7 @@ import type { Cancellation, WorkflowContext, WorkflowFunction } from "../workflo
 import type { Context, QueryContext, Response } from "./context.js";
 import { FatalError } from "./link.js";
 import { locationIn } from "./location.js";
+import { escapingLogger } from "./log.js";
 import { registrationOf } from "./registration.js";
 import { watchRejections } from "./rejections.js";
 import type { Handler, Implementation } from "./turn.js";
@@ -137,7 +138,7 @@ export class App {
   async start(options: WorkerOptions = {}): Promise<Worker> {
     const worker = await Worker.start(this.program(), options)
       .catch((error: unknown) => this.#startFrozen(options, error));
-    const log = options.logger ?? console;
+    const log = escapingLogger(options.logger);
     void worker.stopped
       .catch((error: unknown) => log.error(`troupe: ${this.name} stopped: ${messageOf(error)}`))
       .then(watchRejections());
@@ -187,7 +188,7 @@ export class App {
       for (const { type } of this.#types.values()) type.freezeDefaults(false);
       throw rejection;
     }
-    (options.logger ?? console).warn("troupe: a generated default stays frozen, as an earlier " +
+    escapingLogger(options.logger).warn("troupe: a generated default stays frozen, as an earlier " +
       `SDK registered it; write that value as a literal. ${rejection.message}`);
     return worker;
   }

@@ -7,6 +7,7 @@ import { Reject, StepUncertain } from "../errors.js";
 import type { UndoAttempt } from "../workflow/context.js";
 import type { ItemContext } from "./context.js";
 import { describe } from "./location.js";
+import { escapingLogger } from "./log.js";
 
 export interface Origin {
   readonly c: ItemContext;
@@ -62,7 +63,8 @@ export function report(reason: unknown, promise: Promise<unknown>): void {
   } else if (!from && isFatal()) {
     // Bun forgets where some promises were made, so this may be a branch that is awaited later.
     if (!process.versions.bun) throw reason;
-    console.error(`troupe: nothing has awaited a promise that was rejected: ${inspect(reason)}`);
+    escapingLogger().error(
+      `troupe: nothing has awaited a promise that was rejected: ${inspect(reason)}`);
   }
 }
 

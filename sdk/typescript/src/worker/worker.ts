@@ -16,6 +16,7 @@ import type { Logger } from "./context.js";
 import type { Connection } from "./http.js";
 import { type LeaseList, partOf, RENEW_MS } from "./lease-list.js";
 import { FatalError, Link, Rejection, TooLarge } from "./link.js";
+import { escapingLogger } from "./log.js";
 import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import { type Platform, realPlatform } from "./platform.js";
 import type { ExchangeResponse } from "./protocol.js";
@@ -125,7 +126,8 @@ export class Worker {
       "types",
     ];
     checkOptions(options, known, `the worker of ${program.name}`);
-    const { concurrency = 4096, maxBytes, graceMs = 10_000, logger = console, signal } = options;
+    const { concurrency = 4096, maxBytes, graceMs = 10_000, signal } = options;
+    const logger = escapingLogger(options.logger);
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 8192) {
       throw new RangeError(`concurrency must be from 1 to 8,192, not ${concurrency}`);
     }

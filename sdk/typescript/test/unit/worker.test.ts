@@ -253,3 +253,18 @@ test("a full worker checks starts that have rules, and names a missing cancellat
   assert.match(JSON.stringify(finished), /Mail.start.to.*invalid_argument.*"results":\[\{\}\]/);
   assert.equal(log.filter((line) => line.includes("one wait of Mail;")).length, 1);
 });
+
+test("users' text cannot forge a log record or control a terminal", async (t) => {
+  const only = await node(t);
+  const { gate, log, stop } = await start([only]);
+  const text = "é\nforged\r\x1b[2J\x9b\u2028\u202e";
+  gate.on("started", () => {
+    throw new Error(text);
+  });
+  (await only.next()).respond({ turns: [{ ...turn("s", "slow"), key: text }] });
+  (await only.next()).respond({ turns: [] });
+  await stop();
+  const logged = log.join("\n");
+  for (const line of logged.split("\n")) assert.match(line, /^(troupe:| {2}\|) [^\p{C}\p{Zl}]*$/u);
+  assert.ok(logged.includes("Error: é\n  | forged\\x0d\\x1b[2J\\x9b\\u2028\\u202e"), logged);
+});
