@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What the documentation refers to exists: files and headings that it links to, and the source
-files that it names in backticks.
+files that it names in backticks. Each page of the manual is listed in a table of contents.
 
 references.py [ROOT] prints broken references, and exits with 1 if there are any. In a path in
 backticks, `*`, `…`, a word in capitals and `{a,b}` stand for more than one name.
@@ -127,6 +127,16 @@ def check_page(tree: Tree, page: pathlib.Path, has_paths: bool) -> typing.Iterat
             yield broken(link.start(1), why)
 
 
+def unlisted(root: pathlib.Path) -> typing.Iterator[Broken]:
+    """The pages under docs/ to which no README there links."""
+    listed = {(index.parent / link.partition("#")[0]).resolve()
+              for index in root.glob("docs/**/README.md")
+              for link in LINK.findall(prose(index.read_text(encoding="utf-8")))}
+    for page in sorted(root.glob("docs/*/**/*.md")):
+        if page.resolve() not in listed:
+            yield Broken(page.relative_to(root).as_posix(), 1, "is not listed in docs/README.md")
+
+
 def check(root: pathlib.Path) -> typing.Iterator[Broken]:
     tree = Tree(root)
     for pattern in PAGES + PACKAGE_PAGES:
@@ -137,7 +147,7 @@ def check(root: pathlib.Path) -> typing.Iterator[Broken]:
 def main() -> int:
     here = pathlib.Path(__file__).resolve()
     root = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else here.parents[2]
-    found = list(check(root))
+    found = [*check(root), *unlisted(root)]
     for page, line, what in found:
         print(f"{page}:{line}: {what}")
     return 1 if found else 0

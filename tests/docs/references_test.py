@@ -74,6 +74,15 @@ class ReferencesTest(unittest.TestCase):
             with self.subTest(text=text):
                 self.assertEqual(self.broken(text), [])
 
+    def test_a_page_that_only_another_page_links_to_is_unlisted(self):
+        folder = self.root / "docs" / "guides"
+        folder.mkdir(parents=True)
+        for name, text in {"../README.md": "[a](guides/README.md)", "README.md": "[a](a.md#top)",
+                           "a.md": "[b](b.md)", "b.md": ""}.items():
+            (folder / name).write_text(text, encoding="utf-8")
+        self.assertEqual([self.root / found.page for found in references.unlisted(self.root)],
+                         [folder / "b.md"])
+
     def test_a_comment_in_an_example_is_no_heading(self):
         self.assertEqual(len(self.broken("```sh\n# run it\n```\n[a](#run-it)\n")), 1)
 
