@@ -148,7 +148,7 @@ export class Transport {
         rejected = token;
         if (before === undefined && this.#credentials.discard(token)) continue;
         // A request that waits or is retried can outlast any number of tokens.
-        hasExpiredAgain = token !== before && failure.message.includes("token expired") &&
+        hasExpiredAgain = token !== before && failure.message.startsWith("token expired") &&
           this.#credentials.discard(token);
       }
       if (RETRIED.has(failure.code) || hasExpiredAgain || command?.needsRepeatAfter(failure)) {

@@ -152,7 +152,8 @@ class Connection:
             return await send(renewed)
         except Error as error:
             # A request that waits or is retried can outlast any number of tokens.
-            if error.code == "forbidden" and "token expired" in error.message and renewed != token:
+            has_expired = error.code == "forbidden" and error.message.startswith("token expired")
+            if has_expired and renewed != token:
                 raise Error(error.code, error.message, retriable=True) from None
             raise
 
