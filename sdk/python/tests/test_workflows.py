@@ -757,3 +757,13 @@ def test_users_text_cannot_forge_a_log_record_or_control_a_terminal(site, caplog
     for start in ("': ", "  | ValueError: ", "  | OSError: "):
         assert start + "é 5%s\n  | forged\\x0d\\x1b[2J\\x9b\\u2028\\u202e\n" in caplog.text
     assert ValueError in [record.exc_info[0] for record in caplog.records if record.exc_info]
+
+
+def test_a_formatter_can_hide_an_exception_from_the_log(caplog, monkeypatch):
+    class Hiding(logging.Formatter):
+        def formatException(self, info):
+            return "(hidden)"
+
+    monkeypatch.setattr(caplog.handler, "formatter", Hiding())
+    logging.getLogger("troupe").error("failed", exc_info=ValueError("secret"))
+    assert caplog.text == "failed\n(hidden)\n"

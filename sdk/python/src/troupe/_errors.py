@@ -38,6 +38,16 @@ def _escape(found: re.Match[str]) -> str:
     return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}"
 
 
+def _formats_stacks_itself(logger: logging.Logger | None) -> bool:
+    """Whether this logger's records reach a formatter that overrides `formatException`."""
+    if logger is None:
+        return False
+    usual = logging.Formatter.formatException
+    return (any(getattr(type(each.formatter), "formatException", usual) is not usual
+                for each in logger.handlers)
+            or logger.propagate and _formats_stacks_itself(logger.parent))
+
+
 def _escape_record(record: logging.LogRecord) -> bool:
     """Records quote users' text, which must not pass for another record or control a terminal.
     Line breaks are marked instead of escaped, so that a stack stays readable."""
@@ -45,7 +55,8 @@ def _escape_record(record: logging.LogRecord) -> bool:
     with contextlib.suppress(Exception):
         if _CONTROL.search(message := record.getMessage()):
             record.msg, record.args = _CONTROL.sub(_escape, message), ()
-        if record.exc_info:  # Formatters print `exc_text` if it is set.
+        # With `exc_text`, no formatter calls its `formatException`, which may be hiding secrets.
+        if record.exc_info and not _formats_stacks_itself(log):
             stack = logging.Formatter().formatException(record.exc_info)
             record.exc_text = _CONTINUATION + _CONTROL.sub(_escape, stack)
     return True
