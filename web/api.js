@@ -4,6 +4,7 @@ import { base64Of, byteStringOf } from "./key_text.js";
 import { t } from "./language.js";
 import { isFromNode } from "./node_response.js";
 import { pathOf } from "./root.js";
+import { listedTimes, schemaTimes } from "./times.js";
 
 /** @typedef {{namespace: string, group: string, name: string}} Service */
 /** @typedef {{namespace: string, group: string, dataId: string}} Configuration */
@@ -18,16 +19,21 @@ import { pathOf } from "./root.js";
  * AbortSignal}} Options
  */
 /** @typedef {{app: string, type: string, key: string}} Actor */
-/** @typedef {{name: string, isQuery: boolean, message: any}} Handler `message` is a schema */
+/** @typedef {import("./times.js").Times} Times */
+/**
+ * @typedef {{name: string, isQuery: boolean, message: any, times: {message: Times, result: Times}}}
+ * Handler `message` is a schema
+ */
 /** @typedef {{field: string, choices?: string[]}} Index an indexed field, and its values if few */
 /**
- * @typedef {{handlers: Handler[], indexes: Index[], times: import("./times.js").Places[],
- * hasEvents: boolean, isWorkflow: boolean}} ActorType
+ * @typedef {{handlers: Handler[], indexes: Index[], hasEvents: boolean, isWorkflow: boolean,
+ * times: {state?: Times, tables?: Times, effects?: Times, event?: Times}}} ActorType
  */
 
 const TOKEN = "troupe.token";
 /** The errors for an unauthenticated client. A user without permission gets a different one. */
 const UNKNOWN_USER = /user not found|token invalid|token expired|invalid signature/i;
+const MISSING_PERMISSION = /lacks the permission (\S+) on (.+)/s;
 
 /** @type {(isChange: boolean) => Promise<boolean>} */
 let signIn = async () => false;
@@ -56,6 +62,8 @@ export class Rejection extends Error {
     this.raced = /server md5 may have changed/.test(message);
     if (this.raced) this.message = t("error.raced");
     if (this.forbidden) this.message = t("error.forbidden");
+    const [, action, resource] = MISSING_PERMISSION.exec(message) ?? [];
+    if (this.forbidden && action) this.message += ` ${t("error.permission", { action, resource })}`;
     if (this.unknownUser) this.message = t("error.signedOut");
   }
 }
@@ -471,6 +479,9 @@ const indexesOf = (parameters) =>
       choices: schema.type === "boolean" ? ["true", "false"] : schema.enum,
     }));
 
+/** @param {any} body a request or response in an OpenAPI document */
+const schemaOf = (body) => body.content["application/json"].schema;
+
 export const apps = {
   /** @returns {Promise<string[]>} */
   names: async () => (await json("GET", actorsPath())).apps,
@@ -489,6 +500,7 @@ export const apps = {
     const { paths, components } = await exactJson("GET", actorsPath(app, "openapi.json"));
     /** @type {Map<string, ActorType>} */
     const types = new Map();
+    const timesOf = schemaTimes(components.schemas);
     for (const [path, { get, post }] of Object.entries(paths)) {
       const [type, , name] = path.split("/").slice(4); // after /actors/v1/{app}
       if (post && !name) continue; // It issues tokens.
@@ -496,21 +508,29 @@ export const apps = {
       const described = types.get(type) ?? {
         handlers: [],
         indexes: [],
-        times: [],
+        times: {},
         hasEvents: false,
         isWorkflow,
       };
       types.set(type, described);
-      if (get && name) described.hasEvents = true;
+      if (get && name) {
+        const { events } = schemaOf(get.responses[200]).properties;
+        described.hasEvents = true;
+        described.times.event = timesOf(events.items.properties.value);
+      }
       if (get && !name) {
         described.indexes = indexesOf(get.parameters);
-        described.times = get["x-troupe-times"] ?? [];
+        described.times.state = listedTimes(get["x-troupe-times"]);
+        described.times.tables = listedTimes(get["x-troupe-table-times"]);
+        described.times.effects = listedTimes(get["x-troupe-effect-times"]);
       }
       if (!post || name.startsWith("start.")) continue; // A start with a signal is no handler.
+      const message = schemaOf(post.requestBody);
       described.handlers.push({
         name,
         isQuery: !post.parameters.some((/** @type {any} */ p) => p.name === "Idempotency-Key"),
-        message: post.requestBody.content["application/json"].schema,
+        message,
+        times: { message: timesOf(message), result: timesOf(schemaOf(post.responses[200])) },
       });
     }
     return { types, structs: components.schemas };
@@ -622,7 +642,7 @@ export const actors = {
   },
 };
 
-/** @typedef {"resume" | "retry" | "cancel" | "terminate" | "delete"} RunOperation */
+/** @typedef {"resume" | "retry" | "retry-now" | "cancel" | "terminate" | "delete"} RunOperation */
 /**
  * @typedef {Partial<Record<"prefix" | "phase" | "version" | "started_after_ms" |
  * "started_before_ms", string>>} RunFilter
@@ -663,8 +683,9 @@ export const runs = {
   /**
    * @param {Actor} run
    * @param {number} from the number of the page's first step
+   * @param {number} [limit]
    */
-  steps: (run, from) => actors.call(run, "steps", JSON.stringify({ from }), ""),
+  steps: (run, from, limit) => actors.call(run, "steps", JSON.stringify({ from, limit }), ""),
 };
 
 export const keys = {

@@ -170,7 +170,7 @@ function render(page) {
   page.shown = text;
   if (page.at === null) return;
   /** @type {HTMLElement | null} */
-  const wanted = page.region.querySelector(`[data-place="${CSS.escape(page.at)}"]`);
+  const wanted = main.querySelector(`[data-place="${CSS.escape(page.at)}"]`);
   page.at = null;
   wanted?.focus({ preventScroll: true });
   wanted?.scrollIntoView({ block: "center" });

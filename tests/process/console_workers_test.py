@@ -79,6 +79,8 @@ class ConsoleWorkersTest(ActorsCase):
             wait_keys(*orders)
             self.assertRegex(browser.text(".actors tbody tr"),
                              r'eu-17\s+paid\s+4200\s+Ann\s+\["lamp')
+            self.assertEqual(browser.text("main h2").splitlines()[0], label("apps"))
+            self.assertFalse(self.is_in_sight(".times-switch"))
             self.screenshot("actors")
             self.choose("select[name='Order.phase']", "paid")
             wait_keys("eu-17", "us-3")
@@ -121,6 +123,37 @@ class ConsoleWorkersTest(ActorsCase):
             browser.wait_text(".actors td", "Task/a")
             self.assertRegex(browser.text(".actors tbody"), rf"Task/a\s+{ms}\s+{shown}")
             self.screenshot("actors-times")
+            browser.click(".times-switch button")
+            self.assertRegex(browser.text(".actors tbody"), rf"Task/a\s+{ms}\s+{ms}")
+
+    def test_the_times_in_rows_responses_and_events_are_shown_as_times(self):
+        browser = self.browser
+        wait_until(lambda: all(group["level"] >= 4 for group in
+                               self.node.get_json("/admin/v1/groups")["groups"]), "level 4")
+        visit = {"struct": "Visit"}
+        tables = {"counts": {"value": "int64"}, "seen": {"value": "time_ms"},
+                  "visits": {"value": visit}}
+        body = {"structs": {"Visit": {"at": {"type": "time_ms"}, "due_ms": {"type": "int64"}}},
+                "actors": {"Guest": {"tables": tables, "event": visit, "handlers": {
+                    "put": {"kind": "api", "result": {"list": {"optional": visit}}}}}}}
+        ms = 1_700_000_000_123
+        value = {"at": ms, "due_ms": ms}
+        actions = [{"do": "put", "table": name, "row": "r", "value": row}
+                   for name, row in zip(tables, (ms, ms, value))]
+        with self.register("guests", "w", body) as worker:
+            self.go("actor/guests/Guest/a")
+            self.send()
+            worker.finish("a", value=[value], state={},
+                          actions=[*actions, {"do": "publish", "event": value}])
+            for place in (".result pre", ".feed", "[aria-label=visits]"):
+                browser.wait_text(place, f'"due_ms": {ms}')
+                self.assertRegex(browser.text(place), '"at": 1[45] Nov 2023')
+            self.assertIn("Nov 2023", browser.text("[aria-label=seen]"))
+            self.assertIn(str(ms), browser.text("[aria-label=counts]"))
+            self.screenshot("actor-rows")
+            browser.click(".times-switch button", label("state.json"))
+            self.assertEqual(json.loads(browser.text(".result pre")), [value])
+            self.assertNotIn("Nov 2023", browser.text("main"))
 
     def test_a_finding_leads_to_its_paused_actor(self):
         key = f"../{MARKUP}"

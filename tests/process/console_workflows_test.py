@@ -198,7 +198,12 @@ class ConsoleWorkflowsTest(WorkflowsCase):
 
     def test_a_retried_effect_shows_its_error(self):
         self.tell("piano", "start", item="piano")
+        self.go("runs/shipping/shipment?key=piano")
+        self.browser.wait_text("td .tag.warn", label("run.stepFailing"))
+        self.browser.wait_text("td .why", "no box is large enough")
         self.open_run("piano", "running")
+        self.click_in_page(".waits button", label("run.retryNow"))
+        self.confirm()
         self.browser.wait_text(".steps .why", "no box is large enough")
         self.click_in_page(".run button", label("run.terminate"))
         self.confirm()
@@ -265,3 +270,4 @@ class ConsoleWorkflowRightsTest(WorkflowsCase):
         browser.wait_text(PHASE, label("run.completed"))
         self.go("run/shipping/shipment/b")
         browser.wait_text("main", label("error.forbidden"))
+        browser.wait_text("main .notice", "@actor:shipping:shipment/b")

@@ -7,7 +7,8 @@ from waiting import wait_until
 
 
 class ScriptedWorker:
-    def __init__(self, node, app, name, described):
+    def __init__(self, node, app, name, described, token=None):
+        self.headers = {"accessToken": token} if token else {}
         self.node, self.path, self.name = node, "/workers/v1/" + app, name
         self.registration = self.request("PUT", "", described)["registration"]
         self.turns = {}  # by actor key
@@ -26,7 +27,7 @@ class ScriptedWorker:
 
     def request(self, method, path, body):
         client = self.node.client()
-        response = client.request(method, self.path + path, json.dumps(body))
+        response = client.request(method, self.path + path, json.dumps(body), self.headers)
         client.close()
         assert response.status == 200, response.body
         return response.json()

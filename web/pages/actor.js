@@ -1,48 +1,43 @@
 // One durable actor: a form to call it, its state and pending work, its controls, and its events.
 import { linkTo } from "../address.js";
 import { actors, apps, Rejection } from "../api.js";
-import { formatExact } from "../exact_json.js";
 import { feedOf } from "../feed.js";
 import { t } from "../language.js";
-import { button, date, h, notice, table } from "../page.js";
+import { date, h, notice, table } from "../page.js";
 import { ACTORS } from "../rights.js";
 import { session } from "../session.js";
-import { withTimes } from "../times.js";
+import { timesIn } from "../times.js";
 import { callForm } from "./actor_call.js";
 import { actorControls, cancelButton } from "./app_operations.js";
-import { actorLink, shortJson, workName } from "./apps.js";
+import { actorLink, workName } from "./apps.js";
+import { shortJson, timesSwitch, valueCell, valueLines } from "./values.js";
 
 const START_OF_HISTORY = "0-0-0";
 
 /**
  * @param {any} state
- * @param {import("../times.js").Places[]} times
- * @param {{showsJson: boolean}} choice outlasts a refresh
+ * @param {import("../times.js").Times} [times]
  */
-function stateOf(state, times, choice) {
-  const [json, readable] = [state, withTimes(state, times)].map((each) => formatExact(each, "  "));
-  const shown = h("pre", { class: "content", id: "state", tabindex: "0", "data-focus": "state" });
-  const show = () => {
-    shown.textContent = choice.showsJson ? json : readable;
-    other.textContent = t(choice.showsJson ? "state.times" : "state.json");
-  };
-  const change = () => {
-    choice.showsJson = !choice.showsJson;
-    show();
-  };
-  const other = button("", change, { key: "times" });
-  show();
-  return [shown, json !== readable && h("p", { class: "bar small" }, other)];
-}
+const stateOf = (state, times) =>
+  h(
+    "pre",
+    { class: "content", id: "state", tabindex: "0", "data-focus": "state" },
+    valueLines(state, times),
+  );
 
-/** @param {Record<string, {count: number, rows: any[][], more: boolean} | null>} tables */
-const tablesOf = (tables) =>
+/**
+ * @param {Record<string, {count: number, rows: any[][], more: boolean} | null>} tables
+ * @param {import("../times.js").Times} [times]
+ */
+const tablesOf = (tables, times) =>
   Object.entries(tables).map(([name, page]) => [
     h("h2", {}, t("rows.title", { name })),
     page && table(
       name,
       [t("key"), t("value")],
-      page.rows.map((row) => ({ cells: row.map((cell) => shortJson(cell)) })),
+      page.rows.map(([key, value]) => ({
+        cells: [shortJson(key), valueCell(value, timesIn(timesIn(times, name), String(key)))],
+      })),
       t("rows.none"),
     ),
     page?.more && h("p", { class: "dim" },
@@ -53,14 +48,14 @@ const tablesOf = (tables) =>
 /**
  * @param {{app: string, type: string, key: string}} actor
  * @param {any} inspected null if the actor has neither state nor pending work
- * @param {import("../page.js").Child} state
+ * @param {import("../api.js").ActorType["times"]} times
  * @param {() => void} refresh
  */
-const inspectionOf = (actor, inspected, state, refresh) => [
+const inspectionOf = (actor, inspected, times, refresh) => [
   h("h2", {}, t("state")),
   actorControls(actor, inspected, refresh),
-  state || table("", [], [], t("actor.new")),
-  tablesOf(inspected?.tables ?? {}),
+  inspected?.state ? stateOf(inspected.state, times.state) : table("", [], [], t("actor.new")),
+  tablesOf(inspected?.tables ?? {}, times.tables),
   h("h2", {}, t("work")),
   table(
     t("work"),
@@ -69,7 +64,7 @@ const inspectionOf = (actor, inspected, state, refresh) => [
       cells: [
         [workName(item), cancelButton(actor, item, refresh)],
         actorLink(actor.app, item.actor),
-        shortJson(item.error ?? item.value),
+        valueCell(item.error ?? item.value),
         h("span", { class: "dim" }, date(item.time_ms)),
       ],
     })),
@@ -97,18 +92,15 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
   /** @type {ReturnType<typeof feedOf> | undefined} */
   let feed;
   let isClosed = false;
-  /** @type {import("../times.js").Places[]} */
-  let times = [];
-  const choice = { showsJson: false };
-  /** @param {any} inspected */
-  const state = (inspected) => inspected?.state && stateOf(inspected.state, times, choice);
+  /** @type {import("../api.js").ActorType["times"]} */
+  let times = {};
 
   /** Runs once, so that typed values survive a refresh. */
   const build = async () => {
     const { types, structs } = await apps.describe(app);
     if (isClosed || calls.hasChildNodes()) return;
     const described = types.get(type);
-    times = described?.times ?? [];
+    times = described?.times ?? {};
     const handlers = (described?.handlers ?? []).filter(({ isQuery, name }) =>
       may(isQuery ? "r" : "w", `call:${name}`),
     );
@@ -127,7 +119,10 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
       poll: (cursor, signal) => actors.events(actor, cursor, signal),
       from: START_OF_HISTORY,
       heads: [t("events.cursor"), t("value")],
-      cellsOf: ({ cursor, value }) => [h("span", { class: "dim cursor" }, cursor), shortJson(value)],
+      cellsOf: ({ cursor, value }) => [
+        h("span", { class: "dim cursor" }, cursor),
+        valueCell(value, times.event),
+      ],
       empty: t("events.none"),
     });
     events.append(h("h2", {}, t("events")), feed.element);
@@ -136,6 +131,7 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
   return {
     title,
     frame: (region) => [
+      timesSwitch(),
       h(
         "p",
         { class: "crumbs" },
@@ -153,7 +149,7 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
     },
     show: (data) =>
       data
-        ? inspectionOf(actor, data.inspected, state(data.inspected), refresh)
+        ? inspectionOf(actor, data.inspected, times, refresh)
         : [h("h2", {}, t("state")), h("p", { class: "dim" }, t("actor.notAdministrator"))],
     close: () => {
       isClosed = true;

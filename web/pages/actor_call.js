@@ -1,10 +1,10 @@
 // The form that calls an actor, generated from the app's OpenAPI document.
 import { actors } from "../api.js";
 import { field } from "../dialog.js";
-import { formatExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { h, notice, wordsOf } from "../page.js";
 import { structEditor } from "../schema_form.js";
+import { valueLines } from "./values.js";
 
 /**
  * @param {import("../api.js").Actor} actor
@@ -42,9 +42,10 @@ export function callForm(actor, handlers, structs, refresh) {
       const message = editors[choice.selectedIndex].read() ?? "{}";
       const key = once.hidden ? "" : (once.querySelector("input")?.value ?? "");
       const value = await actors.call(actor, choice.value, message, key);
+      const { times } = handlers[choice.selectedIndex];
       result.append(
         h("p", { class: "dim" }, t("call.answer")),
-        h("pre", { class: "content", tabindex: "0" }, formatExact(value, "  ")),
+        h("pre", { class: "content", tabindex: "0" }, valueLines(value, times.result)),
       );
     } catch (failure) {
       result.append(notice(wordsOf(failure), true));

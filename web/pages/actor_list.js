@@ -5,8 +5,9 @@ import { formatExact, Literal } from "../exact_json.js";
 import { t } from "../language.js";
 import { h, long, notice, number, replace, table } from "../page.js";
 import { session } from "../session.js";
-import { withTimes } from "../times.js";
-import { actorLink, shortJson } from "./apps.js";
+import { timesIn, withTimes } from "../times.js";
+import { actorLink } from "./apps.js";
+import { inBothForms, shortJson } from "./values.js";
 
 /** @typedef {Map<string, import("../api.js").ActorType>} Types */
 /** @typedef {{key: string, state: Record<string, any> | null}} Listed */
@@ -150,10 +151,10 @@ export function actorList(app, { query }, filters) {
       .map((index) => [`where.${index.field}`, filters.value(parameterOf(index))])
       .filter(([, value]) => value !== "");
     const page = await listPage(type, Object.fromEntries(wanted), Boolean(text));
-    const times = described.get(type)?.times ?? [];
+    const times = described.get(type)?.times.state;
     const rows = page.keys
-      .map((key, at) => ({ key, state: withTimes(page.states?.[at] ?? null, times) }))
-      .filter(({ state }) => !text || (state && contains(state, text)));
+      .map((key, at) => ({ key, state: page.states?.[at] ?? null }))
+      .filter(({ state }) => !text || (state && contains([state, withTimes(state, times)], text)));
     return {
       type,
       rows: rows.slice(0, PAGE_SIZE),
@@ -169,6 +170,7 @@ export function actorList(app, { query }, filters) {
     const indexed = indexes().map(({ field }) => field);
     const fields = [...new Set([...indexed.filter((field) => present.has(field)), ...present])];
     const columns = fields.slice(0, COLUMNS_MAX);
+    const times = described.get(type)?.times.state;
     const none = typedKey() ? "actors.notFound" : "actors.none";
     return [
       table(
@@ -177,7 +179,7 @@ export function actorList(app, { query }, filters) {
         rows.map(({ key, state }) => ({
           cells: [
             actorLink(app, { type, key }, pageOf(type)),
-            ...columns.map((field) => fieldCell(state?.[field])),
+            ...columns.map((name) => inBothForms(state?.[name], timesIn(times, name), fieldCell)),
           ],
         })),
         t(isFiltered ? "actors.noMatch" : none, { type }),

@@ -5,14 +5,15 @@ import { apps } from "../api.js";
 import { confirm } from "../dialog.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
-import { button, card, date, h, long, notice, number, place, table } from "../page.js";
+import { button, card, date, h, long, notice, number, place, replace, table } from "../page.js";
 import { session } from "../session.js";
 import { actorList } from "./actor_list.js";
 import { bulkButtons, effectsTable, pausedSection } from "./app_operations.js";
 import { workerCards, workersSection } from "./app_workers.js";
-import { actorLink, pausedCount, shortJson, workName } from "./apps.js";
+import { actorLink, pausedCount, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
 import { workflowsTable } from "./runs.js";
+import { timesSwitch, valueCell } from "./values.js";
 
 const PAGE_SIZE = 20;
 
@@ -67,8 +68,6 @@ const statusOf = (app, hasWorkflows, refresh) => [
         h("a", { href: linkTo("shards", [], { name: `${app.name}:` }) }, number(app.shard_count)),
       ),
   ),
-  graphCards(Object.values(activityGraphs(app.name))),
-  missingNodesNote(),
 ];
 
 /**
@@ -95,7 +94,7 @@ function letterRow(app, letter, refresh) {
       id,
       workName(letter),
       actorLink(app, letter.actor),
-      shortJson(letter.value),
+      valueCell(letter.value),
       [
         long(letter.reason.message),
         h("span", { class: "dim" }, `${letter.reason.code} · ${date(letter.failed_ms)}`),
@@ -122,6 +121,7 @@ export function appPage([name = ""], context) {
   const { isAdministrator } = session;
   const filters = filtersOf(context);
   const list = actorList(name, context, filters);
+  const belowList = h("section", { class: "operations" });
   /** @type {Awaited<ReturnType<typeof apps.describe>> | undefined} */
   let described;
 
@@ -165,36 +165,44 @@ export function appPage([name = ""], context) {
             "",
           ),
         ],
-    filters.pageLinks("letters", next),
+    filters.pageLinks("letters", next, "deadLetters"),
   ];
 
   /** @param {any} data */
   const sections = ({ app, workflows, letters, effects, paused }) => [
-    app && statusOf(app, workflows.length > 0, refresh),
+    workflows.length > 0 && [h("h2", {}, t("workflows")), workflowsTable(name, workflows)],
+    app && [
+      h("h2", {}, t("start.activity")),
+      graphCards(Object.values(activityGraphs(name))),
+      missingNodesNote(),
+    ],
     letters && deadLetters(letters),
     paused && pausedSection(name, paused, refresh),
     effects && [
       h("h2", place("effects"), t("effects")),
       effectsTable(name, effects.items, refresh),
-      filters.pageLinks("effects", effects.next),
+      filters.pageLinks("effects", effects.next, "effects"),
     ],
     app?.workers && workersSection(app, list.pageOf),
-    workflows.length > 0 && [h("h2", {}, t("workflows")), workflowsTable(name, workflows)],
   ];
 
   return {
     title: name,
     frame: (region) => [
+      timesSwitch(),
       h("p", { class: "crumbs" }, h("a", { href: linkTo("apps") }, t("apps"))),
       h("h1", {}, name),
       region,
       list.element,
+      belowList,
     ],
     concerns: (finding) => finding.app === name || finding.group?.split(":")[0] === name,
     load,
     show: (data) => {
       list.show(data.found);
-      return data.isUnknown ? notice(t("app.unknown"), true) : sections(data);
+      replace(belowList, !data.isUnknown && sections(data));
+      if (data.isUnknown) return notice(t("app.unknown"), true);
+      return data.app && statusOf(data.app, data.workflows.length > 0, refresh);
     },
   };
 }

@@ -1,13 +1,10 @@
 // The server's apps of durable actors, and what the pages of one app and one actor share.
 import { linkTo } from "../address.js";
 import { apps } from "../api.js";
-import { formatExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { h, long, number, table, tag } from "../page.js";
 import { session } from "../session.js";
 import { firstApp } from "./first_steps.js";
-
-const SHOWN_CHARACTERS = 2000;
 
 /**
  * @param {string} app
@@ -21,16 +18,6 @@ export const actorLink = (app, actor, page = "actor") =>
     { href: linkTo(page, [app, actor.type, actor.key]), class: "mono" },
     long(`${actor.type}/${actor.key}`),
   );
-
-/**
- * JSON for a table cell.
- * @param {any} value
- */
-export function shortJson(value) {
-  const text = formatExact(value);
-  const shown = text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text;
-  return h("span", { class: "mono" }, long(shown));
-}
 
 /** @type {Record<string, import("../language.js").TextKey>} */
 const KINDS = { timer: "work.timer", message: "work.message", effect: "work.effect" };

@@ -81,15 +81,16 @@ export function filtersOf({ query, refresh }) {
      * Links to the first and the next page of a list whose length is unknown.
      * @param {string} parameter holds the page's start
      * @param {string | number | bigint | null} next
+     * @param {string} [at] the list's place, if it is not near the top of the page
      */
-    pageLinks(parameter, next) {
+    pageLinks(parameter, next, at = "") {
       const { name, parts } = readAddress();
       /**
        * @param {string} text
        * @param {string} from
        */
       const link = (text, from) => {
-        const href = linkTo(name, parts, { ...Object.fromEntries(query), [parameter]: from });
+        const href = linkTo(name, parts, { ...Object.fromEntries(query), [parameter]: from, at });
         return h("a", { href, "data-focus": `${parameter} ${text}` }, text);
       };
       const links = [

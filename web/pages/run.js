@@ -1,15 +1,18 @@
 // One run of a workflow: its status, what it waits for, its controls and its steps.
 import { linkTo } from "../address.js";
-import { actors, apps, Rejection, runs } from "../api.js";
-import { formatExact, parseExact } from "../exact_json.js";
+import { Rejection, runs } from "../api.js";
+import { parseExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { card, date, duration, h, notice, number } from "../page.js";
 import { ACTORS } from "../rights.js";
 import { session } from "../session.js";
 import { filtersOf } from "./filters.js";
+import { addEffectAttempts, canRetryNow } from "./run_attempts.js";
 import { runControls } from "./run_controls.js";
+import { operationButton } from "./run_operations.js";
 import { stepsTable } from "./run_steps.js";
 import { crumbsOf, describeWorkflow, stateTag, stepName } from "./runs.js";
+import { timesSwitch, valueLines } from "./values.js";
 
 /**
  * The present, rounded so that the page of a run that has waited long is rarely rendered again.
@@ -23,7 +26,7 @@ function roundedNow(since) {
 /**
  * @param {string} label
  * @param {string} id
- * @param {string} text
+ * @param {import("../page.js").Child} text
  */
 const valueOf = (label, id, text) =>
   h(
@@ -36,8 +39,9 @@ const valueOf = (label, id, text) =>
 /**
  * @param {any} status
  * @param {number} now
+ * @param {import("../page.js").Child} retryNow the button, if it applies
  */
-const summaryOf = (status, now) => [
+const summaryOf = (status, now, retryNow) => [
   h(
     "div",
     { class: "cards" },
@@ -52,41 +56,14 @@ const summaryOf = (status, now) => [
   status.waiting_for.length > 0 &&
     h(
       "p",
-      { class: "bar waits" },
+      { class: "bar small waits" },
       h("b", {}, status.phase === "running" ? t("run.waitingFor") : t("run.repeats")),
       status.waiting_for.map((/** @type {any} */ step) =>
         h("span", {}, stepName(step), " ", h("span", { class: "dim" }, date(step.due_ms))),
       ),
+      retryNow,
     ),
 ];
-
-const DESCRIBED_EFFECTS_MAX = 20;
-
-/**
- * The attempts of a C++ run's effects are not in its journal: only its shard's leader knows them.
- * @param {import("../api.js").Actor} run
- * @param {import("./run_steps.js").Step[]} steps
- */
-async function addEffectAttempts(run, steps) {
-  const pending = steps.filter((s) => s.kind === "effect" && s.state === "pending" && !s.error);
-  if (pending.length === 0) return;
-  /** @type {any[]} */
-  const work = (await actors.inspect(run))?.pending ?? [];
-  const effects = work.filter(({ kind }) => kind === "effect").slice(0, DESCRIBED_EFFECTS_MAX);
-  const describe = async (/** @type {any} */ { id, name, value }) => {
-    const at = pending.findIndex(
-      (step) =>
-        step.name === name &&
-        (!step.arguments || formatExact(parseExact(step.arguments)) === formatExact(value)),
-    );
-    if (at < 0) return;
-    const [step] = pending.splice(at, 1);
-    const [found] = (await apps.effects(run.app, String(id), 1)).items;
-    if (String(found?.id) !== String(id) || !found.last_error) return;
-    step.error = t("step.attempts", { count: number(found.attempts), error: found.last_error });
-  };
-  await Promise.all(effects.map(describe));
-}
 
 /**
  * @param {string[]} parts
@@ -104,7 +81,7 @@ export function runPage([app = "", type = "", ...rest], context) {
       { href: linkTo("actor", [app, type, run.key]), "data-focus": "actor" },
       t("run.asActor"),
     );
-  /** @type {import("./run_controls.js").Workflow} */
+  /** @type {Awaited<ReturnType<typeof describeWorkflow>>} */
   let workflow;
 
   const load = async () => {
@@ -113,14 +90,15 @@ export function runPage([app = "", type = "", ...rest], context) {
     const from = Math.max(1, Math.floor(Number(context.query.get("from"))) || 1);
     const [status, page] = await Promise.all([runs.status(run), runs.steps(run, from)]);
     if (!status.phase) return null;
-    if (session.isAdministrator) await addEffectAttempts(run, page.steps);
+    await addEffectAttempts(run, page.steps);
+    const offersRetryNow = await canRetryNow([status], page.steps);
     const times = page.steps.map((/** @type {any} */ step) => step.ended_ms ?? step.started_ms);
     const latest = Math.max(status.ended_ms ?? status.started_ms, ...times);
-    return { status, page, now: status.ended_ms ? latest : roundedNow(latest) };
+    return { status, page, now: status.ended_ms ? latest : roundedNow(latest), offersRetryNow };
   };
 
-  /** @param {{status: any, page: any, now: number}} data */
-  const details = ({ status, page, now }) => [
+  /** @param {{status: any, page: any, now: number, offersRetryNow: boolean}} data */
+  const details = ({ status, page, now, offersRetryNow }) => [
     h(
       "ul",
       { class: "details" },
@@ -128,10 +106,14 @@ export function runPage([app = "", type = "", ...rest], context) {
       status.ended_ms && h("li", {}, `${t("run.ended")} ${date(status.ended_ms)}`),
       session.isAdministrator && h("li", {}, actorLink()),
     ),
-    summaryOf(status, status.ended_ms ?? now),
+    summaryOf(
+      status,
+      status.ended_ms ?? now,
+      offersRetryNow && operationButton(run, "retry-now", context.refresh),
+    ),
     mayChange && runControls(run, status, workflow, context.refresh),
     h("h2", {}, t("steps")),
-    stepsTable(app, page.steps, status.started_ms, now),
+    stepsTable(run, workflow.types, page.steps, status.started_ms, now),
     filters.pageLinks("from", page.next),
     h(
       "div",
@@ -139,12 +121,18 @@ export function runPage([app = "", type = "", ...rest], context) {
       valueOf(
         t("run.input"),
         "input",
-        page.input ? formatExact(parseExact(page.input), "  ") : t("step.truncated"),
+        page.input
+          ? valueLines(parseExact(page.input), workflow.times.message)
+          : t("step.truncated"),
       ),
       (status.progress ?? null) !== null &&
-        valueOf(t("run.progress"), "progress", formatExact(status.progress, "  ")),
+        valueOf(
+          t("run.progress"),
+          "progress",
+          valueLines(status.progress, workflow.times.progress),
+        ),
       status.result !== null &&
-        valueOf(t("run.result"), "result", formatExact(status.result, "  ")),
+        valueOf(t("run.result"), "result", valueLines(status.result, workflow.times.result)),
     ),
   ];
 
@@ -152,7 +140,7 @@ export function runPage([app = "", type = "", ...rest], context) {
     title,
     frame: (region) => {
       region.classList.add("run");
-      return [crumbsOf(app, type), h("h1", { class: "exact" }, title)];
+      return [timesSwitch(), crumbsOf(app, type), h("h1", { class: "exact" }, title)];
     },
     load,
     show: (data) => (data ? details(data) : notice([t("run.none"), " ", mayChange && actorLink()])),

@@ -15,6 +15,7 @@ import { button, date, h, long, notice, number } from "../page.js";
 const OPERATIONS = {
   resume: ["actor.resume", "run.resumeWhy", ["running", "stuck"]],
   retry: ["run.retry", "run.retryWhy", ["failed"]],
+  "retry-now": ["run.retryNow", "run.retryNowWhy", ["running"]],
   cancel: ["runs.cancel", "run.cancelWhy", ["running", "stuck"]],
   terminate: ["run.terminate", "run.terminateWhy", ["running", "stuck"]],
   delete: ["run.delete", "run.deleteWhy", ["running", "stuck", "completed", "failed"]],
@@ -31,26 +32,33 @@ const fitting = (operations, phase) =>
 const dialogOf = (how) => ({
   action: t(OPERATIONS[how][0]),
   cancel: t("close"),
-  danger: how !== "resume" && how !== "retry",
+  danger: !["resume", "retry", "retry-now"].includes(how),
 });
+
+/**
+ * @param {import("../api.js").Actor} run
+ * @param {RunOperation} how
+ * @param {() => void} refresh
+ */
+export function operationButton({ app, type, key }, how, refresh) {
+  const [label, why] = OPERATIONS[how];
+  const open = () =>
+    ask({
+      ...dialogOf(how),
+      title: t("run.operationTitle", { operation: t(label), key }),
+      body: h("p", {}, t(why)),
+      act: () => runs.operate(app, how, { type, key }),
+    });
+  return button(t(label), () => open().then(refresh));
+}
 
 /**
  * @param {import("../api.js").Actor} run
  * @param {string} phase
  * @param {() => void} refresh
  */
-export const operationButtons = ({ app, type, key }, phase, refresh) =>
-  fitting(["retry", "terminate", "delete"], phase).map((how) => {
-    const [label, why] = OPERATIONS[how];
-    const open = () =>
-      ask({
-        ...dialogOf(how),
-        title: t("run.operationTitle", { operation: t(label), key }),
-        body: h("p", {}, t(why)),
-        act: () => runs.operate(app, how, { type, key }),
-      });
-    return button(t(label), () => open().then(refresh));
-  });
+export const operationButtons = (run, phase, refresh) =>
+  fitting(["retry", "terminate", "delete"], phase).map((how) => operationButton(run, how, refresh));
 
 /**
  * @param {string} type
@@ -125,8 +133,9 @@ function askForAll(app, type, how, filter, report) {
  * @param {string} type
  * @param {RunFilter} filter
  * @param {(outcome: import("../page.js").Child) => void} report
+ * @param {boolean} offersRetryNow it is last, so that no button moves when a pause begins or ends
  */
-export const bulkRunButtons = (app, type, filter, report) =>
+export const bulkRunButtons = (app, type, filter, report, offersRetryNow) =>
   h(
     "div",
     { class: "bar bulk" },
@@ -134,4 +143,6 @@ export const bulkRunButtons = (app, type, filter, report) =>
     fitting(["resume", "retry", "cancel", "terminate", "delete"], filter.phase).map((how) =>
       button(t(OPERATIONS[how][0]), () => askForAll(app, type, how, filter, report)),
     ),
+    offersRetryNow &&
+      button(t("run.retryNow"), () => askForAll(app, type, "retry-now", filter, report)),
   );

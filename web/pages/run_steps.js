@@ -3,8 +3,9 @@ import { linkTo } from "../address.js";
 import { parseExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { date, duration, h, long, number, table } from "../page.js";
-import { shortJson } from "./apps.js";
+import { stepTimes } from "./run_times.js";
 import { lookOf, stateTag, stepName } from "./runs.js";
+import { valueCell } from "./values.js";
 
 /**
  * @typedef {object} Step
@@ -20,6 +21,7 @@ import { lookOf, stateTag, stepName } from "./runs.js";
  * @property {string?} result JSON
  * @property {string} error
  * @property {boolean} truncated
+ * @property {boolean} [isRetriedByLeader] set by the console for a C++ effect that has failed
  */
 
 /**
@@ -35,24 +37,35 @@ function targetLink(app, { kind, target, number: at }) {
 /**
  * Nothing for a missing value, or a struct without fields.
  * @param {string?} json
+ * @param {import("../times.js").Times} [times]
  */
-const valueOf = (json) => json && json !== "{}" && shortJson(parseExact(json));
+const valueOf = (json, times) => json && json !== "{}" && valueCell(parseExact(json), times);
 
-/** @param {Step} step */
-const outcomeOf = ({ number: at, state, result, error, truncated, due_ms: due }) => [
-  valueOf(result),
+/**
+ * @param {Step} step
+ * @param {import("../times.js").Times} [times] of its result
+ */
+const outcomeOf = ({ number: at, kind, state, result, error, truncated, due_ms: due }, times) => [
+  valueOf(result, times),
   error && h("div", { class: "why stack", tabindex: "0", "data-focus": `error ${at}` }, error),
-  state === "pending" && due && h("span", { class: "dim" }, t("step.due", { time: date(due) })),
+  state === "pending" &&
+    due &&
+    h(
+      "span",
+      { class: "dim" },
+      t(kind === "effect" ? "step.next" : "step.due", { time: date(due) }),
+    ),
   truncated && h("div", { class: "dim" }, t("step.truncated")),
 ];
 
 /**
- * @param {string} app
+ * @param {import("../api.js").Actor} run
+ * @param {import("./run_times.js").Types} types
  * @param {Step[]} steps
  * @param {number} start of the run
  * @param {number} now where the bars of pending steps end
  */
-export function stepsTable(app, steps, start, now) {
+export function stepsTable({ app, type }, types, steps, start, now) {
   /** @param {Step} step */
   const endOf = (step) => (step.state === "pending" ? now : step.ended_ms);
   const first = Math.min(...steps.map((step) => step.started_ms));
@@ -63,6 +76,7 @@ export function stepsTable(app, steps, start, now) {
   /** @param {Step} step */
   const row = (step) => {
     const end = endOf(step);
+    const times = stepTimes(types, type, step);
     const bar = h("span", { class: lookOf(step.state) });
     bar.style.left = percent(step.started_ms - first);
     bar.style.width = percent((end ?? step.started_ms) - step.started_ms);
@@ -72,7 +86,7 @@ export function stepsTable(app, steps, start, now) {
         [
           stepName(step),
           targetLink(app, step),
-          h("div", { class: "dim" }, valueOf(step.arguments)),
+          h("div", { class: "dim" }, valueOf(step.arguments, times.message)),
         ],
         stateTag(step.state),
         h(
@@ -82,7 +96,7 @@ export function stepsTable(app, steps, start, now) {
           h("span", { class: "dim" }, `+${duration(step.started_ms - start)}`),
         ),
         end === null ? "" : duration(end - step.started_ms),
-        outcomeOf(step),
+        outcomeOf(step, times.result),
       ],
     };
   };

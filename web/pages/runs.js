@@ -4,9 +4,11 @@ import { apps, Rejection, runs } from "../api.js";
 import { t } from "../language.js";
 import { card, date, duration, h, long, nodesOf, number, table, tag } from "../page.js";
 import { session } from "../session.js";
-import { shortJson } from "./apps.js";
 import { filtersOf } from "./filters.js";
+import { canRetryNow, findFailingStep } from "./run_attempts.js";
 import { bulkRunButtons } from "./run_operations.js";
+import { runTimes } from "./run_times.js";
+import { timesSwitch, valueCell } from "./values.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 
@@ -84,7 +86,7 @@ export function workflowsTable(app, types) {
 }
 
 /**
- * The signals of a workflow type. Fails if the app has no such type.
+ * The signals of a workflow type, and the times in its values. Fails if the app has no such type.
  * @param {string} app
  * @param {string} type
  */
@@ -95,7 +97,7 @@ export async function describeWorkflow(app, type) {
   const signals = described.handlers.filter(
     ({ name, isQuery }) => !isQuery && !["start", "cancel", "resume"].includes(name),
   );
-  return { signals, structs };
+  return { signals, structs, types, times: runTimes(types, type) };
 }
 
 /**
@@ -119,35 +121,49 @@ export const crumbsOf = (app, type) =>
  */
 export const errorSummary = (error) => long(error.replace(/\n[^]*/, ""));
 
-/** @param {any} status */
-function progressOf({ phase, error, result, waiting_for: waits = [] }) {
+/**
+ * @typedef {object} ListedRun
+ * @property {string} key
+ * @property {any} status only its `error` if it could not be read
+ * @property {import("./run_steps.js").Step} [failing]
+ */
+
+/**
+ * @param {ListedRun} run
+ * @param {import("../times.js").Times} [times] of its result
+ */
+function progressOf({ status: { phase, error, result, waiting_for: waits = [] }, failing }, times) {
   if (error) return errorSummary(error);
-  if (phase === "completed") return result !== null && shortJson(result);
+  if (phase === "completed") return result !== null && valueCell(result, times);
   const more = waits.length - 1;
   return (
     waits.length > 0 && [
-      stepName(waits[0]),
+      stepName(failing ?? waits[0]),
       more > 0 && h("span", { class: "dim" }, ` +${number(more)}`),
+      failing && h("div", { class: "why" }, errorSummary(failing.error)),
+      failing?.due_ms && h("div", { class: "dim" }, t("step.next", { time: date(failing.due_ms) })),
     ]
   );
 }
 
 /**
- * @param {import("../api.js").Actor} run
- * @param {any} status only its `error` if it could not be read
+ * @param {string} app
+ * @param {string} type
+ * @param {ListedRun} run
+ * @param {import("../times.js").Times} [times] of its result
  */
-const runRow = ({ app, type, key }, status) => ({
+const runRow = (app, type, { key, status, failing }, times) => ({
   cells: [
     h(
       "a",
       { href: linkTo("run", [app, type, key]), class: "mono", "data-focus": `run ${key}` },
       long(key),
     ),
-    stateTag(status.phase),
+    [stateTag(status.phase), failing && [" ", tag("warn", t("run.stepFailing"))]],
     status.version ? number(status.version) : "",
     h("span", { class: "dim" }, date(status.started_ms)),
     status.ended_ms ? duration(status.ended_ms - status.started_ms) : "",
-    progressOf(status),
+    progressOf({ key, status, failing }, times),
   ],
 });
 
@@ -187,10 +203,12 @@ export function runsPage([app = "", type = ""], context) {
   /**
    * A list has neither the results of runs nor what they wait for.
    * @param {string} key
+   * @returns {Promise<ListedRun>}
    */
   const readRun = async (key) => {
     try {
-      return { key, status: await runs.status({ app, type, key }) };
+      const status = await runs.status({ app, type, key });
+      return { key, status, failing: await findFailingStep({ app, type, key }, status) };
     } catch (failure) {
       if (failure instanceof Rejection) return { key, status: { error: failure.message } };
       throw failure;
@@ -246,7 +264,11 @@ export function runsPage([app = "", type = ""], context) {
     if (!session.mayList(app, type, filter.prefix ?? "")) return null;
     const [page, counts] = await Promise.all([findRuns(filter), countRuns(filter)]);
     const found = await Promise.all(page.runs.map(({ key }) => readRun(key)));
-    return { found, next: page.next, filter, counts };
+    const offersRetryNow = await canRetryNow(
+      found.map(({ status }) => status),
+      found.flatMap(({ failing }) => failing ?? []),
+    );
+    return { found, next: page.next, filter, counts, offersRetryNow };
   };
 
   const outcome = h("div", { class: "outcome" });
@@ -258,7 +280,7 @@ export function runsPage([app = "", type = ""], context) {
   };
 
   /** @param {NonNullable<Awaited<ReturnType<typeof load>>>} data */
-  const list = ({ found, next, filter, counts }) => [
+  const list = ({ found, next, filter, counts, offersRetryNow }) => [
     h(
       "div",
       { class: "cards" },
@@ -272,7 +294,7 @@ export function runsPage([app = "", type = ""], context) {
     ),
     session.isAdministrator &&
       (found.length > 0 || next !== null) &&
-      bulkRunButtons(app, type, filter, report),
+      bulkRunButtons(app, type, filter, report, offersRetryNow),
     table(
       t("runs"),
       [
@@ -283,7 +305,7 @@ export function runsPage([app = "", type = ""], context) {
         `#${t("duration")}`,
         t("runs.progress"),
       ],
-      found.map(({ key, status }) => runRow({ app, type, key }, status)),
+      found.map((run) => runRow(app, type, run, described?.times.result)),
       emptyText(next, filter),
     ),
     filters.pageLinks("from", next),
@@ -292,6 +314,7 @@ export function runsPage([app = "", type = ""], context) {
   return {
     title: type,
     frame: () => [
+      timesSwitch(),
       crumbsOf(app),
       h("h1", {}, t("runs.of", { type })),
       h(
