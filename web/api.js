@@ -54,10 +54,10 @@ export class Rejection extends Error {
   constructor(status, message) {
     super(message || t("error.status", { status }));
     this.status = status;
-    /** No user is signed in. */
-    this.unknownUser = status === 403 && UNKNOWN_USER.test(message);
     /** The signed-in user does not have permission. */
     this.forbidden = status === 403 && /authorization failed/.test(message);
+    /** No user is signed in. */
+    this.unknownUser = status === 403 && !this.forbidden && UNKNOWN_USER.test(message);
     /** Another user has published in the meantime. */
     this.raced = /server md5 may have changed/.test(message);
     if (this.raced) this.message = t("error.raced");
