@@ -76,7 +76,7 @@ outcome create_project(session& s, const project_arguments& given) {
 void add_new_command(CLI::App& app, command& selected) {
   const auto [project, arguments] = add_command(
       app, "new", "create a project with an actor, a workflow and tests", selected, create_project);
-  project->add_option("language", arguments->language, "python, typescript or cpp")
+  project->add_option("language", arguments->language, "the language")
       ->required()
       ->check(CLI::IsMember({"python", "typescript", "cpp"}));
   project->add_option("folder", arguments->folder, "a new or empty folder")->required();

@@ -26,7 +26,7 @@ void an_order_survives_the_loss_of_its_leader(const std::string& server) {
 
 void the_banner_survives_the_loss_of_its_leader(const std::string& server) {
   troupe::testing::processes cluster(server, "banner");
-  expect("the banner is set", cluster.propose("Welcome", {.timeout = 1min}).has_value());
+  expect("the banner is set", cluster.propose("Welcome").has_value());
 
   cluster.kill(cluster.leader());
 
