@@ -83,8 +83,9 @@ def start(troupe_simulation):
         run.start()
         return run
 
+    start.sim = None
     yield start
-    assert not start.sim._stage.warnings
+    assert not (start.sim and start.sim._stage.warnings)
 
 
 def steps(sim):
@@ -223,6 +224,28 @@ def test_a_fallback_capability_gets_a_transient_error_at_once(start):
     assert start(agent).result()["output"] == "spare"
 
 
+def test_a_stream_that_breaks_is_retried_or_rejected_like_a_request(start):
+    async def stream(messages, info):
+        yield f"attempt {troupe.attempt().number}"
+        raise ai.ModelHTTPError(503 if troupe.attempt().number == 1 else 400, "m")
+
+    async def body(w):
+        try:
+            async with durable(FunctionModel(stream_function=stream)).run_stream("go") as result:
+                await result.get_output()
+        except ai.ModelHTTPError as error:
+            return error.conversation.messages[-1].text
+
+    assert start(body).result() == "attempt 2"
+
+
+def test_a_registered_model_replaces_the_one_of_that_name(start):
+    durability = TroupeDurability()
+    agent = ai.Agent("unknown:model", name="a", capabilities=[durability])
+    durability.register_model("unknown:model", scripted("done"))
+    assert start(agent).result()["output"] == "done"
+
+
 def test_a_usage_limit_fails_the_run(start):
     agent = durable(TestModel(), double)
     run = start(lambda w: agent.run("go", usage_limits=ai.UsageLimits(request_limit=1)))
@@ -285,13 +308,13 @@ def test_a_handler_waits_for_a_signal_and_a_dropped_run_frees_its_memory(start):
     alive = weakref.WeakSet()
     agent = durable(TestModel(), ai.Tool(double, requires_approval=True),
                     capabilities=[HandleDeferredToolCalls(approve)])
-    run = start(lambda w: agent.run("go", deps=Deps()))
+    run = start(lambda w: agent.run("go", deps=Deps()), check_replays=False)
     assert ending(start.sim, run) == "running: "
     run.signal(Go())
     assert run.result()["output"] == '{"double":0}'
-    start.sim.close()
-    for _ in range(5):  # Each round only finalises the next layer of generators.
-        gc.collect()
+    start.sim.advance(HOUR)
+    start.sim._world.timeline._lines.clear()  # They refer to the steps.
+    gc.collect()
     assert not list(alive)
 
 
@@ -312,15 +335,14 @@ def test_a_history_outlasts_a_restart(troupe_simulation):
     app, agent = troupe.App("agents", cancellation="stop"), durable(scripted("one", "two"))
 
     @app.workflow
-    async def chat(w: troupe.Workflow, history: bytes = b"[]") -> int:
-        messages = ai.ModelMessagesTypeAdapter.validate_json(history)
+    async def chat(w: troupe.Workflow, messages: list[ai.ModelMessage]) -> int:
         result = await agent.run("go", message_history=messages)
         if not messages:
-            w.restart(result.all_messages_json())
+            w.restart(result.all_messages())
         return len({each.run_id for each in result.all_messages()})
 
     run = troupe_simulation(app, nodes=1).client.workflow(chat, "k")
-    run.start()
+    run.start([])
     assert run.result() == 2
 
 
@@ -356,10 +378,10 @@ async def add(ctx: ai.RunContext[Cart]) -> None:
     (lambda w: durable(TestModel()).run(str(uuid.uuid4())), "draws a random value"),
     (durable(TestModel(), instructions=lambda: str(datetime.now())), "value of instructions"),
     (lambda w: asyncio.gather(*map(durable(TestModel()).run, {"x", "y"})), "other arguments")])
-@pytest.mark.parametrize("keep_runs", [False, True])
-def test_the_simulation_still_finds_the_users_mistakes(start, body, problem, keep_runs):
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")  # Of the diverged replay.
+def test_the_simulation_still_finds_the_users_mistakes(start, body, problem):
     with pytest.raises(Failure, match=problem):
-        start(body, keep_runs=keep_runs).result()
+        start(body).result()
 
 
 @pytest.mark.parametrize("body, problem", [

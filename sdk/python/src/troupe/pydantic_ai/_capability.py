@@ -5,13 +5,12 @@ The agent's loop is workflow code, so it follows the workflow's rule: its timest
 """
 
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
-from pydantic_ai import AgentRunResult, RunContext, UserError
+from pydantic_ai import AgentRunResult, AgentStreamEvent, RunContext, UserError
 from pydantic_ai import durable_exec as durable
-from pydantic_ai.agent import EventStreamHandler
 from pydantic_ai.capabilities import WrapRunHandler
 from pydantic_ai.models import Model
 from pydantic_ai.tools import AgentDepsT
@@ -21,6 +20,8 @@ from .._workflow.effects import StepOptions
 from . import _failures, _private, _steps
 
 _MODEL_TIMEOUT = timedelta(minutes=10)  # A long response exceeds a step's usual minute.
+# Pydantic AI's `EventStreamHandler` has a forward reference that pdoc cannot resolve.
+_Handler = Callable[[RunContext[AgentDepsT], AsyncIterable[AgentStreamEvent]], Awaitable[None]]
 
 
 class TroupeDurability(_private.Durability[AgentDepsT]):
@@ -44,12 +45,12 @@ class TroupeDurability(_private.Durability[AgentDepsT]):
 
     def __init__(self, *, model_options: StepOptions | None = None,
                  tool_options: StepOptions | None = None, models: Mapping[str, Model] | None = None,
-                 event_stream_handler: EventStreamHandler[AgentDepsT] | None = None,
+                 event_stream_handler: _Handler[AgentDepsT] | None = None,
                  name: str | None = None) -> None:
         """`model_options` and `tool_options` take the keywords of `Workflow.options`, and a tool's
         `metadata={"troupe": {…}}` overrides the latter. `models` names further models for
         `agent.run(model=…)`. `event_stream_handler` runs inside steps, and gets a model's events as
-        they arrive. `name` starts the steps' names, and defaults to the agent's."""
+        they arrive. `name=` starts the steps' names, and defaults to the agent's."""
         super().__init__(models=models, event_stream_handler=event_stream_handler, name=name)
         self._model_options = _steps.checked({"timeout": _MODEL_TIMEOUT, **(model_options or {})},
                                              "model_options")

@@ -3,8 +3,10 @@
 Any minor release may change them, so pyproject.toml accepts only the one that the tests use.
 """
 
+import asyncio
 import contextlib
 import copy
+import sys
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from datetime import datetime
@@ -36,8 +38,22 @@ class Durability(BaseDurabilityCapability[AgentDepsT]):
 @contextlib.contextmanager
 def in_workflow(clock: Callable[[], datetime]) -> Iterator[None]:
     """Messages get their timestamps from `clock`, and plain functions run without a thread."""
-    with override_now_utc(clock), disable_threads():
-        yield
+    loop: Any = asyncio.get_running_loop()
+    try:
+        with override_now_utc(clock), disable_threads():
+            yield
+    finally:
+        if not loop.is_open:
+            _forget_tasks(loop)
+
+
+def _forget_tasks(loop: object) -> None:
+    """AnyIO, which the agent uses, keeps a task in a global table until it is done. The tasks of a
+    run that the worker drops are never done, so they would keep the whole run in memory."""
+    if states := getattr(sys.modules.get("anyio._backends._asyncio"), "_task_states", None):
+        for reference in states.keyrefs():  # A copy, because other threads change the table.
+            if (task := reference()) and task.get_loop() is loop:
+                del states[task]
 
 
 def enter_attempt() -> None:

@@ -2,7 +2,8 @@
 
 Journals store the steps' names, the hash of their arguments and their results, so none of these may
 change. A result is `{"value": …}` with Pydantic AI's own JSON. It also has `usage` if the step ran
-another agent with `usage=ctx.usage`.
+another agent with `usage=ctx.usage`. It is stored as a string, because the SDK would sort the keys
+of an object, which changes what the model reads, and reject some values, such as large integers.
 """
 
 import asyncio
@@ -11,14 +12,14 @@ import copy
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Annotated, Any, cast
+from typing import Any, cast
 
 from pydantic_ai import RunContext, RunUsage, ToolsetTool, UserError, UserPromptPart
 from pydantic_ai import durable_exec as durable
 from pydantic_ai.capabilities import ModelFallback, RetryOnModelErrors
+from pydantic_core import from_json, to_json
 
 from .._errors import Retry, describe
-from .._values.codecs import Exact
 from .._workflow.attempts import attempt
 from .._workflow.context import current_workflow
 from .._workflow.effects import Effect, StepOptions
@@ -92,13 +93,13 @@ class _BoundOperation:
         # The simulation compares what a step's function captures, but only warns of a difference
         # inside a library's object. So the user's data is also captured outside of those.
         async def run(*arguments: object, deps: object = call.context and call.context.deps,
-                      instructions: object = _instructions(params)) -> Annotated[Any, Exact]:
+                      instructions: object = _instructions(params)) -> str:
             return await call.attempt()
 
         steps = w.options(**options).options(
             rejects=[_failures.AgentFailure, *options.get("rejects", ())])
         try:
-            result = await steps.step(self._name(params), run, *_arguments(params))
+            result = from_json(await steps.step(self._name(params), run, *_arguments(params)))
         except _failures.AgentFailure as failure:
             raise failure.rebuilt() from failure
         if call.context and "usage" in result:
@@ -149,7 +150,7 @@ class _Call:
         self._context_field = "ctx" if hasattr(params, "ctx") else "run_context"
         self.context: RunContext[Any] | None = getattr(params, self._context_field)
 
-    async def attempt(self) -> dict[str, Any]:
+    async def attempt(self) -> str:
         _private.enter_attempt()
         context = self.context and _private.detached(self.context)
         usage = context.usage if context else RunUsage()
@@ -161,13 +162,13 @@ class _Call:
         aborting = _aborted_if_cancelled() if self._is_model else contextlib.nullcontext()
         with aborting, self._classifying_errors(), durable.durable_unit_scope():
             value = await self._operation.handler(params)
-        try:
-            result = {"value": self._operation.result_codec.dump(value)}
-        except Exception as error:
-            raise _failures.NeedsRepair(f"the result cannot be stored as JSON: {error}") from error
+        result = {}
         if usage != usage_before:
             result["usage"] = durable.JSON_CODEC.dump(RunUsage, usage - usage_before)
-        return result
+        try:
+            return to_json({"value": self._operation.result_codec.dump(value), **result}).decode()
+        except Exception as error:
+            raise _failures.NeedsRepair(f"the result cannot be stored as JSON: {error}") from error
 
     @contextlib.contextmanager
     def _classifying_errors(self) -> Iterator[None]:
