@@ -41,7 +41,7 @@ NOT_TIMED = {
     r"POST .*/configs/listener|troupectl (.* )?watch": "waits for a change",
     r"(?i)loader/.*reload": "needs gRPC clients",
     r"capacity|derby|data/removal|lookup|server/leave|DELETE .*/cluster/nodes": "always fails",
-    r"index\.html|troupectl (certificates|local|completion|man)": "reads no data",
+    r"index\.html|troupectl (certificates|local|new|completion|man)": "reads no data",
 }
 
 # The costs that docs/reference/limits.md gives as proportional to the data.
