@@ -2,6 +2,7 @@
 # flake8: noqa: E402
 
 import asyncio
+import contextlib
 import gc
 import json
 import os
@@ -10,6 +11,7 @@ import sys
 import threading
 import uuid
 import weakref
+from collections import UserDict
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -166,7 +168,9 @@ def test_parallel_calls_have_their_own_keys_which_their_retries_keep(start):
 
 @pytest.mark.parametrize("options, expected, count", [
     ({}, "stuck: StepUncertain", 3), ({"retries": 1}, "stuck: StepUncertain", 2),
-    ({"rejects": [KeyError]}, "failed: 'card'", 1), ({"retry": 1}, "has no option 'retry'", 0),
+    ({"rejects": [KeyError]}, "failed: 'card'", 1),
+    ({"retry": 1}, "has no option 'retry'; its options are retries, retry_delay_min", 0),
+    ({"retry_delay_min": HOUR}, "retry_delay_min is 1:00:00 and retry_delay_max is 0:10:00", 0),
     (False, "of the tool 'pay': expected a dict", 0)])
 def test_a_tool_overrides_the_options_of_all_tools(start, options, expected, count):
     attempts = []
@@ -296,7 +300,33 @@ def test_a_stream_reaches_the_handler_once_and_the_workflow_in_every_replay(star
     assert start(body).result()[0] == "".join(deltas) == "a b c"
 
 
-def test_a_handler_waits_for_a_signal_and_a_dropped_run_frees_its_memory(start):
+def test_a_workflow_leaves_a_stream_early_with_aclosing(start):
+    agent = durable(TestModel(custom_output_text="a b c"))
+
+    async def body(w):
+        async with agent.run_stream("go") as stream:
+            async with contextlib.aclosing(stream.stream_text()) as texts:
+                async for text in texts:
+                    break
+        await w.sleep(HOUR)
+        return text
+
+    assert start(body).result() == "a b c"
+
+
+def test_run_sync_makes_the_run_stuck_with_the_advice_to_await(start):
+    run = start(lambda w: durable(TestModel()).run_sync("go"))
+    assert "await the async form" in ending(start.sim, run)
+
+
+@pytest.mark.parametrize("has_other_table", [False, True])
+def test_a_handler_waits_for_a_signal_and_a_dropped_run_frees_its_memory(
+        start, monkeypatch, has_other_table):
+    if has_other_table:  # In AnyIO 4.7, it is a mapping but no WeakKeyDictionary.
+        table = UserDict()
+        table.data = weakref.WeakKeyDictionary()
+        monkeypatch.setattr("anyio._backends._asyncio._task_states", table)
+
     class Deps:
         pass
 

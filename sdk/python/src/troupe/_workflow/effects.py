@@ -86,7 +86,8 @@ class Effect:
         if not callable(function):
             raise TypeError("pass the function and its arguments, as in w.step(name, f, x)")
         if options and (unknown := options.keys() - StepOptions.__optional_keys__):
-            raise TypeError(f"a step has no option {min(unknown)!r}")
+            raise TypeError(f"a step has no option {min(unknown)!r}; its options are "
+                            + ", ".join(StepOptions.__annotations__))
         made = Effect(function, args, kwargs, **options)
         if getattr(made.target, "__name__", "") == "<lambda>":
             raise TypeError("a lambda has no return hint, and reads its variables too late; pass "
@@ -103,7 +104,9 @@ class Effect:
 
     def _check_options(self) -> None:
         if not _DELAY_MIN <= self.retry_delay_min <= self.retry_delay_max <= _DELAY_MAX:
-            raise ValueError("the retry delays must be in order, from 1 ms to 6 hours")
+            raise ValueError("the retry delays must be in order, from 1 ms to 6 hours, but "
+                             f"retry_delay_min is {self.retry_delay_min} and retry_delay_max is "
+                             f"{self.retry_delay_max}")
         if self.timeout is not None and not _TIMEOUT_MIN <= self.timeout <= _TIMEOUT_MAX:
             raise ValueError(f"the timeout must be from 100 ms to 24 hours, not {self.timeout}")
         if not (self.limit is None or isinstance(self.limit, Limit)):

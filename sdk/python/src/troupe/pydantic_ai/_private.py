@@ -39,21 +39,19 @@ class Durability(BaseDurabilityCapability[AgentDepsT]):
 def in_workflow(clock: Callable[[], datetime]) -> Iterator[None]:
     """Messages get their timestamps from `clock`, and plain functions run without a thread."""
     loop: Any = asyncio.get_running_loop()
-    try:
-        with override_now_utc(clock), disable_threads():
-            yield
-    finally:
-        if not loop.is_open:
-            _forget_tasks(loop)
+    loop.on_unwound = _forget_task
+    with override_now_utc(clock), disable_threads():
+        yield
 
 
-def _forget_tasks(loop: object) -> None:
+def _forget_task(task: object) -> None:
     """AnyIO, which the agent uses, keeps a task in a global table until it is done. The tasks of a
-    run that the worker drops are never done, so they would keep the whole run in memory."""
-    if states := getattr(sys.modules.get("anyio._backends._asyncio"), "_task_states", None):
-        for reference in states.keyrefs():  # A copy, because other threads change the table.
-            if (task := reference()) and task.get_loop() is loop:
-                del states[task]
+    run that the worker drops are never done, so they would keep the whole run in memory.
+
+    The table is private and AnyIO's version is not pinned, so a change there may only cost memory.
+    """
+    with contextlib.suppress(Exception):
+        del sys.modules["anyio._backends._asyncio"]._task_states[task]
 
 
 def enter_attempt() -> None:

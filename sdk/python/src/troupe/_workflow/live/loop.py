@@ -131,6 +131,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self.most_tasks = 0  # That were unfinished at once.
         self.hides_tasks = False  # From `asyncio.all_tasks`.
         self.failed: list[Task] = []
+        self.on_unwound: Callable[[Task], None] | None = None
         self._owner: Owner = weakref.proxy(owner)  # A cycle would burden the garbage collector.
         self._ready: deque[asyncio.Handle] = deque()
         self._numbers = 0
@@ -165,7 +166,8 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         return locate(frame for task in reversed(self.tasks) for frame in task.frames())
 
     def unwind(self) -> None:
-        """Runs the `finally` blocks of all unfinished tasks, without letting them wait."""
+        """Runs the `finally` blocks of all unfinished tasks, without letting them wait. The
+        tasks are never done, because their callbacks would see an end that the run has not had."""
         self.is_open = False
         asyncio._set_running_loop(self)
         try:
@@ -175,6 +177,8 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
                 with contextlib.suppress(BaseException):
                     for _ in range(_UNWINDS_MAX if getattr(work, "cr_frame", None) else 0):
                         task.variables.run(work.throw, Ended())
+                if self.on_unwound:
+                    self.on_unwound(task)
         finally:
             asyncio._set_running_loop(None)
             self._ready.clear()
@@ -271,6 +275,11 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
 
     def get_task_factory(self) -> None:
         return None
+
+    def run_until_complete(self, future: object) -> NoReturn:
+        self._owner.stick("a workflow cannot block on its own event loop; await the async form of "
+                          "this call")
+        raise Ended
 
     def _forbid(self, *args: Any, **kwargs: Any) -> NoReturn:
         self._owner.stick(ONLY_STEPS)
