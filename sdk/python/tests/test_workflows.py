@@ -764,6 +764,8 @@ def test_a_formatter_can_hide_an_exception_from_the_log(caplog, monkeypatch):
         def formatException(self, info):
             return "(hidden)"
 
+    # The first handler that formats a stack stores it for all others.
+    monkeypatch.setattr(logging.getLogger(), "handlers", [caplog.handler])
     monkeypatch.setattr(caplog.handler, "formatter", Hiding())
     logging.getLogger("troupe").error("failed", exc_info=ValueError("secret"))
     assert caplog.text == "failed\n(hidden)\n"
