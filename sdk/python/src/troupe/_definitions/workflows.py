@@ -197,7 +197,7 @@ class WorkflowType(Generic[P, R]):
         return self._start.message(args, kwargs)
 
     def _signal_name(self, kind: type) -> str:
-        if not hasattr(kind, "__name__"):
+        if not inspect.isclass(kind) and kind not in list(self._signals):  # It may be unhashable.
             raise TypeError(f"expected the class of a signal of {self.name}, not {kind!r}")
         if kind not in self._signals:
             raise TypeError(f"{kind.__name__} is not a signal of {self.name}; list it in "
