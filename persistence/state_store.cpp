@@ -123,6 +123,12 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   options.avoid_unnecessary_blocking_io = true;
   options.write_buffer_size = fitted(wanted.write_buffer_bytes, wanted);
   options.max_manifest_file_size = manifest_bytes_max;
+  // Newer versions of RocksDB raise that limit themselves, and a scrub could then not exceed it.
+  [](auto& given) {
+    if constexpr (requires { given.max_manifest_space_amp_pct; }) {
+      given.max_manifest_space_amp_pct = 0;
+    }
+  }(options);
   options.max_write_buffer_number = 4;
   // A Bloom filter, so that looking up a new key does not search the memtables.
   options.memtable_whole_key_filtering = true;
