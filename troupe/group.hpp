@@ -54,7 +54,7 @@ struct propose_options {
   /// After this time the result is outcome_unknown, unless the command is known not to be applied.
   std::chrono::milliseconds timeout{10'000};
   /// If set, the command fails with term_mismatch unless the leader is in this term.
-  std::optional<raft::term> expected_term;
+  std::optional<raft::term> expected_term{};
   /// Internal: the command starts with a session header.
   bool in_session = false;
   /// Internal: records the stages of the write; a client ignores it. The caller keeps it alive in a

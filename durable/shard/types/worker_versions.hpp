@@ -1,5 +1,6 @@
 // worker_versions: which version of a worker app a shard runs, and the record of activations
-// (docs/specification/actor-format.md#versions). Independent of pins and of who may ask.
+// (docs/specification/actor-format.md#versions-of-worker-apps). Independent of pins and of who may
+// ask.
 //
 // The stored schema never goes back, so every stored value and every message between shards fits
 // it. After going back, a second row has the *earlier* schema, which the workers use. The first
