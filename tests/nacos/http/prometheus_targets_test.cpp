@@ -74,9 +74,18 @@ TEST_CASE_METHOD(secured_server, "credentials are checked in every form that Nac
 
 TEST_CASE_METHOD(secured_server, "a forwarded address does not escape the limit on wrong passwords",
                  "[access]") {
+  // The users have hashes of the lowest cost. On a busy machine, a check at the usual cost can take
+  // as long as the limit needs to allow another attempt.
+  constexpr int users = 100;
+  const auto account = "hash=$2b$04$" + std::string(53, '.') + "&username=user";
+  const auto admin = as("nacos");
+  for (int i = 1; i <= users; ++i) {
+    const auto imported = form("POST", "/admin/v1/import/user", account + std::to_string(i), admin);
+    REQUIRE(imported.status == 200);
+  }
   // Each user is tried once, so only the limit per address can be reached.
   unsigned status = 403;
-  for (int i = 1; i < 250 && status == 403; ++i) {
+  for (int i = 1; i <= users && status == 403; ++i) {
     auto headers = basic("user" + std::to_string(i) + ":wrong");
     headers.emplace_back("X-Forwarded-For", "127.0.1." + std::to_string(i));
     status = get("/nacos/prometheus", headers).status;
