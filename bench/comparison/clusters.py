@@ -17,7 +17,7 @@ NODES = (1, 2, 3)
 READY_SECONDS = 30
 STOP_SECONDS = 20
 LOOPBACK = "127.0.0.1"
-PORTS = range(18000, 31000)
+PORTS = range(24000, 31000)  # above the predictable ports of peer_clusters
 ETCD_QUOTA_BYTES = 8 << 30  # of history; by default etcd refuses writes beyond 2 GiB
 TICKS_A_SECOND = os.sysconf("SC_CLK_TCK")
 

@@ -13,7 +13,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "bench"))
 
-from comparison import cloud, clusters, contest, thread_times  # noqa: E402
+from comparison import cloud, clusters, contest, peer_clusters, thread_times  # noqa: E402
 from report import loads, page  # noqa: E402
 
 CLIENT = """
@@ -98,6 +98,14 @@ class CloudTest(unittest.TestCase):
                 self.assertEqual(server.recv(len(data) + 1, socket.MSG_WAITALL), data)
                 server.sendall(b"x")
             self.assertGreater(min(map(float, client.stdout.read().split())), 0.199)
+
+
+class PortsTest(unittest.TestCase):
+    def test_predictable_ports_are_below_the_random_ones(self) -> None:
+        for _ in range(100):
+            cluster = peer_clusters.Disposable(None, ROOT)
+            ports = [*cluster.client_ports.values(), *cluster.peer_ports.values()]
+            self.assertLess(max(ports), clusters.PORTS.start)
 
 
 class ThreadTimesTest(unittest.TestCase):
