@@ -156,6 +156,7 @@ test_generated() {
   count_command run_generated --language cpp --seeds 1..50
   count_command run_generated --language python typescript cpp --seeds 1..5
   count_command run_generated --language plain-python plain-javascript pyc minified --seeds 1..5
+  count_command run_generated --language agent-python --seeds 1..20
 }
 
 test_uptime() {

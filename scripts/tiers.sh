@@ -122,6 +122,7 @@ ci_parts() {
   part sdk ${SDK_CHECKS#lint apps}
   part generated
   part generated --language processes --seeds 1478
+  part generated --language agent-processes --seeds 1478
   part clients --except "$QUICK_CLIENT" "${SLOWEST_CLIENTS[@]}"
   part unit --unsanitized
   part install

@@ -36,6 +36,10 @@ STAGES = {
                    "cleanup", "earlier form", "give up", "progress", "query", "child", "await run",
                    "cancel run", "start and signal", "retry exceptions", "remove type", "rename"}),
 }
+# The same stages, with effects as the tool calls of agents.
+STAGES |= {f"agent-{name}": (["env", "GENERATED_AGENTS=1", *STAGES[name][0]],
+                             STAGES[name][1] - {"earlier form"})
+           for name in ("python", "processes")}
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {
     "cpp": {"timeout",  # An attempt cannot be abandoned, so a late result counts.

@@ -44,7 +44,7 @@ def statement_of(step: dict) -> str:
     """The statement's ID for an effect or call in a journal."""
     arguments = json.loads(step["arguments"] or "null")
     if not isinstance(arguments, dict):  # A worker's effect has the ID as its name.
-        return step["name"].replace("cleanup", "undo")
+        return step["name"].removeprefix("agent.tool.").replace("cleanup", "undo")
     if step["kind"] == "effect":
         return arguments["step"]
     return arguments.get("id", "").partition(" ")[2]  # A query has none.

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import os
 from dataclasses import dataclass, make_dataclass
 from datetime import timedelta
 
@@ -9,8 +10,13 @@ import troupe
 
 from link import link
 
+if USES_AGENTS := "GENERATED_AGENTS" in os.environ:
+    from agent import run_as_tool
+
 MS = timedelta(milliseconds=1)
 ROWS = 3
+# These need the step's handle, which the caller of an agent does not get.
+NEEDS_HANDLE = {"undo", "within_ms", "no_wait"}
 
 
 class Declined(Exception):
@@ -199,10 +205,29 @@ class Run:
             case "restart":
                 link.note(w.key, s["id"], "restarts")
                 w.restart(self.code.flow(s["id"]))
+            case "effect" if USES_AGENTS and NEEDS_HANDLE.isdisjoint(s):
+                await self.ask_agent(s)
             case _:
                 step = self.start(s)
                 if step is not None and not s.get("no_wait"):
                     await self.wait(s, step)
+
+    async def ask_agent(self, s: dict) -> None:
+        run = self.w.key
+
+        async def tool() -> str:
+            return await keyed_request(run, s["id"], "rejects" in s)
+
+        async def observe(step):
+            self.record(s, "started")
+            return await self.wait(s, step)
+
+        options = {"limit": self.limit_of(s), "rejects": [Declined], **options_of(s)}
+        await run_as_tool(s["id"], tool, options, observe)
+
+    def limit_of(self, s: dict) -> troupe.Limit | None:
+        return (troupe.Limit("service", self.code.limit, key=s.get("limit_key", ""),
+                             per=self.code.period) if s.get("limited") else None)
 
     async def race(self, s: dict, steps: list[troupe.Step]) -> int:
         """A named race raises its winner's error, and the other form then shows whose that is."""
@@ -222,8 +247,7 @@ class Run:
         w, code, name = self.w, self.code, s["id"]
         match s["do"]:
             case "effect":
-                limit = (troupe.Limit("service", code.limit, key=s.get("limit_key", ""),
-                                      per=code.period) if s.get("limited") else None)
+                limit = self.limit_of(s)
                 if s.get("earlier"):
                     step = w.run(name, code.request, w.key, name, limit=limit, **options_of(s))
                 else:
@@ -268,13 +292,13 @@ class Run:
         if s["give_up"] == "read":
             await self.wait({"id": s["id"], "do": "effect"}, step)
 
-    async def wait(self, s: dict, step: troupe.Step) -> None:
+    async def wait(self, s: dict, step: troupe.Step) -> object:
         try:
             value = await (step.within(s["within_ms"] * MS) if "within_ms" in s else step)
         except troupe.StepTimeout:
             if "give_up" in s:
                 await self.give_up(s, step)
-            return
+            return None
         except tuple(OUTCOMES) as error:
             self.record(s, next(name for kind, name in OUTCOMES.items() if isinstance(error, kind)))
             raise
@@ -283,3 +307,4 @@ class Run:
             link.note(self.w.key, s["id"], "receives",
                       {"id": value.id, "extra": getattr(value, "extra", "")})
         self.record(s, "ok")
+        return value
