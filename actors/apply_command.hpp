@@ -5,8 +5,8 @@
 
 #include <functional>
 
-#include "actors/processing.hpp"
 #include "persistence/group_state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::actors {
 

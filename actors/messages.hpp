@@ -11,7 +11,6 @@
 
 #include "actors/caf.hpp"
 #include "actors/durable_mark.hpp"
-#include "actors/processing.hpp"
 #include "actors/result.hpp"
 #include "codec/group_level.hpp"
 #include "codec/request_codec.hpp"
@@ -22,6 +21,7 @@
 #include "raft/core.hpp"
 #include "raft/message.hpp"
 #include "raft/output.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::actors {
 

@@ -8,10 +8,10 @@
 #include <string>
 
 #include "actors/callback.hpp"
-#include "codec/error.hpp"
 #include "raft/bytes.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
+#include "troupe/error.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::actors {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "codec/error.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::groups {
 

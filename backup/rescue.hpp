@@ -6,9 +6,9 @@
 #include <functional>
 #include <string>
 
-#include "codec/error.hpp"
 #include "groups/rescue_view.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "codec/error.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::groups {
 

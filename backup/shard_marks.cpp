@@ -4,7 +4,7 @@
 
 #include "backup/awaited.hpp"
 #include "durable/protocol.hpp"
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::durable {
 namespace {

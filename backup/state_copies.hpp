@@ -5,10 +5,10 @@
 #include <memory>
 #include <string>
 
-#include "codec/error.hpp"
 #include "codec/group_level.hpp"
 #include "persistence/snapshot.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe {
 

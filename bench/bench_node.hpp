@@ -9,8 +9,8 @@
 #include <memory>
 #include <string>
 
-#include "node/node.hpp"
 #include "raft/expected.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::bench {
 

@@ -7,7 +7,7 @@
 
 #include "bench/load_options.hpp"
 #include "bench/load_result.hpp"
-#include "groups/group.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::bench {
 

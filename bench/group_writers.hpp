@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/group.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::bench {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "bench/load_options.hpp"
-#include "groups/group.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::bench {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "node/node.hpp"
 #include "raft/expected.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::bench {
 

@@ -1,4 +1,4 @@
-#include "codec/error.hpp"
+#include "troupe/error.hpp"
 
 #include <array>
 

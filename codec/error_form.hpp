@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "codec/error.hpp"
 #include "codec/tape.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::codec {
 

@@ -5,12 +5,12 @@
 #include <string>
 
 #include "codec/decode_error.hpp"
-#include "codec/error.hpp"
 #include "codec/group_level.hpp"
 #include "codec/lineage.hpp"
 #include "raft/bytes.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::codec {
 

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "codec/decode_error.hpp"
-#include "codec/error.hpp"
 #include "codec/hello.hpp"
 #include "raft/bytes.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::codec {
 

@@ -1,4 +1,4 @@
-#include "groups/client.hpp"
+#include "troupe/client.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -9,6 +9,7 @@
 #include "actors/deadline.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/links/peer_link.hpp"
+#include "actors/result.hpp"
 #include "actors/ticker.hpp"
 #include "codec/frame.hpp"
 #include "groups/address.hpp"

@@ -13,10 +13,10 @@
 #include "actors/queue_table.hpp"
 #include "codec/group_level.hpp"
 #include "codec/membership.hpp"
-#include "groups/group.hpp"
 #include "groups/group_problem.hpp"
 #include "raft/core.hpp"
 #include "raft/expected.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe {
 

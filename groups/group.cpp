@@ -1,4 +1,4 @@
-#include "groups/group.hpp"
+#include "troupe/group.hpp"
 
 #include <utility>
 

@@ -13,10 +13,10 @@
 #include "codec/control.hpp"
 #include "codec/membership.hpp"
 #include "groups/cluster_view.hpp"
-#include "groups/processor.hpp"
 #include "groups/replica_start.hpp"
 #include "groups/request_gate.hpp"
 #include "groups/rescue_view.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::groups {
 

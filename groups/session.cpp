@@ -1,9 +1,10 @@
-#include "groups/session.hpp"
+#include "troupe/session.hpp"
 
 #include <mutex>
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
+#include "actors/result.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/requests/session_window.hpp"
 #include "groups/requests/timed_backend.hpp"

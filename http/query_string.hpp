@@ -5,9 +5,9 @@
 #include <chrono>
 #include <string>
 
-#include "groups/group.hpp"
 #include "http/wire/exchange.hpp"
 #include "raft/expected.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::http {
 

@@ -18,16 +18,16 @@
 #include <vector>
 
 #include "actors/queue_table.hpp"
-#include "codec/error.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/peers/rejection.hpp"
-#include "groups/text_form.hpp"
 #include "http/access/access_services.hpp"
 #include "http/cluster/cluster_services.hpp"
 #include "http/extension.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
+#include "troupe/processor.hpp"
 
 namespace boost::asio {
 class io_context;

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "groups/messages.hpp"
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe {
 

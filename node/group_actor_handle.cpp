@@ -1,4 +1,4 @@
-#include "node/group_actor_handle.hpp"
+#include "troupe/caf.hpp"
 
 #include <algorithm>
 #include <deque>

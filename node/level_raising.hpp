@@ -11,9 +11,9 @@
 
 #include <functional>
 
-#include "codec/error.hpp"
 #include "codec/group_level.hpp"
 #include "codec/hello.hpp"
+#include "troupe/error.hpp"
 #include "troupe/node.hpp"
 
 namespace troupe::groups {

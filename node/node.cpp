@@ -1,9 +1,10 @@
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 #include "actors/callback.hpp"
 #include "actors/gather.hpp"
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
+#include "actors/result.hpp"
 #include "cluster/directory/directory_gate.hpp"
 #include "cluster/directory/directory_keeper.hpp"
 #include "cluster/planning/replica_keeper.hpp"

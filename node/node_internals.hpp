@@ -16,11 +16,11 @@
 #include "groups/address.hpp"
 #include "groups/requests/inbound_service.hpp"
 #include "node/disk_keeper.hpp"
-#include "node/node.hpp"
 #include "node/node_simulator.hpp"
 #include "node/registry/registry.hpp"
 #include "node/registry/stored_groups.hpp"
 #include "persistence/data_directory.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "persistence/state.hpp"
 #include "raft/types.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::persistence {
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "codec/group_level.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::persistence {
 

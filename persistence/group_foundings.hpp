@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "codec/founding.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::persistence {
 

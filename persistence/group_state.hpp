@@ -7,11 +7,11 @@
 #include <optional>
 #include <stdexcept>
 
-#include "persistence/state.hpp"
 #include "persistence/status.hpp"
 #include "raft/configuration.hpp"
 #include "raft/message.hpp"
 #include "raft/types.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::persistence {
 

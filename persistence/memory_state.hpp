@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "persistence/group_state.hpp"
-#include "persistence/state.hpp"
 #include "raft/types.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::persistence {
 

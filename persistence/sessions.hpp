@@ -18,8 +18,8 @@
 
 #include "codec/session_codec.hpp"
 #include "persistence/log_time.hpp"
-#include "persistence/state.hpp"
 #include "raft/types.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::persistence {
 

@@ -8,9 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "groups/loads_aside.hpp"
-#include "groups/never_blocks.hpp"
 #include "processors/configuration/configuration_part.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "persistence/state.hpp"
 #include "processors/fixed_width.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

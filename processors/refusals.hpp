@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "groups/processor.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

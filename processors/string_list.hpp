@@ -2,9 +2,8 @@
 // string_list_messages.hpp says what it understands.
 #pragma once
 
-#include "groups/never_blocks.hpp"
-#include "groups/processor.hpp"
 #include "processors/string_list_messages.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "http/server.hpp"
-#include "node/node.hpp"
 #include "processors/configuration.hpp"
 #include "server/options_table.hpp"
 #include "troupe/module.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::apps {
 

@@ -27,7 +27,6 @@
 #include "http/server.hpp"
 #include "http/workers/workers_extension.hpp"
 #include "node/missing_app.hpp"
-#include "node/node.hpp"
 #include "node/node_internals.hpp"
 #include "node/node_membership.hpp"
 #include "node/node_poll.hpp"
@@ -50,6 +49,7 @@
 #include "server/supervisor.hpp"
 #include "server/tls.hpp"
 #include "troupe/app.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe {
 

@@ -5,9 +5,8 @@
 #include <optional>
 
 #include "actors/applying/fault_log.hpp"
-#include "actors/processing.hpp"
-#include "persistence/state.hpp"
 #include "raft/entry.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::actors {
 

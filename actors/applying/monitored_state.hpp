@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "actors/applying/apply_monitor.hpp"
-#include "actors/processing.hpp"
 #include "persistence/group_state.hpp"
 #include "persistence/prefix_discard.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::actors {
 

@@ -4,7 +4,6 @@
 
 #include "apps/simulator/time_skipper.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/never_blocks.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/wire/json_answer.hpp"
@@ -15,6 +14,7 @@
 #include "node/missing_app.hpp"
 #include "node/node_internals.hpp"
 #include "node/worker_apps.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::simulated {
 namespace {

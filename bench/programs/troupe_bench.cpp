@@ -12,7 +12,7 @@
 #include "bench/http_load.hpp"
 #include "bench/key_fill.hpp"
 #include "bench/local_cluster.hpp"
-#include "groups/client.hpp"
+#include "troupe/client.hpp"
 
 namespace {
 

@@ -15,7 +15,7 @@
 
 #include "bench/bench_node.hpp"
 #include "bench/group_writers.hpp"
-#include "groups/client.hpp"
+#include "troupe/client.hpp"
 
 namespace {
 

@@ -7,8 +7,8 @@
 #include <set>
 #include <vector>
 
-#include "groups/group.hpp"
 #include "raft/core.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::groups {
 

@@ -7,12 +7,12 @@
 #include <optional>
 #include <string>
 
-#include "codec/error.hpp"
 #include "codec/group_level.hpp"
 #include "codec/lineage.hpp"
 #include "codec/membership.hpp"
 #include "groups/peers/rejection.hpp"
 #include "raft/types.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::groups {
 

@@ -9,8 +9,7 @@
 #include "actors/aside.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
-#include "groups/loads_aside.hpp"
-#include "groups/never_blocks.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "actors/loop_actor.hpp"
-#include "groups/group.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::groups {
 

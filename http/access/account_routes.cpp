@@ -14,11 +14,11 @@
 #include "http/dialect/naming_text.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
-#include "node/node.hpp"
 #include "node/worker_apps.hpp"
 #include "processors/configuration.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::http {
 

@@ -14,7 +14,7 @@
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::http {
 

@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "groups/text_form.hpp"
 #include "http/routes.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::http {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "codec/error.hpp"
 #include "http/wire/exchange.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::http {
 

@@ -8,9 +8,9 @@
 #include "http/actors/event_feed.hpp"
 #include "http/kv/transaction_json.hpp"
 #include "http/wire/json_answer.hpp"
-#include "node/node.hpp"
 #include "persistence/big_endian.hpp"
 #include "processors/kv/key_value.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::http {
 

@@ -16,8 +16,8 @@
 
 #include "actors/links/listening.hpp"
 #include "actors/tls/byte_stream.hpp"
-#include "codec/error.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::http {
 

@@ -9,10 +9,10 @@
 #include <cstdint>
 #include <memory>
 
-#include "codec/error.hpp"
 #include "nacos/grpc/client_link.hpp"
 #include "nacos/grpc/wire/server_options.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
 
 namespace boost::asio {
 class io_context;

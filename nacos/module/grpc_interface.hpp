@@ -10,8 +10,8 @@
 #include "nacos/grpc/server.hpp"
 #include "nacos/module/settings.hpp"
 #include "nacos/naming/periodic.hpp"
-#include "node/node.hpp"
 #include "server/options.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::apps {
 

@@ -9,7 +9,7 @@
 #include "nacos/naming/copies/copies_file.hpp"
 #include "nacos/naming/periodic.hpp"
 #include "nacos/operations/naming_services.hpp"
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::apps {
 

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "nacos/operations/naming_services.hpp"
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::apps {
 

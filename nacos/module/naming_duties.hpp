@@ -12,7 +12,7 @@
 #include "nacos/naming/periodic.hpp"
 #include "nacos/naming/push/push.hpp"
 #include "nacos/operations/naming_services.hpp"
-#include "node/node.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::apps {
 

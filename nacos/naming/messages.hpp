@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "codec/error.hpp"
 #include "groups/messages.hpp"
 #include "nacos/naming/probes/probe_book.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::naming {
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "codec/error.hpp"
 #include "http/dialect/nacos_result.hpp"
 #include "raft/expected.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::http {
 

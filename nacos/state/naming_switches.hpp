@@ -13,9 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "groups/never_blocks.hpp"
-#include "groups/processor.hpp"
 #include "nacos/state/naming/switch_values.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -13,10 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "groups/loads_aside.hpp"
-#include "groups/never_blocks.hpp"
-#include "groups/processor.hpp"
 #include "nacos/state/naming/naming_observer.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

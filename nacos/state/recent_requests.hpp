@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "nacos/state/stamp.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

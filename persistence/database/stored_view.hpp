@@ -14,7 +14,7 @@
 #include "persistence/database/damage_watch.hpp"
 #include "persistence/database/held_writes.hpp"
 #include "persistence/database/layered_cursor.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace rocksdb {
 class DB;

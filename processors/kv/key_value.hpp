@@ -3,9 +3,8 @@
 #pragma once
 
 #include "groups/gated_processor.hpp"
-#include "groups/never_blocks.hpp"
-#include "groups/processor.hpp"
 #include "processors/key_value_messages.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -1,6 +1,6 @@
 // Authentication of native clients.
 #include "cluster_fixture.hpp"
-#include "groups/client.hpp"
+#include "troupe/client.hpp"
 
 namespace client_check_test {
 

@@ -17,9 +17,9 @@
 #include <string>
 #include <thread>
 
-#include "node/node.hpp"
 #include "node/node_internals.hpp"
 #include "tests/actors/result_text.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::testing {
 

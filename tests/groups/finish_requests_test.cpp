@@ -1,8 +1,8 @@
 // Native clients' requests to a node that is starting or shutting down.
 #include "cluster_fixture.hpp"
-#include "groups/client.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "node/missing_app.hpp"
+#include "troupe/client.hpp"
 
 namespace finish_requests_test {
 

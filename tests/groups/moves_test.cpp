@@ -7,8 +7,8 @@
 #include <mutex>
 
 #include "backup/rescue.hpp"
-#include "groups/session.hpp"
 #include "placed_cluster.hpp"
+#include "troupe/session.hpp"
 
 namespace moves_test {
 namespace {

@@ -3,11 +3,11 @@
 
 #include "cluster/planning/node_reports.hpp"
 #include "cluster_fixture.hpp"
-#include "groups/client.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/tables/app_table.hpp"
 #include "placement/format/entries.hpp"
+#include "troupe/client.hpp"
 
 namespace planner_test {
 

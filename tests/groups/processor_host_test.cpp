@@ -2,9 +2,9 @@
 // is waited for by virtual time, and queries find their way past apply.
 #include "groups/processing/processor_host.hpp"
 
-#include "groups/loads_aside.hpp"
 #include "persistence/memory_state.hpp"
 #include "tests/actors/actor_fixture.hpp"
+#include "troupe/processor.hpp"
 
 namespace processor_host_test {
 

@@ -1,8 +1,8 @@
 // Programs may initialise options by position, so the first release's fields keep their order.
 #include <catch2/catch.hpp>
 
-#include "groups/client.hpp"
-#include "node/node.hpp"
+#include "troupe/client.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::released_options_test {
 

@@ -1,12 +1,12 @@
 // A session retries lost attempts, with backoff, until the command completes or times out, or its
 // node or client stops.
-#include "groups/session.hpp"
+#include "troupe/session.hpp"
 
 #include <atomic>
 
 #include "cluster_fixture.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/client.hpp"
+#include "troupe/client.hpp"
 
 namespace session_test {
 

@@ -1,7 +1,7 @@
 // Nodes that were away longer than the log reaches back, and logs that are cut.
 #include "cluster_fixture.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/session.hpp"
+#include "troupe/session.hpp"
 
 namespace snapshot_test {
 

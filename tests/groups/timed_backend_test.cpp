@@ -8,8 +8,8 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <future>
 
-#include "groups/client.hpp"
 #include "tests/actors/actor_fixture.hpp"
+#include "troupe/client.hpp"
 
 namespace troupe::groups::timed_backend_test {
 namespace {

@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "groups/cluster_view.hpp"
-#include "groups/processor.hpp"
 #include "http/access/account_table.hpp"
 #include "http/cluster/server_directory.hpp"
 #include "nacos/config/config_table.hpp"
@@ -23,6 +22,7 @@
 #include "nacos/naming/catalogue.hpp"
 #include "nacos/naming/switch_board.hpp"
 #include "persistence/memory_state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::test {
 

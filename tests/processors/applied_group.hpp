@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "groups/processor.hpp"
 #include "persistence/memory_state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::test {
 

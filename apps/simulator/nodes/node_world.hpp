@@ -13,8 +13,8 @@
 #include <stdexcept>
 #include <string>
 
-#include "node/node.hpp"
 #include "persistence/memory_state.hpp"
+#include "troupe/node.hpp"
 
 namespace troupe::simulated {
 

@@ -6,8 +6,8 @@
 
 #include "nacos/state/configuration/configuration_queries.hpp"
 #include "nacos/state/configuration/item_index.hpp"
-#include "persistence/state.hpp"
 #include "raft/expected.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors::config {
 

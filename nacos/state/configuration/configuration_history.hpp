@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "nacos/state/configuration/configuration_messages.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors::config {
 

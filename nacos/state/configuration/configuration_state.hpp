@@ -23,7 +23,7 @@
 #include <string_view>
 
 #include "nacos/state/configuration/configuration_messages.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors::config {
 

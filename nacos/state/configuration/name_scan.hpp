@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors::config {
 

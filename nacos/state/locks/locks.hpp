@@ -9,10 +9,9 @@
 #include <functional>
 #include <utility>
 
-#include "groups/never_blocks.hpp"
-#include "groups/processor.hpp"
 #include "nacos/state/locks/lock_messages.hpp"
 #include "nacos/state/recent_requests.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -2,8 +2,8 @@
 // Pure functions of command and state; know nothing of who proposed and who listens.
 #pragma once
 
-#include "groups/processor.hpp"
 #include "nacos/state/naming/naming_service_messages.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

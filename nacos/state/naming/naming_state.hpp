@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "nacos/state/naming/naming_messages.hpp"
-#include "persistence/state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors::naming {
 

@@ -2,8 +2,8 @@
 // decides. nacos/behaviour#existence. Pure functions of command and state.
 #pragma once
 
-#include "groups/processor.hpp"
 #include "nacos/state/naming/naming_service_messages.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "groups/processor.hpp"
 #include "nacos/state/naming/naming_state.hpp"
+#include "troupe/processor.hpp"
 
 namespace troupe::processors {
 

@@ -1,4 +1,0 @@
-// loads_aside: moved to troupe/processor.hpp.
-#pragma once
-
-#include "troupe/processor.hpp"
