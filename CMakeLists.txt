@@ -84,12 +84,11 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET GLOBAL libxxhash)
 add_compile_definitions($<$<CXX_COMPILER_ID:GNU>:BOOST_ASIO_SEPARATE_COMPILATION>)
 
 # A folder may include only itself and the folders to its left:
-#   raft <- codec <- placement <- persistence <- actors <- groups <- cluster <- node <- durable
-#        <- backup <- processors <- http <- server <- nacos <- apps
+#   raft <- codec <- persistence <- actors <- groups <- cluster <- node <- durable <- backup
+#        <- processors <- http <- server <- nacos <- apps
 # The public headers in troupe/ have no library of their own; tests/tidy/tidy.py gives each a layer.
 add_subdirectory(raft)
 add_subdirectory(codec)
-add_subdirectory(placement)
 add_subdirectory(persistence)
 add_subdirectory(actors)
 add_subdirectory(groups)

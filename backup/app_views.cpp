@@ -6,9 +6,9 @@
 #include <thread>
 #include <utility>
 
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/queues/channel_check.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/replicas/problems.hpp"
 #include "node/node_internals.hpp"
 

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "backup/resharding/build_record.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
-#include "groups/directory/cluster_directory.hpp"
-#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/replica_record.hpp"
 

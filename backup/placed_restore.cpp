@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/checksum.hpp"
 #include "codec/group_name.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "placement/directory/commands.hpp"
-#include "placement/directory/records.hpp"
+#include "cluster/placement/directory/commands.hpp"
+#include "cluster/placement/directory/records.hpp"
 
 namespace troupe::groups {
 

@@ -15,10 +15,10 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/placement/directory/records.hpp"
 #include "codec/backup_format.hpp"
 #include "codec/membership.hpp"
 #include "groups/cluster_view.hpp"
-#include "placement/directory/records.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 

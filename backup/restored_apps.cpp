@@ -5,12 +5,12 @@
 
 #include "backup/awaited.hpp"
 #include "backup/cluster_survey.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/planner/app_plan.hpp"
 #include "codec/group_name.hpp"
 #include "durable/protocol.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "node/node_internals.hpp"
 #include "node/worker_apps.hpp"
-#include "placement/planner/app_plan.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -4,14 +4,14 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 include(CMakePackageConfigHelpers)
 
 # The folders of troupe::troupe. The server's folders install no internal headers.
-set(troupe_libraries raft codec placement persistence actors groups cluster node durable backup processors)
+set(troupe_libraries raft codec persistence actors groups cluster node durable backup processors)
 set(troupe_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
 foreach(folder IN LISTS troupe_libraries)
   install(TARGETS troupe_${folder} EXPORT troupeTargets)
   install(DIRECTORY ${folder}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder}
           FILES_MATCHING PATTERN "*.hpp")
 endforeach()
-install(TARGETS troupe_testing EXPORT troupeTargets)
+install(TARGETS troupe_placement troupe_testing EXPORT troupeTargets)
 # For users, troupe::groups provides the node and its backups, as in earlier releases.
 if(PROJECT_IS_TOP_LEVEL)
   target_link_libraries(troupe_groups INTERFACE $<INSTALL_INTERFACE:troupe_backup>)

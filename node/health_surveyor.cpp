@@ -6,12 +6,12 @@
 #include "actors/aside.hpp"
 #include "actors/contained.hpp"
 #include "actors/system_clock.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "cluster/health/report_format.hpp"
 #include "cluster/health/sources.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/ask_all.hpp"
 #include "node/node_internals.hpp"
 

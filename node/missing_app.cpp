@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
-#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {

@@ -5,6 +5,7 @@
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
 #include "actors/result.hpp"
+#include "cluster/directory/app_table.hpp"
 #include "cluster/directory/directory_gate.hpp"
 #include "cluster/directory/directory_keeper.hpp"
 #include "cluster/planning/replica_keeper.hpp"
@@ -14,10 +15,9 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
-#include "groups/tables/app_table.hpp"
+#include "node/group_removal.hpp"
 #include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
-#include "node/registry/group_removal.hpp"
 
 namespace troupe {
 namespace {

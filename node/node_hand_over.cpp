@@ -9,7 +9,7 @@
 #include "actors/deadline.hpp"
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
-#include "groups/tables/app_table.hpp"
+#include "cluster/directory/app_table.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe {

@@ -13,6 +13,8 @@
 #include "actors/doorbell.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/directory_follower.hpp"
 #include "cluster/founding/address_finder.hpp"
 #include "cluster/founding/cluster_keeper.hpp"
@@ -21,12 +23,10 @@
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "groups/address.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
-#include "groups/tables/app_table.hpp"
 
 namespace troupe {
 

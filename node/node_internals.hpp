@@ -14,11 +14,11 @@
 #include "actors/links/peer_listener.hpp"
 #include "actors/loop_actor.hpp"
 #include "groups/address.hpp"
+#include "groups/registry/registry.hpp"
 #include "groups/requests/inbound_service.hpp"
 #include "node/disk_keeper.hpp"
 #include "node/node_simulator.hpp"
-#include "node/registry/registry.hpp"
-#include "node/registry/stored_groups.hpp"
+#include "node/stored_groups.hpp"
 #include "persistence/data_directory.hpp"
 #include "troupe/node.hpp"
 

@@ -5,11 +5,11 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/wording.hpp"
 #include "codec/same_address.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/peers/next_book.hpp"
 #include "node/node_internals.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -4,10 +4,10 @@
 #include <future>
 #include <iterator>
 
+#include "cluster/directory/app_table.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
-#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe {

@@ -8,12 +8,12 @@
 
 #include "actors/callback.hpp"
 #include "actors/logging.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
-#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "cluster/placement/replica_rule.hpp"
 #include "codec/group_name.hpp"
-#include "placement/replica_rule.hpp"
 
 namespace troupe::persistence {
 

@@ -5,7 +5,7 @@
 QUICK_PROCESS_TESTS="failover shop trips"
 TSAN_TESTS="raft codec"
 # The unit tests that start threads.
-THREADED_TESTS="actors backup groups durable/host http nacos/naming nacos/http nacos/grpc"
+THREADED_TESTS="actors backup groups node durable/host http nacos/naming nacos/http nacos/grpc"
 STRESS_ROUNDS=3
 STRESS_SECONDS_MAX=7200
 # shellcheck disable=SC2034  # for build.sh: build all that can be built

@@ -122,13 +122,16 @@ troupe_suite(script raft_script)
 troupe_tests(raft QUICK COUNTS_MUCH DEPENDS troupe_raft_script
              WITHOUT ${raft_script_main} ${raft_script_sources})
 troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
-troupe_tests(placement UNSANITIZED COUNTS_MUCH DEPENDS troupe::placement)
 troupe_tests(persistence QUICK COUNTS_MUCH DEPENDS troupe::persistence ${troupe_rocksdb})
 troupe_tests(actors DEPENDS troupe::actors ${troupe_rocksdb})
-troupe_tests(cluster/health DEPENDS troupe::cluster)
+troupe_tests(groups DEPENDS troupe::groups ${troupe_rocksdb})
+troupe_tests(cluster/placement UNSANITIZED COUNTS_MUCH DEPENDS troupe::placement)
+file(GLOB_RECURSE not_of_cluster_tests CONFIGURE_DEPENDS cluster/placement/*.cpp
+     cluster/simulation/*.cpp)
+troupe_tests(cluster WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
+             WITHOUT ${not_of_cluster_tests} DEPENDS troupe::cluster ${troupe_rocksdb})
+troupe_tests(node DEPENDS troupe::backup ${troupe_rocksdb})
 troupe_tests(backup DEPENDS troupe::backup ${troupe_rocksdb})
-troupe_tests(groups WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
-             DEPENDS troupe::backup ${troupe_rocksdb})
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
@@ -139,7 +142,8 @@ troupe_tests(durable/workflow QUICK DEPENDS troupe::testing
 troupe_tests(durable/host DEPENDS troupe::processors troupe::backup nlohmann_json::nlohmann_json)
 troupe_tests(durable/workers DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_tests(durable/typed DEPENDS troupe::durable nlohmann_json::nlohmann_json)
-troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)
+troupe_use_precompiled(actor_tests actors_tests groups_tests cluster_tests node_tests
+                       durable_host_tests)
 troupe_tests(processors DEPENDS troupe::processors troupe::testing msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 troupe_tests(nacos/state DEPENDS $<TARGET_OBJECTS:troupe_nacos_state>
@@ -218,8 +222,8 @@ endif()
 if(TROUPE_SANITIZE)
   # Only tests spawn actors without arguments. The standard library's assertions would stop at the
   # null reference that CAF then binds (sanitizers/undefined.txt).
-  foreach(target troupe_headers_actor_tests actors_tests groups_tests durable_host_tests
-                 nacos_naming_tests)
+  foreach(target troupe_headers_actor_tests actors_tests groups_tests cluster_tests node_tests
+                 durable_host_tests nacos_naming_tests)
     if(TARGET ${target})
       target_compile_options(${target} PRIVATE -U_GLIBCXX_ASSERTIONS)
     endif()
@@ -323,7 +327,7 @@ add_subdirectory(generated)
 
 add_dependencies(unsanitized linearizability_tests troupe_simulate)
 if(TROUPE_APPS)
-  add_subdirectory(cluster)
+  add_subdirectory(cluster/simulation cluster)
   add_dependencies(unsanitized troupe_simulate_cluster)
   troupe_suite(simulation/cluster troupe_simulate_cluster)
 endif()
@@ -333,8 +337,9 @@ file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
   "${CMAKE_CURRENT_SOURCE_DIR}/simulation/*.cpp")
 # Compiled again, so that the simulation needs no actors.
 set(simulated_rules cluster/founding/founder.cpp groups/peers/handshake.cpp
-                    groups/peers/process_choice.cpp placement/replica_rule.cpp
-                    placement/directory/records.cpp groups/requests/session_window.cpp)
+                    groups/peers/process_choice.cpp cluster/placement/replica_rule.cpp
+                    cluster/placement/directory/records.cpp
+                    groups/requests/session_window.cpp)
 list(TRANSFORM simulated_rules PREPEND "${PROJECT_SOURCE_DIR}/" OUTPUT_VARIABLE rule_sources)
 list(APPEND simulation_sources ${rule_sources})
 add_executable(troupe_simulate ${simulation_sources})

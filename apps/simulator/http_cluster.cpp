@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "apps/simulator/time_skipper.hpp"
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/wire/json_answer.hpp"

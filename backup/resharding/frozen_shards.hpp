@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "backup/node_calls.hpp"
+#include "cluster/placement/directory/records.hpp"
 #include "durable/protocol.hpp"
-#include "placement/directory/records.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::groups {

@@ -7,9 +7,9 @@
 
 #include "backup/cluster_survey.hpp"
 #include "backup/resharding/frozen_shards.hpp"
+#include "cluster/placement/directory/apply.hpp"
+#include "cluster/placement/wording.hpp"
 #include "codec/group_name.hpp"
-#include "placement/directory/apply.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -8,10 +8,10 @@
 #include "backup/placed_restore.hpp"
 #include "backup/resharding/rules.hpp"
 #include "backup/resharding/shard_builder.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "codec/group_name.hpp"
-#include "groups/directory/cluster_directory.hpp"
-#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 

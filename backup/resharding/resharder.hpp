@@ -15,7 +15,7 @@
 #include "actors/loop_actor.hpp"
 #include "backup/node_calls.hpp"
 #include "backup/resharding/build_record.hpp"
-#include "placement/directory/commands.hpp"
+#include "cluster/placement/directory/commands.hpp"
 
 namespace troupe::groups {
 

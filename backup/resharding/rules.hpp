@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "placement/directory/records.hpp"
+#include "cluster/placement/directory/records.hpp"
 
 namespace troupe::groups {
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/tables/neighbours.hpp"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "placement/format/entries.hpp"
+#include "cluster/placement/format/entries.hpp"
 
 namespace troupe::groups {
 namespace {

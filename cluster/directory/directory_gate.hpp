@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "groups/request_gate.hpp"
 
 namespace troupe::groups {

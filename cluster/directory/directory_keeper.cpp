@@ -5,8 +5,8 @@
 
 #include "actors/callback.hpp"
 #include "actors/gather.hpp"
+#include "cluster/directory/app_table.hpp"
 #include "cluster/directory/record_rules.hpp"
-#include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "placement/reconcile.hpp"
+#include "cluster/placement/reconcile.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::groups {

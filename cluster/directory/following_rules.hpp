@@ -9,8 +9,8 @@
 
 #include <cstdint>
 
+#include "cluster/placement/directory/records.hpp"
 #include "codec/membership.hpp"
-#include "placement/directory/records.hpp"
 #include "raft/core.hpp"
 
 namespace troupe::groups {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "placement/directory/move_limits.hpp"
+#include "cluster/placement/directory/move_limits.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "placement/directory/commands.hpp"
+#include "cluster/placement/directory/commands.hpp"
 
 namespace troupe::groups {
 

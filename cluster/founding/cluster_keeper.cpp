@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "cluster/directory/app_table.hpp"
 #include "cluster/founding/anchor_watch.hpp"
 #include "cluster/founding/founding_file.hpp"
 #include "cluster/founding/founding_messages.hpp"
 #include "cluster/founding/legacy_probe.hpp"
 #include "cluster/founding/publish_founding.hpp"
-#include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/health/verdict.hpp"
-#include "placement/directory/records.hpp"
+#include "cluster/placement/directory/records.hpp"
 
 namespace troupe::health {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/health/report.hpp"
-#include "placement/directory/records.hpp"
+#include "cluster/placement/directory/records.hpp"
 
 namespace troupe::health {
 

@@ -1,6 +1,6 @@
 #include "cluster/health/report_format.hpp"
 
-#include "placement/format/field_rules.hpp"
+#include "cluster/placement/format/field_rules.hpp"
 
 namespace troupe::health {
 

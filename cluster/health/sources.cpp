@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cluster/health/placement_faults.hpp"
-#include "placement/planner/planner.hpp"
-#include "placement/wording.hpp"
+#include "cluster/placement/planner/planner.hpp"
+#include "cluster/placement/wording.hpp"
 
 namespace troupe::health {
 namespace {

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "cluster/health/report.hpp"
+#include "cluster/placement/directory/records.hpp"
+#include "cluster/placement/planner/reports.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/peers/rejection.hpp"
-#include "placement/directory/records.hpp"
-#include "placement/planner/reports.hpp"
 
 namespace troupe::health {
 

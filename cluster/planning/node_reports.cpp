@@ -9,9 +9,9 @@
 
 #include "actors/aside.hpp"
 #include "actors/gather.hpp"
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/format/report_format.hpp"
 #include "groups/member/follower_lag.hpp"
-#include "placement/format/report_format.hpp"
 
 namespace troupe::groups {
 namespace {

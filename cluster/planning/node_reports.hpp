@@ -5,9 +5,9 @@
 #include <functional>
 #include <string>
 
+#include "cluster/placement/planner/reports.hpp"
 #include "groups/tables/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
-#include "placement/planner/reports.hpp"
 
 namespace troupe::groups {
 

@@ -11,11 +11,11 @@
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/planner/app_plan.hpp"
+#include "cluster/placement/planner/planner.hpp"
+#include "cluster/placement/wording.hpp"
 #include "cluster/planning/node_reports.hpp"
-#include "groups/directory/cluster_directory.hpp"
-#include "placement/planner/app_plan.hpp"
-#include "placement/planner/planner.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::groups {
 namespace {

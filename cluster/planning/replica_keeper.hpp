@@ -18,8 +18,8 @@
 #include "actors/fatal.hpp"
 #include "actors/loop_actor.hpp"
 #include "actors/result.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "cluster/planning/shard_replicas.hpp"
-#include "groups/directory/cluster_directory.hpp"
 
 namespace troupe::groups {
 

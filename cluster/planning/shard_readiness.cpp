@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
 #include "groups/requests/shard_names.hpp"
-#include "groups/tables/app_table.hpp"
-#include "placement/planner/app_plan.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -1,4 +1,4 @@
-// shard_replicas: carries out placement/replica_rule.hpp for the shards of this node: creates,
+// shard_replicas: carries out cluster/placement/replica_rule.hpp for the shards of this node: creates,
 // starts, stops and deletes their replicas. Each step covers all given shards with one sync, and
 // after a crash the next call continues from what is on disk. Independent of threads, of the
 // network and of how a replica runs. Blocks; not thread-safe.
@@ -11,12 +11,12 @@
 #include <set>
 #include <vector>
 
+#include "cluster/placement/directory/commands.hpp"
 #include "codec/group_level.hpp"
 #include "groups/cluster_view.hpp"
 #include "persistence/log_store.hpp"
 #include "persistence/replica_record.hpp"
 #include "persistence/state_store.hpp"
-#include "placement/directory/commands.hpp"
 
 namespace troupe::groups {
 

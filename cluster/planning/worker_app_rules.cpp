@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/placement/planner/app_plan.hpp"
+#include "cluster/placement/planner/planner.hpp"
+#include "cluster/placement/wording.hpp"
 #include "codec/group_name.hpp"
-#include "placement/planner/app_plan.hpp"
-#include "placement/planner/planner.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::groups {
 namespace {

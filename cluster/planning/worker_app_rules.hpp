@@ -7,9 +7,9 @@
 #include <map>
 #include <string>
 
+#include "cluster/placement/directory/commands.hpp"
+#include "cluster/placement/planner/reports.hpp"
 #include "persistence/replica_record.hpp"
-#include "placement/directory/commands.hpp"
-#include "placement/planner/reports.hpp"
 #include "raft/expected.hpp"
 #include "troupe/error.hpp"
 

@@ -8,6 +8,10 @@
 
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/planner/app_plan.hpp"
+#include "cluster/placement/wording.hpp"
 #include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/encoding/start_signal.hpp"
@@ -17,13 +21,9 @@
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/turns.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/requests/level_check.hpp"
-#include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
-#include "placement/planner/app_plan.hpp"
-#include "placement/wording.hpp"
 #include "troupe/app.hpp"
 
 namespace troupe::durable {

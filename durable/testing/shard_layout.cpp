@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "placement/planner/planner.hpp"
+#include "cluster/placement/planner/planner.hpp"
 
 namespace troupe::durable {
 

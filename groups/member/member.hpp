@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/election_timer.hpp"
+#include "cluster/directory/reconciler.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/change_gate.hpp"
 #include "groups/member/follower_lag.hpp"
@@ -24,7 +25,6 @@
 #include "groups/member/processor_control.hpp"
 #include "groups/member/proposal_times.hpp"
 #include "groups/member/recent_longest.hpp"
-#include "groups/member/reconciler.hpp"
 #include "groups/member/replica_founding.hpp"
 #include "groups/member/snapshot_export.hpp"
 #include "groups/member/traced_entries.hpp"

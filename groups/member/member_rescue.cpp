@@ -1,7 +1,7 @@
 // What a replica does when an operator declares the majority of its group permanently lost.
 
 #include "actors/logging.hpp"
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "groups/member/member.hpp"
 #include "raft/rescue.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "placement/directory/records.hpp"
+#include "cluster/placement/directory/records.hpp"
 
 namespace troupe::groups {
 

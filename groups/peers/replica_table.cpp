@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "placement/directory/records.hpp"
+#include "cluster/placement/directory/records.hpp"
 
 namespace troupe::groups {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/logging.hpp"
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "groups/replicas/problems.hpp"
 
 namespace troupe::groups {

@@ -10,12 +10,12 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "groups/requests/asked_leaders.hpp"
 #include "groups/requests/level_check.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
-#include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
 

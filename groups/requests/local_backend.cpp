@@ -2,16 +2,16 @@
 
 #include "actors/applying/processor_call.hpp"
 #include "actors/deadline.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/reply_gate.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
-#include "groups/tables/app_table.hpp"
 #include "groups/tables/peer_names.hpp"
 
 namespace troupe::groups {

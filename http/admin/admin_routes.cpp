@@ -2,16 +2,16 @@
 #include <array>
 #include <cstdio>
 
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/wording.hpp"
 #include "codec/release.hpp"
 #include "codec/unnamed_group.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "http/admin/group_description.hpp"
 #include "http/admin/membership_body.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::http {
 

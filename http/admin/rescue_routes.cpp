@@ -1,10 +1,10 @@
 #include "http/admin/rescue_routes.hpp"
 
 #include "backup/cluster_rescue.hpp"
+#include "cluster/placement/wording.hpp"
 #include "http/admin/blocking_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::http {
 namespace {

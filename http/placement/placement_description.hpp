@@ -8,9 +8,9 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "placement/directory/records.hpp"
-#include "placement/planner/node_checks.hpp"
-#include "placement/planner/reports.hpp"
+#include "cluster/placement/directory/records.hpp"
+#include "cluster/placement/planner/node_checks.hpp"
+#include "cluster/placement/planner/reports.hpp"
 
 namespace troupe::http {
 

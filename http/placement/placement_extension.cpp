@@ -4,12 +4,12 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/placement/wording.hpp"
 #include "http/placement/placement_description.hpp"
 #include "http/placement/placement_metrics.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::http {
 namespace {

@@ -9,9 +9,9 @@
 #include <memory>
 #include <string>
 
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/planner/reports.hpp"
 #include "http/extension.hpp"
-#include "placement/planner/reports.hpp"
 
 namespace troupe::http {
 

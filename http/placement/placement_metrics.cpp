@@ -5,8 +5,8 @@
 #include <string>
 
 #include "cluster/health/placement_faults.hpp"
+#include "cluster/placement/wording.hpp"
 #include "http/metrics/families.hpp"
-#include "placement/wording.hpp"
 
 namespace troupe::http {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "groups/directory/cluster_directory.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "http/extension.hpp"
 
 namespace troupe::http {

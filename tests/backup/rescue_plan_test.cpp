@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "placement/directory/apply.hpp"
+#include "cluster/placement/directory/apply.hpp"
 
 namespace troupe::groups::rescue_plan_test {
 namespace {

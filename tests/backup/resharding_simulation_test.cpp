@@ -9,10 +9,10 @@
 #include <stdexcept>
 
 #include "backup/resharding/rules.hpp"
+#include "cluster/placement/directory/apply.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "persistence/memory_state.hpp"
-#include "placement/directory/apply.hpp"
 
 namespace troupe::groups::resharding_simulation {
 namespace {

@@ -1,12 +1,12 @@
 // The directory's entries, results, rows and reports. Each decoder gets every input. The input is
 // also a log: entries, each after one byte of length, which the rules must survive in any order.
 #include "cluster/health/report_format.hpp"
-#include "placement/directory/apply.hpp"
-#include "placement/format/entries.hpp"
-#include "placement/format/report_format.hpp"
-#include "placement/format/rows.hpp"
-#include "placement/planner/app_plan.hpp"
-#include "placement/planner/planner.hpp"
+#include "cluster/placement/directory/apply.hpp"
+#include "cluster/placement/format/entries.hpp"
+#include "cluster/placement/format/report_format.hpp"
+#include "cluster/placement/format/rows.hpp"
+#include "cluster/placement/planner/app_plan.hpp"
+#include "cluster/placement/planner/planner.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

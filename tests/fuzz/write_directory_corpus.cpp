@@ -1,8 +1,8 @@
 // The seeds of directory_fuzz.cpp.
 #include <vector>
 
-#include "placement/format/entries.hpp"
-#include "placement/format/report_format.hpp"
+#include "cluster/placement/format/entries.hpp"
+#include "cluster/placement/format/report_format.hpp"
 #include "tests/fuzz/corpus_writing.hpp"
 
 namespace troupe::fuzz {

@@ -2,12 +2,12 @@
 // repeats no write whose outcome is unknown.
 #include "groups/requests/forwarder.hpp"
 
+#include "cluster/directory/app_table.hpp"
 #include "codec/group_name.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/requests/write_trace.hpp"
-#include "groups/tables/app_table.hpp"
 #include "tests/actors/actor_fixture.hpp"
-#include "tests/groups/told_directory.hpp"
+#include "tests/cluster/directory/told_directory.hpp"
 
 namespace forwarder_test {
 

@@ -10,8 +10,8 @@
 
 #include "codec/group_name.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/registry/registry.hpp"
 #include "groups/requests/local_backend.hpp"
-#include "node/registry/registry.hpp"
 #include "tests/actors/memory_disk.hpp"
 #include "tests/groups/virtual_link.hpp"
 #include "tests/persistence/scratch_directory.hpp"

@@ -185,7 +185,7 @@ DEFECTS = [
         ("raft/vote_guard.cpp", "committed_(state.votes_only_from)",
          "committed_(PLANTED ? log_position{} : state.votes_only_from)")]),
     Defect("tombstone_without_term", "a re-created replica has forgotten its term and vote", [
-        ("placement/replica_rule.cpp", "    seed.hard = stored.tombstone->hard;",
+        ("cluster/placement/replica_rule.cpp", "    seed.hard = stored.tombstone->hard;",
          "    if (!PLANTED) seed.hard = stored.tombstone->hard;")]),
 ]
 

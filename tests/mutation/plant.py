@@ -14,7 +14,7 @@ from defects import DEFECTS
 COPIED = ("raft/*.[ch]pp", "tests/simulation/*.[ch]pp", "tests/simulation/operations/*.[ch]pp",
           "persistence/sessions.cpp", "cluster/founding/founder.cpp",
           "groups/peers/handshake.cpp", "groups/peers/process_choice.cpp",
-          "placement/replica_rule.cpp", "placement/directory/records.cpp",
+          "cluster/placement/replica_rule.cpp", "cluster/placement/directory/records.cpp",
           "groups/requests/session_window.cpp")
 INCLUDE = '#include "tests/mutation/planted.hpp"\n'
 

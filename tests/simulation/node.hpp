@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/placement/replica_rule.hpp"
 #include "persistence/log_time.hpp"
-#include "placement/replica_rule.hpp"
 #include "raft/core.hpp"
 #include "tests/simulation/storage.hpp"
 #include "tests/simulation/timeline.hpp"

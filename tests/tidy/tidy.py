@@ -13,8 +13,8 @@ from collections.abc import Iterator
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
-ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "cluster", "node",
-         "durable", "backup", "processors", "http", "server", "nacos", "apps"]
+ARROW = ["raft", "codec", "persistence", "actors", "groups", "cluster", "node", "durable",
+         "backup", "processors", "http", "server", "nacos", "apps"]
 # The public headers in troupe/. Each counts as part of the lowest folder that uses it.
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
           "client": "groups", "node": "node", "test_replica": "groups", "caf": "node",
@@ -31,6 +31,7 @@ GENERATED = {"__pycache__", ".venv", "build", "node_modules"}
 TEXT = CODE | {".cmake", ".js", ".css", ".html", ".table"}
 LINE_CHARACTERS_MAX = 100
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^">]+)[">]')
+PURE = ("raft/", "cluster/placement/")
 IMPURE = re.compile(r'#\s*include\s*[<"](caf|rocksdb|msgpack|spdlog|thread|mutex|random|chrono)')
 # The name of a test: the first literals that a macro of Catch is given, behind a fixture's class.
 TEST_NAME = re.compile(r'\b(?:TEMPLATE_\w*)?(?:TEST_CASE|SCENARIO)\w*\s*\([^()"{};]*'
@@ -113,11 +114,14 @@ def public_only(file):
 
 def purity(file):
     """The core and the placement rules use no library, clock, thread or randomness."""
-    if file.folder not in ("raft", "placement"):
+    if not file.path.startswith(PURE):
         return
     for number, line in enumerate(file.lines, 1):
         if IMPURE.search(line):
             yield Broken("purity", file.path, number, line.strip())
+    for number, _, included in each_include(file):
+        if layer(included) not in (None, "raft", "codec") and not included.startswith(PURE):
+            yield Broken("purity", file.path, number, f"must not include {included}")
 
 
 def lines(file):

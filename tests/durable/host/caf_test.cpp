@@ -4,7 +4,7 @@
 #include <atomic>
 #include <mutex>
 
-#include "tests/groups/cluster_fixture.hpp"
+#include "tests/node/cluster_fixture.hpp"
 #include "troupe/actor.hpp"
 
 namespace caf_test {

@@ -4,7 +4,7 @@
 #include <atomic>
 
 #include "actors/system_clock.hpp"
-#include "tests/groups/cluster_fixture.hpp"
+#include "tests/node/cluster_fixture.hpp"
 
 namespace clock_exchange_test {
 

@@ -4,8 +4,8 @@
 #include <mutex>
 #include <set>
 
-#include "groups/directory/cluster_directory.hpp"
-#include "tests/groups/cluster_fixture.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "tests/node/cluster_fixture.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/client.hpp"
 #include "troupe/session.hpp"

@@ -1,7 +1,7 @@
 // troupe::ref with real time and real connections.
 #include <mutex>
 
-#include "tests/groups/cluster_fixture.hpp"
+#include "tests/node/cluster_fixture.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/client.hpp"
 

@@ -5,7 +5,7 @@
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/worker_host.hpp"
 #include "node/worker_apps.hpp"
-#include "tests/groups/placed_cluster.hpp"
+#include "tests/node/placed_cluster.hpp"
 
 namespace shard_separator_test {
 

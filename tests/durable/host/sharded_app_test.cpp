@@ -6,7 +6,7 @@
 #include "durable/api/gathered_pages.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "groups/replicas/control.hpp"
-#include "tests/groups/placed_cluster.hpp"
+#include "tests/node/placed_cluster.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/client.hpp"
 

@@ -1,6 +1,6 @@
 // processors::key_value on a plain node, with real time and a native client.
 #include "durable/protocol.hpp"
-#include "tests/groups/cluster_fixture.hpp"
+#include "tests/node/cluster_fixture.hpp"
 #include "troupe/builtin.hpp"
 #include "troupe/client.hpp"
 #include "troupe/kv.hpp"

@@ -5,9 +5,9 @@
 #include <future>
 #include <vector>
 
+#include "cluster/placement/format/entries.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "placement/format/entries.hpp"
-#include "tests/groups/placed_cluster.hpp"
+#include "tests/node/placed_cluster.hpp"
 
 namespace worker_apps_test {
 

@@ -4,7 +4,7 @@
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/worker_host.hpp"
 #include "node/worker_apps.hpp"
-#include "tests/groups/cluster_fixture.hpp"
+#include "tests/node/cluster_fixture.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/client.hpp"
 

@@ -1,0 +1,115 @@
+// app_table: the apps that this program has added or workers have registered, and how to make a
+// replica of one of their shards. The directory decides which shards this node holds. Independent
+// of what an app is. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/placement/directory/records.hpp"
+#include "groups/messages.hpp"
+
+namespace troupe::groups {
+
+struct app_spec {
+  std::string name;
+  std::uint32_t shard_count = 1;
+  placement::version_range versions;
+  /// Called off the I/O threads each time this node starts to hold the shard. The gate of the
+  /// result gets stop() when the replica is deleted or the node stops.
+  std::function<group_spec(std::uint32_t shard, raft::group_id id)> make_replica;
+  /// Whatever the layer above keeps per app, whether or not this node holds a shard.
+  std::shared_ptr<void> host;
+  /// Like those of a request_gate, for `host`.
+  std::function<void()> drain = [] {};
+  std::function<void()> stop = [] {};
+  /// Whether a shard's gate may hold this query for a long time.
+  std::function<bool(std::string_view query)> may_wait = [](std::string_view) { return false; };
+  std::uint64_t registration = 0;  ///< see placement::app_record
+  /// A program's app may also run with any other count up to this one.
+  std::uint32_t shard_count_max = 0;
+  /// Returns the app that replaces this one, which must then be stopped.
+  std::function<app_spec(std::uint32_t shard_count)> with_shard_count{};
+  /// When it replaced an app with another count, unless the node was starting.
+  std::optional<clock::time_point> resharded_at{};
+
+  [[nodiscard]] bool allows(std::uint32_t count) const {
+    return registration != 0 || count == shard_count || count <= shard_count_max;
+  }
+};
+
+using app_spec_ptr = std::shared_ptr<const app_spec>;
+
+class app_table {
+ public:
+  /// False if the name is taken.
+  bool add(app_spec app) {
+    const std::lock_guard lock(writing_);
+    auto changed = std::make_shared<by_name>(*apps_.load());
+    auto name = app.name;
+    const bool is_new =
+        changed->try_emplace(std::move(name), std::make_shared<app_spec>(std::move(app))).second;
+    apps_.store(std::move(changed));
+    ++revision_;
+    return is_new;
+  }
+  /// Replaces the app of that name in one step, or with null removes it.
+  void replace(const std::string& name, app_spec_ptr app) {
+    const std::lock_guard lock(writing_);
+    auto changed = std::make_shared<by_name>(*apps_.load());
+    changed->erase(name);
+    if (app) changed->emplace(name, std::move(app));
+    apps_.store(std::move(changed));
+    ++revision_;
+  }
+  [[nodiscard]] app_spec_ptr find(std::string_view name) const {
+    const auto apps = apps_.load();
+    const auto found = apps->find(name);
+    return found == apps->end() ? nullptr : found->second;
+  }
+  /// Sorted by name.
+  [[nodiscard]] std::vector<app_spec_ptr> all() const {
+    const auto apps = apps_.load();
+    std::vector<app_spec_ptr> listed;
+    listed.reserve(apps->size());
+    for (const auto& [name, app] : *apps) listed.push_back(app);
+    return listed;
+  }
+
+  using worker_app_maker = std::function<app_spec(const placement::app_record&)>;
+  void set_worker_app_maker(worker_app_maker make) {
+    make_worker_app_.store(std::make_shared<const worker_app_maker>(std::move(make)));
+    ++revision_;
+  }
+  /// Null unless the program runs worker apps.
+  [[nodiscard]] std::shared_ptr<const worker_app_maker> maker_of_worker_apps() const {
+    return make_worker_app_.load();
+  }
+
+  /// Rises with each change of the apps or of that function.
+  [[nodiscard]] std::size_t revision() const { return revision_; }
+
+  /// Whether the program may still add groups and apps; see node::finish_adding().
+  [[nodiscard]] bool is_adding() const { return is_adding_; }
+  void finish_adding() { is_adding_ = false; }
+
+ private:
+  using by_name = std::map<std::string, app_spec_ptr, std::less<>>;
+
+  std::atomic<std::shared_ptr<const worker_app_maker>> make_worker_app_;
+  std::mutex writing_;
+  /// Replaced as a whole, because every request to an actor reads it.
+  std::atomic<std::shared_ptr<const by_name>> apps_{std::make_shared<const by_name>()};
+  std::atomic<std::size_t> revision_{0};
+  std::atomic<bool> is_adding_{true};
+};
+
+}  // namespace troupe::groups

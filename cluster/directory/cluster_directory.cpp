@@ -1,0 +1,111 @@
+#include "cluster/directory/cluster_directory.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/directory/directory_processor.hpp"
+#include "cluster/directory/directory_view.hpp"
+#include "cluster/placement/format/entries.hpp"
+#include "cluster/placement/wording.hpp"
+#include "codec/group_name.hpp"
+
+namespace troupe::groups {
+namespace {
+
+directory_result result_of_entry(const directory_view& view, const result& replied) {
+  if (!replied) return {replied.error(), std::nullopt};
+  if (replied->data.view().empty()) return {};
+  const auto why = placement::decode_rejection(replied->data.view());
+  if (!why) return {{error_code::refused, why.error().what, {}}, std::nullopt};
+  std::string message;
+  view.read([&](const placement::directory& state) { message = placement::describe(*why, state); });
+  return {{error_code::refused, std::move(message), {}}, *why};
+}
+
+/// The query may have been served by another node's replica.
+error result_of_catch_up(const directory_view& view, const result& replied) {
+  if (!replied) return replied.error();
+  const auto clock = placement::decode_clock(replied->data.view());
+  if (clock && clock->position.index <= view.index()) return {};
+  return {error_code::read_timed_out, "this node's replica of the directory is behind", {}};
+}
+
+class replicated_directory final : public cluster_directory {
+ public:
+  explicit replicated_directory(std::weak_ptr<group_backend> backend)
+      : backend_(std::move(backend)) {}
+
+  [[nodiscard]] std::shared_ptr<processor> make_processor() override {
+    return make_directory_processor(view_);
+  }
+
+  void read(const std::function<void(const placement::directory&)>& reader) const override {
+    view_->read(reader);
+  }
+  [[nodiscard]] std::shared_ptr<const placement::directory> snapshot() const override {
+    return view_->snapshot();
+  }
+
+  [[nodiscard]] std::optional<group_route> route(const std::string& group) const override {
+    std::optional<group_route> found;
+    view_->read([&](const placement::directory& state) {
+      const auto* id = placement::lookup(state.group_ids, group);
+      if (id == nullptr) return;
+      found = {*id, state.groups.at(*id).possible_voters};
+      std::ranges::stable_partition(found->nodes, [&](raft::node_id voter) {
+        const auto* node = placement::lookup(state.nodes, voter);
+        return node != nullptr && !node->is_down();
+      });
+    });
+    return found;
+  }
+
+  [[nodiscard]] placement::placement_mode mode() const override {
+    auto found = placement::placement_mode::disabled;
+    view_->read([&](const placement::directory& state) { found = state.mode; });
+    return found;
+  }
+  [[nodiscard]] std::optional<raft::term> leading_term() const override {
+    return view_->leading_term();
+  }
+  [[nodiscard]] std::uint64_t now_ms() const override { return view_->now_ms(); }
+
+  [[nodiscard]] std::shared_ptr<void> subscribe(directory_view::listener listener) override {
+    return view_->subscribe(std::move(listener));
+  }
+
+  void propose(const placement::command& command, std::optional<raft::term> expected_term,
+               std::function<void(directory_result)> done) override {
+    const auto backend = backend_.lock();
+    if (!backend) return done({stopped(), std::nullopt});
+    propose_options options;
+    options.expected_term = expected_term;
+    backend->propose(name_, raft::bytes(placement::encode_entry(now_ms(), command)), options,
+                     [view = view_, done = std::move(done)](const result& replied) {
+                       done(result_of_entry(*view, replied));
+                     });
+  }
+
+  void catch_up(std::function<void(error)> done) override {
+    const auto backend = backend_.lock();
+    if (!backend) return done(stopped());
+    backend->query(name_, {}, {}, [view = view_, done = std::move(done)](const result& replied) {
+      done(result_of_catch_up(*view, replied));
+    });
+  }
+
+ private:
+  static error stopped() { return {error_code::shutting_down, "the node is stopping", {}}; }
+
+  std::string name_{codec::directory_group_name};
+  std::weak_ptr<group_backend> backend_;
+  std::shared_ptr<directory_view> view_ = std::make_shared<directory_view>();
+};
+
+}  // namespace
+
+std::shared_ptr<cluster_directory> make_cluster_directory(std::weak_ptr<group_backend> backend) {
+  return std::make_shared<replicated_directory>(std::move(backend));
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,159 @@
+#include "cluster/directory/directory_processor.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "cluster/placement/directory/apply.hpp"
+#include "cluster/placement/format/entries.hpp"
+#include "codec/group_name.hpp"
+#include "raft/invariant.hpp"
+#include "raft/rescue.hpp"
+
+namespace troupe::groups {
+namespace {
+
+struct stored_directory {
+  placement::directory state;
+  placement::log_clock clock;
+};
+
+/// Null after a read error.
+std::unique_ptr<stored_directory> load_directory(const state_view& rows) {
+  auto stored = std::make_unique<stored_directory>();
+  rows.scan({}, {}, [&](std::string_view key, std::string_view value) {
+    const bool is_valid = placement::load_row(stored->state, key, value);
+    RAFT_CHECK(is_valid, "the directory holds only rows that this release can read");
+    if (key == placement::clock_key) stored->clock = *placement::decode_clock(value);
+    return true;
+  });
+  return rows.read_status().ok() ? std::move(stored) : nullptr;
+}
+
+bool follows_rescue(const placement::log_clock& last, raft::term term) {
+  return term.value() >= last.position.term.value() + raft::rescue_term_leap;
+}
+
+bool needs_level_3(const placement::command& asked) {
+  if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->has_workers;
+  const auto* adopted = std::get_if<placement::adopt_group>(&asked);
+  return adopted != nullptr && adopted->app && adopted->app->has_workers();
+}
+
+/// The other commands of resharding act only on what these have stored.
+bool needs_level_5(const placement::command& asked) {
+  if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->is_restored;
+  return std::holds_alternative<placement::begin_resharding>(asked);
+}
+
+class directory_processor final : public processor {
+ public:
+  explicit directory_processor(std::shared_ptr<directory_view> view) : view_(std::move(view)) {}
+
+  [[nodiscard]] std::string group() const override {
+    return std::string(codec::directory_group_name);
+  }
+
+  reply apply(const command& entry, state_batch& batch) override {
+    // An entry comes again if its batch failed.
+    if (entry.index <= std::exchange(applied_, entry.index)) discard_batch();
+    const auto decoded = placement::decode_entry(entry.data.view());
+    if (!decoded) return reply::refused(decoded.error().what);
+    if (entry.level < codec::group_level::level_3 && needs_level_3(decoded->command)) {
+      return reply::refused("the directory is not at feature level 3 yet");
+    }
+    if (entry.level < codec::group_level::level_5 && needs_level_5(decoded->command)) {
+      return reply::refused("the directory is not at feature level 5 yet");
+    }
+
+    // Restored only once it matches the batch again, so an exception leaves no partial state.
+    auto working = working_ ? std::move(working_) : load_directory(batch);
+    if (!working) return reply::refused("the directory cannot be read");
+    const placement::log_clock clock{{entry.term, entry.index},
+                                     std::max(working->clock.time_ms, decoded->time_ms)};
+    // Nothing may act on a rescued directory until the operator has compared it with the groups.
+    if (follows_rescue(working->clock, entry.term)) {
+      static_cast<void>(apply_to(*working, clock, placement::reset_after_rescue{}, batch));
+    }
+    const auto outcome = apply_to(*working, clock, decoded->command, batch);
+    working_ = std::move(working);
+    return reply::ok(outcome ? std::string{} : placement::encode_rejection(outcome.error()));
+  }
+
+  [[nodiscard]] reply query(std::string_view /*request*/, const state_view& rows) const override {
+    return reply::ok(rows.get(placement::clock_key).value_or(placement::encode_clock({})));
+  }
+
+  void loaded(const state_view& rows) override {
+    discard_batch();
+    applied_ = {};
+    is_view_current_ = false;
+    working_ = load_directory(rows);
+    committed();
+  }
+
+  void committed() override {
+    const auto rows = std::exchange(written_, {});
+    const auto clock = std::exchange(written_clock_, std::nullopt);
+    if (!is_view_current_ && working_) {
+      view_->replace(working_->state, working_->clock);
+      is_view_current_ = true;
+    } else if (is_view_current_ && clock) {
+      is_view_current_ = false;  // stays so after an exception
+      view_->update(rows, *clock);
+      is_view_current_ = true;
+    }
+  }
+
+  void member_changed(const member_state& now) override {
+    view_->set_leading_term(now.is_leader ? std::optional{now.term} : std::nullopt);
+  }
+  void leader_stopped() override { view_->set_leading_term(std::nullopt); }
+
+ private:
+  void discard_batch() {
+    working_.reset();
+    written_.clear();
+    written_clock_.reset();
+  }
+
+  placement::outcome apply_to(stored_directory& working, placement::log_clock clock,
+                              const placement::command& asked, state_batch& batch) {
+    auto keys = placement::keys_in_scope(working.state, asked);
+    auto outcome = placement::apply(working.state, {clock.position, clock.time_ms}, asked);
+    if (!outcome) return outcome;
+
+    std::vector<directory_row> rows;
+    for (auto& key : keys) {
+      auto value = placement::row_at(working.state, key);
+      if (value == batch.get(key)) continue;
+      if (value) {
+        batch.put(key, *value);
+      } else {
+        batch.erase(key);
+      }
+      rows.push_back({std::move(key), std::move(value)});
+    }
+    batch.put(placement::clock_key, placement::encode_clock(clock));
+    std::ranges::move(rows, std::back_inserter(written_));
+    written_clock_ = working.clock = clock;
+    return outcome;
+  }
+
+  std::shared_ptr<directory_view> view_;
+  bool is_view_current_ = false;  ///< it has everything that was committed before this batch
+  /// The directory with the current batch applied. Null: it must be loaded from the batch.
+  std::unique_ptr<stored_directory> working_;
+  raft::log_index applied_;
+  /// By the current batch.
+  std::vector<directory_row> written_;
+  std::optional<placement::log_clock> written_clock_;
+};
+
+}  // namespace
+
+std::shared_ptr<processor> make_directory_processor(std::shared_ptr<directory_view> view) {
+  return std::make_shared<directory_processor>(std::move(view));
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,123 @@
+// The commands that add, change and remove nodes.
+#include <algorithm>
+
+#include "cluster/placement/directory/apply.hpp"
+#include "cluster/placement/directory/group_changes.hpp"
+
+namespace troupe::placement {
+namespace {
+
+constexpr std::uint64_t no_disk = UINT64_MAX;
+
+bool is_on_every_node(const directory& state, const group_record& group) {
+  return !group.is_shard() || state.mode == placement_mode::disabled;
+}
+
+/// A node may go, or return with an empty disk, only if no quorum can depend on it.
+outcome check_unused(const directory& state, node_id node) {
+  for (const auto& [id, group] : state.groups) {
+    if (has(group.possible_voters, node) ||
+        (!is_on_every_node(state, group) && group.counts_on(node))) {
+      return reject(rejection_code::node_in_use, node, id);
+    }
+  }
+  return {};
+}
+
+/// Makes the learners of the groups that are on every node follow the list of nodes.
+void update_learners(directory& state, generation now) {
+  for (auto& [id, group] : state.groups) {
+    if (is_on_every_node(state, group)) {
+      set_desired(group, state.placement_of(group, group.desired.voters), now);
+    }
+  }
+}
+
+/// Names the disk with which the node may start its groups from their initial configuration.
+void set_initial_disk(directory& state, node_id node, std::uint64_t storage_id) {
+  for (auto& [id, group] : state.groups) {
+    for (auto* initial : {&group.initial_voters, &group.initial_learners}) {
+      auto* named = lookup(*initial, node);
+      if (named != nullptr && *named != no_disk) *named = storage_id;
+    }
+  }
+}
+
+/// The node's disk is gone, so it will never confirm a deletion. If it returns all the same, it may
+/// have no tombstone, and must not take the initial configuration for the current one.
+void forget_replicas(directory& state, node_id node) {
+  set_initial_disk(state, node, no_disk);
+  for (auto& [id, group] : state.groups) {
+    std::erase(group.leaving, node);
+    group.retiring.erase(node);
+  }
+}
+
+outcome update_node(directory& state, node_record& node, const node_description& description) {
+  if (description.storage_id == 0) return {};
+  if (!node.has_registered()) {
+    // A placeholder has created no replica yet.
+    set_initial_disk(state, node.id, description.storage_id);
+  } else if (node.description.storage_id != description.storage_id) {
+    // While placement is disabled, each group admits the new disk by itself.
+    if (state.mode != placement_mode::disabled) {
+      if (auto unused = check_unused(state, node.id); !unused) return unused;
+    }
+    forget_replicas(state, node.id);
+    node.is_draining = false;
+  }
+  node.description = description;
+  return {};
+}
+
+bool is_valid(const register_node& asked) {
+  return !asked.node.is_none() && asked.description.weight != 0 &&
+         std::ranges::all_of(asked.description.supported,
+                             [](const auto& app) { return app.second.first <= app.second.last; });
+}
+
+}  // namespace
+
+outcome apply(directory& state, const entry_stamp& entry, const register_node& asked) {
+  if (!is_valid(asked)) return reject(rejection_code::invalid_argument, asked.node);
+  if (auto* known = lookup(state.nodes, asked.node)) {
+    return update_node(state, *known, asked.description);
+  }
+  if (state.nodes.size() >= nodes_max) return reject(rejection_code::too_many_nodes, asked.node);
+  auto& added = state.nodes[asked.node];
+  added.id = asked.node;
+  added.description = asked.description;
+  state.grown_at_ms = entry.time_ms;
+  update_learners(state, entry.position);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const remove_node& asked) {
+  if (!state.nodes.contains(asked.node)) return reject(rejection_code::unknown_node, asked.node);
+  if (auto unused = check_unused(state, asked.node); !unused) return unused;
+  state.nodes.erase(asked.node);
+  update_learners(state, entry.position);
+  forget_replicas(state, asked.node);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const set_down& asked) {
+  auto* node = lookup(state.nodes, asked.node);
+  if (node == nullptr) return reject(rejection_code::unknown_node, asked.node);
+  if (!asked.is_down) {
+    node->down_since_ms.reset();
+  } else if (!node->is_down()) {
+    node->down_since_ms = entry.time_ms;
+  }
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& /*entry*/, const set_draining& asked) {
+  auto* node = lookup(state.nodes, asked.node);
+  if (node == nullptr) return reject(rejection_code::unknown_node, asked.node);
+  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  node->is_draining = asked.is_draining;
+  return {};
+}
+
+}  // namespace troupe::placement

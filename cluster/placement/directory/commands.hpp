@@ -1,0 +1,185 @@
+// commands: the entries of the directory's log. Independent of their encoding and of who proposes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "cluster/placement/directory/records.hpp"
+
+namespace troupe::placement {
+
+// ---- nodes --------------------------------------------------------------------------------------
+
+/// Adds a node, as a learner of the groups that are on every node, or updates its description.
+/// Once placement is enabled, a new storage ID is accepted only if the node could be removed, and
+/// ends its drain. Storage ID 0 adds a placeholder, and never changes a known node.
+struct register_node {
+  node_id node;
+  node_description description;
+};
+
+/// The node must be no voter, and no member of a shard: drain it first.
+struct remove_node {
+  node_id node;
+};
+
+struct set_down {
+  node_id node;
+  bool is_down = true;
+};
+
+struct set_draining {
+  node_id node;
+  bool is_draining = true;
+};
+
+// ---- apps and groups ----------------------------------------------------------------------------
+
+/// The proposer chooses the id: a counter would repeat ids after a rescue of the directory.
+struct new_group {
+  group_id id;
+  node_list voters;
+};
+
+/// The shards are named by codec::shard_group_name(). No node may declare the name of a worker
+/// app, even one that is down.
+struct create_app {
+  std::string name;
+  std::uint32_t version = 0;
+  std::vector<new_group> shards;
+  bool has_workers = false;  ///< from feature level 3
+  /// The count of this worker app is a backup's, so it may be from a resharding. From level 5.
+  bool is_restored = false;
+};
+
+/// A group that is on every node.
+struct create_group {
+  std::string name;
+  new_group group;
+};
+
+/// Records a group's actual configuration as its desired placement. For a group that the directory
+/// knows already, which is needed after a rescue, placement must be paused or disabled.
+struct adopt_group {
+  group_id id;
+  std::string name;
+  raft::configuration peers;
+  std::optional<app_record> app;  ///< of a shard; recorded unless the app is known
+};
+
+/// Every node that registers the app must support the version, even one that is down.
+struct activate_version {
+  std::string app;
+  std::uint32_t version = 0;
+};
+
+/// No node that is up may still register the app, unless it is a worker app.
+struct remove_app {
+  std::string name;
+};
+
+/// For a group that is no shard. No node that is up may still register its processor. Leaves no
+/// tombstone: the id is the hash of the name, so it returns if the name is used again.
+struct remove_group {
+  group_id group;
+};
+
+// ---- placement ----------------------------------------------------------------------------------
+
+/// Repeating it changes the settings, and does not end a pause. There is no way back.
+struct enable_placement {
+  std::uint32_t replicas = 3;
+  std::uint64_t repair_after_ms = 300'000;
+};
+
+struct set_paused {
+  bool is_paused = true;
+};
+
+/// A repair or an operator's move replaces a move in progress.
+struct move_group {
+  group_id group;
+  generation expected;  ///< the generation that the proposer saw
+  node_list voters;
+  move_reason reason = move_reason::requested;
+};
+
+/// Returns the group to its settled voters, under a new generation.
+struct cancel_move {
+  group_id group;
+  generation expected;
+};
+
+/// From a group's leader; see reconcile.hpp.
+struct report_converged {
+  group_id group;
+  generation reached;
+  raft::log_position entry;
+};
+
+/// From a node that has synced its tombstone and erased the state; see replica_rule.hpp.
+struct confirm_deletion {
+  group_id group;
+  node_id node;
+  generation order;
+};
+
+// ---- rescue -------------------------------------------------------------------------------------
+
+/// The first entry after a rescue of the directory, which may have lost entries. Pauses placement,
+/// ends all moves, withdraws all deletion orders and marks the `lost` nodes as down. Then adopt
+/// each group's actual configuration, and remove the lost nodes.
+struct reset_after_rescue {
+  node_list lost;
+};
+
+/// Replaces a shard that has no surviving replica with an empty one, under the same name and a new
+/// id. Placement must be paused or disabled.
+struct recreate_shard {
+  group_id group;
+  new_group replacement;
+};
+
+// ---- resharding, from feature level 5 -----------------------------------------------------------
+
+/// Plans each new shard on the members of the old shard that has its first slot. Only one app
+/// builds at a time, because each needs the nodes' free space.
+struct begin_resharding {
+  std::string app;
+  std::uint64_t number = 0;  ///< above that of the app's last attempt
+  std::vector<group_id> shards;
+};
+
+/// From a node that has stored its new shards durably. The last report replaces the app's shards.
+/// One whose hashes differ from another node's cancels the attempt.
+struct report_built {
+  std::string app;
+  std::uint64_t number = 0;
+  node_id node;
+  std::vector<std::uint64_t> hashes;  ///< by shard; 0 if the node is no member of it
+};
+
+/// Rejected once the shards have been replaced.
+struct cancel_resharding {
+  std::string app;
+  std::uint64_t number = 0;
+  std::string reason;
+};
+
+/// Ends a cancelled attempt: no old shard is frozen, or can still be frozen, with its number.
+struct report_thawed {
+  std::string app;
+  std::uint64_t number = 0;
+};
+
+/// The position of each alternative is its number in the log: only append.
+using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
+                             create_group, adopt_group, activate_version, remove_app, remove_group,
+                             enable_placement, set_paused, move_group, cancel_move,
+                             report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
+                             begin_resharding, report_built, cancel_resharding, report_thawed>;
+
+}  // namespace troupe::placement

@@ -1,0 +1,34 @@
+// group_changes: the checks and edits of a group's record that several commands share. Only for
+// apply_*.cpp and the rows. Independent of the commands.
+#pragma once
+
+#include "cluster/placement/directory/records.hpp"
+#include "cluster/placement/directory/rejection.hpp"
+
+namespace troupe::placement {
+
+/// The list must be sorted, free of duplicates, not empty, and name only registered nodes.
+outcome check_node_list(const directory& state, const node_list& nodes);
+
+/// Starts a new generation. Members that it drops are leaving until that converges.
+void set_desired(group_record& group, raft::configuration desired, generation now);
+
+/// These two keep the nodes' move counts in step with the groups.
+void begin_move(directory& state, group_record& group, move_record move);
+void end_move(directory& state, group_record& group);
+
+/// Whether a group or a tombstone has the id.
+bool is_used(const directory& state, group_id id);
+group_record& insert_group(directory& state, group_id id, const std::string& name,
+                           const std::string& app);
+void withdraw_orders(directory& state, group_record& group);
+/// Records `peers` as the group's actual members.
+void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
+                     generation now);
+void erase_group(directory& state, group_id id);
+void replace_with_tombstone(directory& state, group_id id, generation now);
+
+/// Does nothing unless the app's new shards are being built.
+void abandon_resharding(directory& state, const std::string& app, std::string reason);
+
+}  // namespace troupe::placement

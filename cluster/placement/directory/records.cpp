@@ -1,0 +1,66 @@
+#include "cluster/placement/directory/records.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::placement {
+
+bool node_record::supports(const std::string& app, std::uint32_t version) const {
+  const auto* range = lookup(description.supported, app);
+  return range != nullptr && range->first <= version && version <= range->last;
+}
+
+bool node_record::has_app(const app_record& app) const {
+  const bool is_declared = description.supported.contains(app.name);
+  if (!app.has_workers()) return is_declared;
+  return !is_declared && description.supported.contains(worker_host_name);
+}
+
+bool node_record::can_host(const app_record& app) const {
+  if (app.has_workers()) return has_app(app);
+  const auto* count = lookup(description.shard_counts, app.name);
+  return supports(app.name, app.active_version) && (count == nullptr || *count == app.shard_count);
+}
+
+bool group_record::counts_on(node_id node) const {
+  return desired.contains(node) || has(leaving, node);
+}
+
+bool directory::is_lost(const node_record& node, std::uint64_t now_ms) const {
+  return node.is_down() && has_passed(repair_after_ms, *node.down_since_ms, now_ms);
+}
+
+bool directory::is_resharding(const std::string& app) const {
+  const auto* last = lookup(reshardings, app);
+  return last != nullptr && last->is_in_progress();
+}
+
+std::size_t directory::down_count() const {
+  return std::ranges::count_if(nodes, [](const auto& node) { return node.second.is_down(); });
+}
+
+raft::configuration directory::placement_of(const group_record& group, node_list voters) const {
+  node_list learners;
+  if (!group.is_shard() || mode == placement_mode::disabled) {
+    for (const auto& [id, node] : nodes) {
+      if (!has(voters, id)) learners.push_back(id);
+    }
+  }
+  return raft::make_configuration(std::move(voters), std::move(learners));
+}
+
+bool has(std::span<const node_id> nodes, node_id node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+node_list with(node_list nodes, node_id node) {
+  if (!has(nodes, node)) nodes.insert(std::ranges::lower_bound(nodes, node), node);
+  return nodes;
+}
+
+node_list without(node_list nodes, node_id node) {
+  std::erase(nodes, node);
+  return nodes;
+}
+
+}  // namespace troupe::placement

@@ -1,0 +1,53 @@
+// rows: the directory as keys and values, one row per record. Independent of the store. See
+// docs/internals/placement.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/placement/directory/commands.hpp"
+#include "cluster/placement/directory/records.hpp"
+
+namespace troupe::placement {
+
+/// The first byte of a key. Nodes sort before groups, so a scan loads them first.
+enum class row_kind : char {
+  app = 'a',
+  clock = 'c',
+  resharding = 'h',
+  load_moved = 'l',
+  node = 'n',
+  group = 'p',
+  removed = 'r',
+  settings = 's',
+};
+
+inline row_kind kind_of(std::string_view key) {
+  return static_cast<row_kind>(key.empty() ? '\0' : key.front());
+}
+/// None unless the row is a group or its tombstone.
+group_id group_of(std::string_view key);
+
+/// The rows that `asked` may change, in the order in which to load them. Call it before `apply`.
+std::vector<std::string> keys_in_scope(const directory& state, const command& asked);
+/// None if the directory has no such record.
+std::optional<std::string> row_at(const directory& state, std::string_view key);
+
+/// Adds or replaces the row's record. False if the row is malformed.
+[[nodiscard]] bool load_row(directory& state, std::string_view key, std::string_view value);
+void unload_row(directory& state, std::string_view key);
+
+/// The last entry that was not rejected. Its row is not part of `directory`.
+struct log_clock {
+  generation position;
+  std::uint64_t time_ms = 0;
+};
+
+inline constexpr std::string_view clock_key = "c";
+std::string encode_clock(const log_clock& clock);
+std::optional<log_clock> decode_clock(std::string_view value);
+
+}  // namespace troupe::placement

@@ -1,0 +1,102 @@
+#include "cluster/placement/planner/planner.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/placement/planner/app_plan.hpp"
+#include "cluster/placement/planner/load_table.hpp"
+#include "cluster/placement/planner/stages.hpp"
+#include "cluster/placement/planner/voter_choice.hpp"
+
+namespace troupe::placement {
+namespace {
+
+/// Returns false if too few nodes have reported to judge the others.
+bool plan_health(const directory& state, const cluster_reports& reports, plan& out) {
+  std::size_t reporters = 0;
+  std::map<node_id, std::size_t> complaints;
+  for (const auto& [id, report] : reports.nodes) {
+    if (!state.nodes.contains(id)) continue;
+    ++reporters;
+    for (const node_id other : report.unreachable) ++complaints[other];
+  }
+  if (2 * reporters <= state.nodes.size()) return false;
+  for (const auto& [id, node] : state.nodes) {
+    const bool is_down = 2 * complaints[id] > reporters;
+    if (is_down != node.is_down()) out.health.push_back({id, is_down});
+  }
+  return true;
+}
+
+/// Loads are not comparable while a node is down or has not reported.
+bool may_balance(const load_table& table, plan& out) {
+  const auto waits = out.waits.size();
+  for (const auto& node : table.nodes()) {
+    if (node.record->is_down()) {
+      out.waits.push_back({wait_reason::node_down, {}, node.id()});
+    } else if (node.report == nullptr) {
+      out.waits.push_back({wait_reason::too_few_reports, {}, node.id()});
+    }
+  }
+  return out.waits.size() == waits;
+}
+
+}  // namespace
+
+plan make_plan(const directory& state, const cluster_reports& reports, std::uint64_t now_ms) {
+  plan out;
+  if (!plan_health(state, reports, out)) {
+    out.waits.push_back({wait_reason::too_few_reports, {}, {}});
+    return out;
+  }
+  // `apply` judges moves by the recorded health, so that is corrected first.
+  if (!out.health.empty()) return out;
+  if (state.mode != placement_mode::running) {
+    const bool is_paused = state.mode == placement_mode::paused;
+    out.waits.push_back(
+        {is_paused ? wait_reason::placement_paused : wait_reason::placement_disabled, {}, {}});
+    return out;
+  }
+
+  load_table table(state, reports, now_ms);
+  cancel_stuck_moves(table, out);
+  plan_repairs(table, out);
+  move_leaders_off_draining_nodes(table, out);
+  if (may_balance(table, out)) {
+    plan_layout(table, out);
+    plan_load(table, out);
+    balance_leaders(table, out);
+  }
+  out.targets_examined = table.targets_examined;
+  return out;
+}
+
+raft::expected<std::vector<node_list>, wait_reason> place_new_app(const directory& state,
+                                                                  const cluster_reports& reports,
+                                                                  const app_record& app,
+                                                                  std::uint64_t now_ms) {
+  load_table table(state, reports, now_ms);
+  group_record record;
+  record.app = app.name;
+  group_load shard;
+  shard.record = &record;
+  shard.app = &app;
+  shard.load = 1;  // it is assumed to grow like the others
+
+  // Repair adds the missing voters when there are nodes for them.
+  const std::size_t hosts = std::ranges::count_if(table.nodes(), [&](const node_load& node) {
+    return node.is_available() && node.record->can_host(app);
+  });
+  const auto count = std::clamp<std::size_t>(hosts, hosts_needed(state), state.replicas);
+
+  std::vector<node_list> shards;
+  while (shards.size() < app.shard_count) {
+    auto voters = resized_voters(table, shard, count, std::nullopt);
+    if (!voters) return raft::unexpected{voters.error()};
+    table.book(shard, *voters);
+    shards.push_back(std::move(*voters));
+  }
+  return shards;
+}
+
+}  // namespace troupe::placement

@@ -1,0 +1,88 @@
+// The stages that restore redundancy.
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "cluster/placement/directory/move_limits.hpp"
+#include "cluster/placement/planner/stages.hpp"
+#include "cluster/placement/planner/voter_choice.hpp"
+
+namespace troupe::placement {
+namespace {
+
+std::optional<cancel_reason> why_stuck(const load_table& table, const group_load& group) {
+  const auto& settled = group.record->settled_voters;
+  for (const node_id id : group.voters()) {
+    if (has(settled, id)) continue;
+    if (table.node(id).is_lost) return cancel_reason::target_lost;
+    if (table.node(id).is_full()) return cancel_reason::target_full;
+  }
+  const std::size_t down =
+      std::ranges::count_if(settled, [&](node_id id) { return table.node(id).record->is_down(); });
+  if (group.report == nullptr && 2 * down >= settled.size()) return cancel_reason::quorum_lost;
+  return std::nullopt;
+}
+
+/// Learners of the groups that are on every node stay until their node is removed.
+std::optional<move_reason> repair_reason(const load_table& table, const group_record& group) {
+  std::optional<move_reason> reason;
+  const auto consider = [&](const node_list& members) {
+    for (const node_id id : members) {
+      const auto& node = table.node(id);
+      if (node.is_lost) reason = move_reason::node_lost;
+      if (node.is_draining && !reason) reason = move_reason::node_draining;
+    }
+  };
+  consider(group.desired.voters);
+  if (group.is_shard() && !reason) consider(group.desired.learners);
+  if (!reason && is_missing_voter(group)) reason = move_reason::missing_voter;
+  return reason;
+}
+
+void repair(load_table& table, group_load& group, move_reason reason, plan& out) {
+  const group_id id = group.record->id;
+  if (group.report == nullptr) {
+    out.waits.push_back({wait_reason::no_leader, id, {}});
+  } else if (const auto voters = repaired_voters(table, group, reason)) {
+    table.try_move(group, *voters, reason, out);
+  } else {
+    out.waits.push_back({voters.error(), id, {}});
+  }
+}
+
+}  // namespace
+
+void cancel_stuck_moves(load_table& table, plan& out) {
+  for (auto& group : table.groups()) {
+    if (!group.record->move) continue;
+    if (const auto reason = why_stuck(table, group)) {
+      out.cancellations.push_back({{group.record->id, group.record->generation}, *reason});
+      table.book(group, group.record->settled_voters);
+      group.is_planned = true;
+    } else {
+      out.waits.push_back({wait_reason::move_in_progress, group.record->id, {}});
+    }
+  }
+}
+
+void plan_repairs(load_table& table, plan& out) {
+  std::vector<std::pair<move_reason, group_load*>> needed;
+  for (auto& group : table.groups()) {
+    const auto reason = repair_reason(table, *group.record);
+    if (reason && !group.is_planned) needed.emplace_back(*reason, &group);
+  }
+  if (is_half_down(table.state())) {
+    if (!needed.empty()) out.waits.push_back({wait_reason::half_down, {}, {}});
+    return;
+  }
+  // For each reason, the groups that are on every node go first: the directory is one of them.
+  std::ranges::stable_sort(needed, {}, [](const auto& each) {
+    const auto& [reason, group] = each;
+    return std::tuple{reason != move_reason::missing_voter, reason, group->record->is_shard()};
+  });
+  for (const auto& [reason, group] : needed) repair(table, *group, reason, out);
+}
+
+}  // namespace troupe::placement

@@ -1,0 +1,71 @@
+// replica_rule: whether a node creates, keeps, reports or deletes its replica of one group. The
+// node performs the action and asks again; after a crash it continues from what is on disk.
+// Independent of how replicas are stored and started.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "cluster/placement/directory/records.hpp"
+#include "raft/configuration.hpp"
+#include "raft/output.hpp"
+
+namespace troupe::placement {
+
+/// What remains of a deleted replica. Without it, a later replica could vote twice in one term, or
+/// help a stale voter to win with a log that lacks committed entries.
+struct tombstone {
+  generation order;
+  raft::hard_state hard;
+  raft::log_position converged;
+  friend bool operator==(const tombstone&, const tombstone&) = default;
+};
+
+/// What a node durably holds of one group.
+struct stored_replica {
+  /// The generation that created the replica; zero if it is older than the directory. None: the
+  /// node has no replica.
+  std::optional<generation> created;
+  raft::hard_state hard;  ///< of the replica
+  std::optional<placement::tombstone> tombstone;
+};
+
+/// What the node's replica of the directory says about one group. It may be arbitrarily old.
+struct group_view {
+  const group_record* record = nullptr;
+  std::optional<generation> removed;
+  bool is_admitted = false;      ///< the directory knows this node with its current storage ID
+  bool is_linearizable = false;  ///< read after a read index, for this decision
+};
+
+group_view view_of(const directory& state, group_id group, node_id self, std::uint64_t storage_id);
+
+enum class replica_action : std::uint8_t {
+  none,
+  read_directory,  ///< ask again with a linearizable view
+  create,          ///< from seed_of()
+  keep,
+  keep_and_report,   ///< the directory does not account for this replica
+  write_tombstone,   ///< stop the replica, then sync tombstone_of()
+  erase_state,       ///< keep the tombstone
+  confirm_deletion,  ///< with the tombstone's order
+};
+
+replica_action decide_replica(node_id self, const group_view& view, const stored_replica& stored);
+
+/// What a new replica starts with.
+struct replica_seed {
+  generation created;
+  raft::configuration initial;  ///< empty: the replica waits to be added
+  raft::hard_state hard;
+  raft::log_position votes_only_from;  ///< it votes only for logs that contain this entry
+};
+
+/// For replica_action::create.
+replica_seed seed_of(node_id self, std::uint64_t storage_id, const group_record& group,
+                     const stored_replica& stored);
+
+/// For replica_action::write_tombstone. `stored.hard` must be read after the replica has stopped.
+tombstone tombstone_of(node_id self, const group_view& view, const stored_replica& stored);
+
+}  // namespace troupe::placement

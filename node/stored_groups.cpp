@@ -1,0 +1,223 @@
+#include "node/stored_groups.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/callback.hpp"
+#include "actors/contained.hpp"
+#include "actors/logging.hpp"
+#include "codec/unnamed_group.hpp"
+#include "persistence/replica_record.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// The last command after `applied`; none if there is none. An entry that was compacted or cannot
+/// be read may be one.
+raft::log_index last_command_in(const persistence::log_store& log, raft::group_id group,
+                                raft::log_index applied, raft::log_index last) {
+  for (auto index = last; index > applied; index = previous(index)) {
+    const auto read = log.read(group, index, index, 1);
+    if (!read) return index;
+    const auto type = read->front()->type;
+    if (type == raft::entry_type::data || type == raft::entry_type::session) return index;
+  }
+  return {};
+}
+
+group_problem unregistered_problem(const std::string& name, raft::group_id group) {
+  std::string message = "this node stores the group, but no processor is registered for it";
+  if (name == codec::unnamed_group(group)) message += " (an older release did not record its name)";
+  message += ". Register the processor again, or delete the data with troupectl group remove ";
+  return {problem_kind::unregistered, message + name};
+}
+
+group_problem unregistered_shard_problem(const std::string& app) {
+  return {problem_kind::unregistered,
+          "this node stores the shard, but its app is not registered. Register the app again, or "
+          "delete the data with troupectl app remove " +
+              app};
+}
+
+error stopping_error() {
+  return {error_code::shutting_down, "it is stopping", {}};
+}
+
+}  // namespace
+
+stored_groups::stored_groups(caf::actor_system& system, persistence::log_store& log,
+                             persistence::state_store& states, const std::string& data_directory,
+                             std::chrono::steady_clock::duration grace)
+    : log_(log),
+      states_(states),
+      grace_(grace),
+      names_(data_directory + "/group-names"),
+      registered_{placement::directory_group} {
+  loop_.start(system, [this](time_point now) { return step(now); });
+}
+
+stored_groups::~stored_groups() {
+  stop();
+}
+
+void stored_groups::stop() {
+  loop_.stop_and_wait();
+  if (const auto left = inbox_.take().to_erase) actors::call_back(left->done, stopping_error());
+}
+
+void stored_groups::claim(const std::string& name) {
+  if (!codec::is_valid_group_name(name)) return;  // the registry rejects it
+  const std::lock_guard turn(disk_);
+  if (const auto recorded = names_.record(name); !recorded.ok()) {
+    actors::log_warning("group {}: its name was not recorded: {}", name, recorded.message());
+  }
+  const auto group = codec::group_id_of(name);
+  const std::lock_guard lock(guard_);
+  registered_.insert(group);
+  if (unregistered_.erase(group) > 0) actors::log_info("group {} is registered again", name);
+  std::erase_if(unregistered_, [&](const auto& each) { return each.second.stored.app == name; });
+  if (is_adding_) inbox_.post([](mail& m) { m.has_claim = true; });
+}
+
+unregistered_group stored_groups::describe(raft::group_id group) {
+  unregistered_group found;
+  found.id = group;
+  auto& shown = found.stored;
+  shown.id = group;
+  shown.available = false;
+  if (const auto shard = log_.replica(group)) {
+    shown.name = shard->name();
+    shown.app = shard->app;
+    shown.problems.push_back(unregistered_shard_problem(shard->app));
+  } else {
+    shown.name = names_.name_of(group);
+    shown.problems.push_back(unregistered_problem(shown.name, group));
+  }
+  const auto log = log_.load(group, {});
+  if (!log) return found;
+  auto& core = shown.core;
+  // Opening the state is what lets a backup export it.
+  if (const auto state = states_.open_group(group, log->snapshot.peers)) {
+    core.applied = core.commit = (*state)->applied();
+  } else {
+    actors::log_error("group {}: {}", shown.name, state.error().message());
+  }
+  core.soft.term = log->hard.term;
+  core.first = next(log->snapshot.index);
+  core.last = core.stable = log->last;
+  core.peers =
+      log->configurations.empty() ? log->snapshot.peers : log->configurations.back().second;
+  found.last_command = last_command_in(log_, group, core.applied, core.last);
+  return found;
+}
+
+void stored_groups::finish_adding() {
+  const std::lock_guard turn(disk_);
+  auto unclaimed = log_.groups_with_history();
+  {
+    const std::lock_guard lock(guard_);
+    if (!is_adding_) return;
+    std::erase_if(unclaimed, [this](raft::group_id id) {
+      const auto shard = log_.replica(id);
+      if (shard && shard->registration != 0) return true;  // no program registers a worker app
+      return registered_.contains(shard ? codec::group_id_of(shard->app) : id);
+    });
+  }
+  std::map<raft::group_id, unregistered_group> found;
+  for (const auto group : unclaimed) {
+    const auto& shown = found.emplace(group, describe(group)).first->second.stored;
+    actors::log_warning("group {}: {}", shown.name, shown.problems.front().message);
+  }
+  after_adding();
+  const std::lock_guard lock(guard_);
+  unregistered_ = std::move(found);
+  is_adding_ = false;
+}
+
+bool stored_groups::is_adding() const {
+  const std::lock_guard lock(guard_);
+  return is_adding_;
+}
+
+std::vector<unregistered_group> stored_groups::unregistered() const {
+  std::vector<unregistered_group> all;
+  {
+    const std::lock_guard lock(guard_);
+    for (const auto& [id, group] : unregistered_) all.push_back(group);
+  }
+  // The replica keeper may have deleted a shard since it was listed.
+  std::erase_if(all, [this](const auto& group) {
+    const auto shard = log_.replica(group.id);
+    return shard && !shard->is_live();
+  });
+  std::sort(all.begin(), all.end(),
+            [](const auto& a, const auto& b) { return a.stored.name < b.stored.name; });
+  return all;
+}
+
+raft::expected<bool, error> stored_groups::check(raft::group_id group) const {
+  const std::lock_guard lock(guard_);
+  if (loop_.is_stopped()) return raft::unexpected(stopping_error());
+  if (registered_.contains(group)) {
+    return raft::unexpected(error{error_code::refused, "it still registers the group", {}});
+  }
+  if (log_.replica(group)) {
+    return raft::unexpected(error{error_code::refused, "the group is a shard of an app", {}});
+  }
+  if (is_adding_) {
+    return raft::unexpected(
+        error{error_code::change_pending, "it is starting and may still register the group", {}});
+  }
+  return unregistered_.contains(group);
+}
+
+void stored_groups::erase(raft::group_id group, raft::configuration voters,
+                          std::function<void(error)> done) {
+  const bool is_accepted = inbox_.post([&](mail& m) {
+    if (m.to_erase) return false;
+    m.to_erase = {group, std::move(voters), done};
+    return true;
+  });
+  if (is_accepted) return;
+  done(loop_.is_stopped() ? stopping_error()
+                          : error{error_code::overloaded, "it is busy erasing a group", {}});
+}
+
+error stored_groups::erase_now(const erasure& job) {
+  const std::lock_guard turn(disk_);
+  const auto is_stored = check(job.group);
+  if (!is_stored) return is_stored.error();
+  const auto name = names_.name_of(job.group);
+  auto done = states_.erase(job.group);
+  if (done.ok()) done = log_.erase(job.group, job.voters);
+  if (!done.ok()) {
+    actors::log_error("group {}: erasing failed: {}", name, done.message());
+    if (*is_stored) {
+      auto left = describe(job.group);
+      const std::lock_guard lock(guard_);
+      unregistered_[job.group] = std::move(left);
+    }
+    return {error_code::storage_failed, done.message(), {}};
+  }
+  if (after_erasing) {
+    if (auto why = after_erasing(job.group); why.code != error_code::ok) return why;
+  }
+  if (*is_stored) actors::log_warning("group {} is removed: its log and state are erased", name);
+  const std::lock_guard lock(guard_);
+  unregistered_.erase(job.group);
+  return {};
+}
+
+stored_groups::time_point stored_groups::step(time_point now) {
+  const auto taken = inbox_.take();
+  if (taken.has_claim || !grace_ends_) grace_ends_ = now + grace_;
+  if (const auto& job = taken.to_erase) {
+    error outcome{error_code::storage_failed, "erasing failed; see its log", {}};
+    actors::contained("erasing a group", [&] { outcome = erase_now(*job); });
+    actors::call_back(job->done, std::move(outcome));
+  }
+  if (is_adding() && now >= *grace_ends_) finish_adding();
+  return is_adding() ? *grace_ends_ : actors::loop_actor::idle;
+}
+
+}  // namespace troupe::groups

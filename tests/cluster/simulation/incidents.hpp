@@ -1,0 +1,23 @@
+// incidents: the failures and operator mistakes that a seed chooses from. Each begins with a
+// healthy cluster, and may leave it in any state that the advice has to repair.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "tests/cluster/simulation/cluster.hpp"
+
+namespace troupe::simulated {
+
+enum class fleet_need : std::uint8_t { any, with, without };
+
+struct incident {
+  std::string_view name;
+  void (*happen)(cluster&);
+  bool needs_placement = false;
+  fleet_need fleet = fleet_need::any;
+};
+
+std::span<const incident> incidents();
+
+}  // namespace troupe::simulated
