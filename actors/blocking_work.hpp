@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/own_thread.hpp"
 #include "actors/queue_table.hpp"
 #include "persistence/thread_name.hpp"
 
@@ -36,7 +37,10 @@ class blocking_work {
     if (is_stopped_ || *jobs_ >= jobs_max_) return false;
     try {
       if (*jobs_ >= threads_.size() && threads_.size() < threads_max_) {
-        threads_.emplace_back([this] { work(); });
+        threads_.emplace_back([this, owner = this_thread_role().owner] {
+          this_thread_role().owner = owner;
+          work();
+        });
       }
     } catch (const std::system_error&) {
       return false;

@@ -7,6 +7,7 @@
 
 #include "actors/doorbell.hpp"
 #include "actors/io_scheduler.hpp"
+#include "actors/own_thread.hpp"
 #include "persistence/thread_name.hpp"
 
 namespace troupe::actors {
@@ -16,11 +17,12 @@ thread_local boost::asio::io_context* loop_of_this_thread = nullptr;
 
 class client_loop final : public boost::asio::io_context {
  public:
-  client_loop() : io_context(1) {
+  explicit client_loop(io_context& of_node) : io_context(1) {
     install_doorbell(*this);
-    thread_ = std::thread([this] {
+    thread_ = std::thread([this, &of_node] {
       persistence::name_this_thread("clients");
       loop_of_this_thread = this;
+      this_thread_role().owner = &of_node;
       const auto keeps_running = boost::asio::make_work_guard(get_executor());
       run_handlers(*this);
     });
@@ -52,7 +54,7 @@ class client_loops final : public boost::asio::io_context::service {
     const std::lock_guard lock(guard_);
     if (is_stopped_) return get_io_context();
     const auto index = connection % count_;
-    while (loops_.size() <= index) loops_.emplace_back();
+    while (loops_.size() <= index) loops_.emplace_back(get_io_context());
     return loops_[index];
   }
 

@@ -5,6 +5,7 @@
 #include <boost/asio/post.hpp>
 #include <caf/detail/thread_safe_actor_clock.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
+#include <caf/thread_hook.hpp>
 #include <deque>
 #include <mutex>
 #include <thread>
@@ -16,6 +17,7 @@
 #include "actors/caf.hpp"
 #include "actors/contained.hpp"
 #include "actors/held_thread.hpp"
+#include "actors/own_thread.hpp"
 #include "persistence/thread_name.hpp"
 
 namespace troupe::actors {
@@ -37,6 +39,18 @@ constexpr int is_user_actor_flag = 0x20000000;
 thread_local std::optional<actor_kind> spawned_kind;
 /// The user's actor whose turn this thread is running.
 thread_local const caf::scheduled_actor* running_user_actor = nullptr;
+
+/// Marks the threads of detached actors and of the clock.
+class marks_threads final : public caf::thread_hook {
+ public:
+  explicit marks_threads(boost::asio::io_context& io) : io_(io) {}
+  void init(caf::actor_system&) override {}
+  void thread_started() override { this_thread_role().owner = &io_; }
+  void thread_terminates() override {}
+
+ private:
+  boost::asio::io_context& io_;
+};
 
 class io_scheduler final : public caf::scheduler::abstract_coordinator {
  public:
@@ -151,6 +165,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   /// that does not, and actors that never run: then the process had better end.
   void serve() noexcept {
     serving_now = this;
+    this_thread_role().runs_actors = true;
     unit here(*this);
     std::size_t turns = 0;
     const auto start = std::chrono::steady_clock::now();
@@ -164,6 +179,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
       if (++turns == turns_max || now >= start + turns_time_max) break;
     }
     serving_now = nullptr;
+    this_thread_role().runs_actors = false;
     hand_over();
     if (actor != nullptr) serve_later();
   }
@@ -203,6 +219,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
   /// True: it has more messages.
   bool run_processor(caf::resumable& actor) {
+    this_thread_role().owner = &io_;
     unit here(*this);
     const auto& running = static_cast<caf::scheduled_actor&>(actor);
     if (running.getf(is_user_actor_flag)) running_user_actor = &running;
@@ -289,6 +306,7 @@ std::size_t threads_or_default(std::size_t wanted) {
 
 void run_on(caf::actor_system_config& config, boost::asio::io_context& io, std::size_t threads) {
   configure(config, threads);
+  config.add_thread_hook<marks_threads>(io);
   config.module_factories.push_back([&io, threads](caf::actor_system& system) {
     return static_cast<caf::actor_system::module*>(new io_scheduler(system, io, threads));
   });

@@ -9,6 +9,7 @@
 #include "actors/deadline.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/links/peer_link.hpp"
+#include "actors/own_thread.hpp"
 #include "actors/result.hpp"
 #include "actors/ticker.hpp"
 #include "codec/frame.hpp"
@@ -105,7 +106,10 @@ class client::internals {
     actors::run_on(config_, io_, threads_);
     system_ = std::make_unique<caf::actor_system>(config_);
     for (std::size_t i = 0; i < threads_; ++i) {
-      io_threads_.emplace_back([this] { io_.run(); });
+      io_threads_.emplace_back([this] {
+        actors::this_thread_role() = {.owner = &io_, .is_io_thread = true};
+        io_.run();
+      });
     }
     ticker_ = actors::spawn_ticker(*system_, std::chrono::milliseconds{10});
     backend = std::make_shared<remote_backend>(groups::spawn_client_router(
@@ -117,6 +121,7 @@ class client::internals {
   }
 
   ~internals() {
+    if (actors::is_thread_of(io_)) actors::abort_destruction("client");
     // The router makes links: only after its end are all of them known.
     if (const auto router = backend->stop()) {
       caf::scoped_actor waiting{*system_};

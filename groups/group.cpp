@@ -2,28 +2,18 @@
 
 #include <utility>
 
+#include "actors/future_of.hpp"
+
 namespace troupe {
-namespace {
-
-/// A completion that fulfils a future.
-std::pair<completion, std::future<result>> future_completion() {
-  auto answered = std::make_shared<std::promise<result>>();
-  auto future = answered->get_future();
-  return {[answered](result r) { answered->set_value(std::move(r)); }, std::move(future)};
-}
-
-}  // namespace
 
 std::future<result> group::propose(std::string command, const propose_options& options) const {
-  auto [done, future] = future_completion();
-  propose(raft::bytes(std::move(command)), options, std::move(done));
-  return std::move(future);
+  return actors::future_of<result>(
+      [&](const auto& done) { propose(raft::bytes(std::move(command)), options, done); });
 }
 
 std::future<result> group::query(std::string request, const query_options& options) const {
-  auto [done, future] = future_completion();
-  query(raft::bytes(std::move(request)), options, std::move(done));
-  return std::move(future);
+  return actors::future_of<result>(
+      [&](const auto& done) { query(raft::bytes(std::move(request)), options, done); });
 }
 
 }  // namespace troupe

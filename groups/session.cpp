@@ -4,6 +4,7 @@
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
+#include "actors/future_of.hpp"
 #include "actors/result.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/requests/session_window.hpp"
@@ -105,10 +106,8 @@ void session::open(group where, const session_options& options, std::function<vo
 }
 
 std::future<session::opened> session::open(group where, const session_options& options) {
-  auto promised = std::make_shared<std::promise<opened>>();
-  auto future = promised->get_future();
-  open(std::move(where), options, [promised](opened s) { promised->set_value(std::move(s)); });
-  return future;
+  return actors::future_of<opened>(
+      [&](const auto& done) { open(std::move(where), options, done); });
 }
 
 void session::propose(raft::bytes command, const propose_options& options, completion done) const {
@@ -118,11 +117,8 @@ void session::propose(raft::bytes command, const propose_options& options, compl
 }
 
 std::future<result> session::propose(std::string command, const propose_options& options) const {
-  auto promised = std::make_shared<std::promise<result>>();
-  auto future = promised->get_future();
-  propose(raft::bytes(std::move(command)), options,
-          [promised](result r) { promised->set_value(std::move(r)); });
-  return future;
+  return actors::future_of<result>(
+      [&](const auto& done) { propose(raft::bytes(std::move(command)), options, done); });
 }
 
 const group& session::target() const {

@@ -4,6 +4,7 @@
 #include "actors/gather.hpp"
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
+#include "actors/own_thread.hpp"
 #include "actors/result.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/directory_gate.hpp"
@@ -130,12 +131,22 @@ void report_status(const node::internals& node, const std::vector<groups::group_
   });
 }
 
+void stop_and_wait(node::internals& node) {
+  node.states->begin_closing();
+  if (node.upkeep) node.upkeep->stop();
+  node.stored->stop();
+  node.stop();
+}
+
 }  // namespace
 
 node::node(std::shared_ptr<internals> parts) : internals_(std::move(parts)) {}
 
 node::~node() {
   stop();
+  if (actors::is_thread_of(internals_->io) && internals_->background_stop.valid()) {
+    actors::abort_destruction("node");
+  }
 }
 
 raft::expected<std::unique_ptr<node>, start_failure> node::open(node_options options) {
@@ -164,7 +175,10 @@ error node::add(std::shared_ptr<processor> p, bool needed) {
   if (name == codec::directory_group_name) {
     return {error_code::invalid_argument, "group name '" + name + "' is reserved", {}};
   }
-  if (!needed) internals_->dispensable.emplace_back(name + ':');
+  if (!needed && !groups::is_used_by_program(*internals_, name)) {
+    const std::lock_guard lock(internals_->calls_guard);
+    internals_->dispensable.insert(name);
+  }
   if (auto* const gated = dynamic_cast<groups::gated_processor*>(p.get())) {
     if (auto added = gated->add_with_gate(*this)) return *std::move(added);
   }
@@ -254,15 +268,16 @@ void node::readiness(std::function<void(std::vector<std::string>)> done) {
   auto scope = groups::scope_of_readiness(*internals_, internals_->replicas->unaccounted());
   const auto fault = groups::disk_fault(*internals_->room, actors::clock::now());
   if (!fault.empty()) scope.missing.emplace_back(fault);
+  {
+    const std::lock_guard lock(internals_->calls_guard);
+    std::erase_if(scope.replicas, [this](const auto& entry) {
+      return !entry->is_shard() && internals_->dispensable.contains(entry->name());
+    });
+  }
   collect(*internals_, scope.replicas,
-          [done = std::move(done), missing = std::move(scope.missing),
-           without = internals_->dispensable](replica_statuses found) {
+          [done = std::move(done), missing = std::move(scope.missing)](replica_statuses found) {
             auto& reasons = found.not_ready;
             reasons.insert(reasons.end(), missing.begin(), missing.end());
-            std::erase_if(reasons, [&](const std::string& why) {
-              return std::any_of(without.begin(), without.end(),
-                                 [&](const std::string& name) { return why.rfind(name, 0) == 0; });
-            });
             std::sort(reasons.begin(), reasons.end());
             done(std::move(reasons));
           });
@@ -292,10 +307,20 @@ void node::finish_requests(std::chrono::milliseconds patience) {
 }
 
 void node::stop() {
-  internals_->states->begin_closing();
-  if (internals_->upkeep) internals_->upkeep->stop();
-  internals_->stored->stop();
-  internals_->stop();
+  auto& parts = *internals_;
+  const bool is_own_thread = actors::is_thread_of(parts.io);
+  std::unique_lock lock(parts.calls_guard);
+  if (!std::exchange(parts.is_stop_called, true) && is_own_thread) {
+    parts.background_stop = std::async(std::launch::async, [&parts] {
+      actors::this_thread_role().owner = &parts.io;  // it runs completions, which may call stop()
+      stop_and_wait(parts);
+    });
+  }
+  const auto background = parts.background_stop;
+  lock.unlock();
+  if (is_own_thread) return;
+  if (background.valid()) return background.wait();
+  stop_and_wait(parts);
 }
 
 void control_group(node& on, const std::string& group, const codec::control& wanted,

@@ -9,6 +9,7 @@
 #include "actors/deadline.hpp"
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
+#include "actors/own_thread.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "node/node_internals.hpp"
 
@@ -36,10 +37,21 @@ raft::node_id successor(const raft::core_status& s) {
 
 }  // namespace
 
+bool node::internals::may_wait_in(const char* function) const {
+  const auto& role = actors::this_thread_role();
+  if (role.owner != &io || !role.is_io_thread || (threads > 1 && !role.runs_actors)) return true;
+  actors::log_warning(
+      "node::{}() does not wait on this I/O thread, which would stall the node. To wait, call it "
+      "on a thread of your program",
+      function);
+  return false;
+}
+
 void node::internals::hand_over_leadership(std::chrono::milliseconds patience) {
   const auto end = deadline_after(clock::now(), patience);
   // Once for each group: when all nodes stop together, leadership must not go round for ever.
   const auto asked = std::make_shared<std::set<std::string>>();
+  if (!may_wait_in("hand_over_leadership")) return ask_to_hand_over(asked, [](std::size_t) {});
   std::size_t led = 1;
   while (led > 0 && clock::now() < end) {
     auto still_led = std::make_shared<std::promise<std::size_t>>();
@@ -58,6 +70,7 @@ void node::internals::finish_requests(std::chrono::milliseconds patience) {
     if (auto* const gate = entry->gate()) gate->drain();
   }
   for (const auto& app : apps->all()) app->drain();
+  if (!may_wait_in("finish_requests")) return;
   const auto waits = [](const auto& entry) { return entry->waiting() > 0; };
   // Twice in a row: a request leaves its place just before its answer goes to the socket.
   for (int idle = 0; idle < 2 && clock::now() < end;) {

@@ -13,6 +13,7 @@
 #include "actors/doorbell.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
+#include "actors/own_thread.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/directory_follower.hpp"
@@ -215,7 +216,10 @@ void node::internals::start_io() {
   if (simulator_ != nullptr) return simulator_->attach(*system_);
   work_.emplace(io.get_executor());
   for (std::size_t i = 0; i < threads; ++i) {
-    io_threads_.emplace_back([this] { actors::run_handlers(io); });
+    io_threads_.emplace_back([this] {
+      actors::this_thread_role() = {.owner = &io, .is_io_thread = true};
+      actors::run_handlers(io);
+    });
   }
 }
 
@@ -264,7 +268,13 @@ std::optional<groups::registry_actor> node::internals::registry() {
 }
 
 error node::internals::add(groups::group_spec spec) {
-  const std::lock_guard turn(adding_);
+  if (spec.name != codec::directory_group_name && !codec::is_valid_group_name(spec.name)) {
+    return {error_code::invalid_argument,
+            "group name '" + spec.name + "' must be a letter, then letters, digits, '_' or '-', " +
+                "at most " + std::to_string(codec::group_name_bytes_max) + " bytes",
+            {}};
+  }
+  std::unique_lock turn(adding_);
   if (const auto app = apps->find(spec.name)) {
     if (app->registration != 0) {
       return {error_code::duplicate_group, groups::describe_name_conflict(spec.name), {}};
@@ -272,11 +282,11 @@ error node::internals::add(groups::group_spec spec) {
     return {error_code::duplicate_group, "this node already has an app '" + spec.name + "'", {}};
   }
   if (monitors->declared(spec.id).highest == 0) monitors->declare(spec.id, {});  // had a stand-in
-  return add_to_registry(std::move(spec));
+  return add_to_registry(std::move(spec), std::move(turn));
 }
 
 void node::internals::start_stand_in(const std::string& name) {
-  const std::lock_guard turn(adding_);
+  std::unique_lock turn(adding_);
   const auto id = codec::group_id_of(name);
   // A program that has declared versions is about to add the group.
   const bool is_expected = monitors->declared(id).highest > 1;
@@ -286,23 +296,49 @@ void node::internals::start_stand_in(const std::string& name) {
       "group {}: other nodes use it; storing its log until this program has its processor", name);
   monitors->declare(id, {0, 0});
   add_to_registry({name, id, groups::host_maker(std::make_shared<absent_processor>(name), queries),
-                   false, true});
+                   false, true},
+                  std::move(turn));
 }
 
-error node::internals::add_to_registry(groups::group_spec spec) {
-  stored->claim(spec.name);
-  const auto running = registry();
-  if (!running) return {error_code::shutting_down, "the node is stopping", {}};
-  error why{error_code::shutting_down, "the node is stopping", {}};
-  caf::scoped_actor asking{*system_};
-  auto answer = asking->request(*running, std::chrono::seconds(10), groups::add_group{spec});
-  before_waiting();
-  answer.receive([&](const groups::added& a) { why = a.why; }, [&](const caf::error&) {});
-  if (why.code == error_code::ok) {
-    std::lock_guard lock(guard_);
-    specs.push_back(std::move(spec));
+/// Requires guard_. Whether a group is still a stand-in is read from the specs, because the
+/// registry may be behind.
+error node::internals::check_unused(const groups::group_spec& spec) const {
+  if (const auto taken = groups->find(spec.id)) {
+    const auto last = std::find_if(specs.rbegin(), specs.rend(),
+                                   [&](const auto& each) { return each.id == spec.id; });
+    if (last != specs.rend() && last->is_stand_in && last->name == spec.name) return {};
+    return {
+        error_code::duplicate_group, "The Raft Group [" + taken->name() + "] is already used", {}};
   }
-  return why;
+  if (!groups->find(spec.name)) return {};
+  return {error_code::duplicate_group, "this node already has a group '" + spec.name + "'", {}};
+}
+
+/// The result does not depend on the registry's reply: the registry adopts the entry, and if it
+/// exits first, its successor finds the group in `specs`.
+error node::internals::add_to_registry(groups::group_spec spec, std::unique_lock<std::mutex> turn) {
+  stored->claim(spec.name);
+  std::unique_lock lock(guard_);
+  if (!registry_) return {error_code::shutting_down, "the node is stopping", {}};
+  if (auto why = check_unused(spec); why.code != error_code::ok) return why;
+  auto entry = groups->find(spec.id);
+  if (!entry) entry = std::make_shared<groups::group_entry>(spec.name, spec.id);
+  entry->describe(spec);
+  groups->put(entry);
+  specs.push_back(spec);
+  const auto running = *registry_;
+  lock.unlock();
+  if (actors::this_thread_role().is_io_thread) {
+    actors::send(running, groups::add_group{std::move(spec)});
+    return {};
+  }
+  caf::scoped_actor asking{*system_};
+  auto answer =
+      asking->request(running, std::chrono::seconds(10), groups::add_group{std::move(spec)});
+  turn.unlock();
+  before_waiting();
+  answer.receive([](const groups::added&) {}, [](const caf::error&) {});
+  return {};
 }
 
 error node::internals::forget_group(raft::group_id group) {

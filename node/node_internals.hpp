@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/asio/executor_work_guard.hpp>
+#include <future>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -47,6 +48,7 @@ class node::internals : public groups::registry_options,
 
   /// Empty on success.
   [[nodiscard]] std::optional<start_failure> start();
+  /// On an I/O thread it returns before the replica has started. Requests wait for the replica.
   error add(groups::group_spec spec);
   /// Registers an app. The directory then decides which of its shards this node holds. Errors:
   /// invalid_argument, duplicate_group.
@@ -65,7 +67,10 @@ class node::internals : public groups::registry_options,
 
   node_options options;
   std::uint64_t incarnation = 0;
-  std::vector<std::string> dispensable;  ///< names of groups with a colon; see node::add
+  std::mutex calls_guard;             ///< of the next three, which node's functions use
+  std::set<std::string> dispensable;  ///< the groups that readiness ignores
+  bool is_stop_called = false;
+  std::shared_future<void> background_stop;  ///< valid if an own thread called stop() first
   std::shared_ptr<groups::local_backend> backend;
   std::shared_ptr<groups::neighbours> others;
   std::shared_ptr<groups::stored_groups> stored;
@@ -92,7 +97,11 @@ class node::internals : public groups::registry_options,
   std::optional<start_failure> open_roster();
   std::optional<start_failure> listen();
   void start_stand_in(const std::string& name);
-  error add_to_registry(groups::group_spec spec);
+  /// Releases `turn`, a lock of adding_, before it waits.
+  error add_to_registry(groups::group_spec spec, std::unique_lock<std::mutex> turn);
+  [[nodiscard]] error check_unused(const groups::group_spec& spec) const;
+  /// False, with a warning, if the node's actors cannot run while this thread waits.
+  [[nodiscard]] bool may_wait_in(const char* function) const;
   void start_replica_keeper();
   void update_worker_apps();
   void update_shard_counts();

@@ -45,6 +45,29 @@ error stopping_error() {
 
 }  // namespace
 
+/// While it lives, claim() of this group waits. Opening or erasing the state of a group that has
+/// started would fence or destroy its replica.
+class stored_groups::busy_with {
+ public:
+  busy_with(stored_groups& stored, raft::group_id group) : stored_(stored) {
+    const std::lock_guard lock(stored_.guard_);
+    is_claimed = stored_.registered_.contains(group);
+    if (!is_claimed) stored_.busy_ = group;
+  }
+  ~busy_with() {
+    const std::lock_guard lock(stored_.guard_);
+    stored_.busy_ = {};
+    stored_.no_longer_busy_.notify_all();
+  }
+  busy_with(const busy_with&) = delete;
+  busy_with& operator=(const busy_with&) = delete;
+
+  bool is_claimed = false;
+
+ private:
+  stored_groups& stored_;
+};
+
 stored_groups::stored_groups(caf::actor_system& system, persistence::log_store& log,
                              persistence::state_store& states, const std::string& data_directory,
                              std::chrono::steady_clock::duration grace)
@@ -67,16 +90,21 @@ void stored_groups::stop() {
 
 void stored_groups::claim(const std::string& name) {
   if (!codec::is_valid_group_name(name)) return;  // the registry rejects it
-  const std::lock_guard turn(disk_);
+  const auto group = codec::group_id_of(name);
+  std::unique_lock lock(guard_);
+  no_longer_busy_.wait(lock, [&] { return busy_ != group; });
   if (const auto recorded = names_.record(name); !recorded.ok()) {
     actors::log_warning("group {}: its name was not recorded: {}", name, recorded.message());
   }
-  const auto group = codec::group_id_of(name);
-  const std::lock_guard lock(guard_);
   registered_.insert(group);
   if (unregistered_.erase(group) > 0) actors::log_info("group {} is registered again", name);
   std::erase_if(unregistered_, [&](const auto& each) { return each.second.stored.app == name; });
   if (is_adding_) inbox_.post([](mail& m) { m.has_claim = true; });
+}
+
+std::string stored_groups::name_of(raft::group_id group) const {
+  const std::lock_guard lock(guard_);
+  return names_.name_of(group);
 }
 
 unregistered_group stored_groups::describe(raft::group_id group) {
@@ -90,7 +118,7 @@ unregistered_group stored_groups::describe(raft::group_id group) {
     shown.app = shard->app;
     shown.problems.push_back(unregistered_shard_problem(shard->app));
   } else {
-    shown.name = names_.name_of(group);
+    shown.name = name_of(group);
     shown.problems.push_back(unregistered_problem(shown.name, group));
   }
   const auto log = log_.load(group, {});
@@ -112,25 +140,21 @@ unregistered_group stored_groups::describe(raft::group_id group) {
 }
 
 void stored_groups::finish_adding() {
+  if (!is_adding()) return;  // without waiting for an erasure
   const std::lock_guard turn(disk_);
-  auto unclaimed = log_.groups_with_history();
-  {
+  if (!is_adding()) return;
+  for (const auto group : log_.groups_with_history()) {
+    const auto shard = log_.replica(group);
+    if (shard && shard->registration != 0) continue;  // no program registers a worker app
+    const busy_with reading(*this, shard ? codec::group_id_of(shard->app) : group);
+    if (reading.is_claimed) continue;
+    auto found = describe(group);
+    actors::log_warning("group {}: {}", found.stored.name, found.stored.problems.front().message);
     const std::lock_guard lock(guard_);
-    if (!is_adding_) return;
-    std::erase_if(unclaimed, [this](raft::group_id id) {
-      const auto shard = log_.replica(id);
-      if (shard && shard->registration != 0) return true;  // no program registers a worker app
-      return registered_.contains(shard ? codec::group_id_of(shard->app) : id);
-    });
-  }
-  std::map<raft::group_id, unregistered_group> found;
-  for (const auto group : unclaimed) {
-    const auto& shown = found.emplace(group, describe(group)).first->second.stored;
-    actors::log_warning("group {}: {}", shown.name, shown.problems.front().message);
+    unregistered_.emplace(group, std::move(found));
   }
   after_adding();
   const std::lock_guard lock(guard_);
-  unregistered_ = std::move(found);
   is_adding_ = false;
 }
 
@@ -143,6 +167,7 @@ std::vector<unregistered_group> stored_groups::unregistered() const {
   std::vector<unregistered_group> all;
   {
     const std::lock_guard lock(guard_);
+    if (is_adding_) return all;
     for (const auto& [id, group] : unregistered_) all.push_back(group);
   }
   // The replica keeper may have deleted a shard since it was listed.
@@ -185,9 +210,10 @@ void stored_groups::erase(raft::group_id group, raft::configuration voters,
 
 error stored_groups::erase_now(const erasure& job) {
   const std::lock_guard turn(disk_);
+  const busy_with erasing(*this, job.group);
   const auto is_stored = check(job.group);
   if (!is_stored) return is_stored.error();
-  const auto name = names_.name_of(job.group);
+  const auto name = name_of(job.group);
   auto done = states_.erase(job.group);
   if (done.ok()) done = log_.erase(job.group, job.voters);
   if (!done.ok()) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -36,7 +37,7 @@ class stored_groups {
   stored_groups& operator=(const stored_groups&) = delete;
 
   /// Called before a group starts: from now on it is neither reported nor erased. The name of an
-  /// app covers its shards. Blocks until an erasure in progress has finished.
+  /// app covers its shards. Waits only for disk work on that same group.
   void claim(const std::string& name);
   /// Logs and lists the stored groups that are not claimed. Blocks; only the first call counts.
   void finish_adding();
@@ -73,8 +74,11 @@ class stored_groups {
   };
   using time_point = actors::loop_actor::time_point;
 
+  class busy_with;
+
   time_point step(time_point now);
   [[nodiscard]] error erase_now(const erasure& job);
+  [[nodiscard]] std::string name_of(raft::group_id group) const;
   [[nodiscard]] unregistered_group describe(raft::group_id group);
 
   persistence::log_store& log_;
@@ -82,9 +86,12 @@ class stored_groups {
   const std::chrono::steady_clock::duration grace_;
 
   std::mutex disk_;  ///< held during disk work; taken before guard_
-  persistence::group_names names_;
 
-  mutable std::mutex guard_;  ///< guards the fields below; never held during disk work
+  mutable std::mutex
+      guard_;  ///< guards the fields below; held for no disk work but recording a name
+  persistence::group_names names_;
+  raft::group_id busy_;  ///< the group or app whose data is being read or erased, if any
+  std::condition_variable no_longer_busy_;
   std::set<raft::group_id> registered_;
   std::map<raft::group_id, unregistered_group> unregistered_;
   bool is_adding_ = true;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/future_of.hpp"
 #include "durable/api/actor_filter.hpp"
 #include "durable/api/app_client.hpp"
 #include "troupe/outcome.hpp"
@@ -45,10 +46,7 @@ class actors_of {
                });
   }
   [[nodiscard]] std::future<outcome<page>> find(const filter& wanted = {}) const {
-    auto promised = std::make_shared<std::promise<outcome<page>>>();
-    auto future = promised->get_future();
-    find(wanted, [promised](outcome<page> r) { promised->set_value(std::move(r)); });
-    return future;
+    return actors::future_of<outcome<page>>([&](const auto& done) { find(wanted, done); });
   }
 
  private:

@@ -46,7 +46,7 @@ namespace troupe {
 /// exits. CAF does not report caf::detached actors, so link those, and what they spawn, yourself.
 using groups::processor_maker;
 
-/// Like node::add(), with the same errors, for a group whose processor is an actor.
+/// Like node::add(), with the same waiting and errors, for a group whose processor is an actor.
 error add_actor_processor(node& on, std::string name, processor_maker maker);
 
 /// The type of an actor for add_actor(), which also accepts the given messages of its own.

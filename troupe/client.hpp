@@ -30,14 +30,15 @@ struct client_options {
   tls_ptr tls{};
 };
 
-/// Thread-safe.
+/// Thread-safe. Only the destructor blocks.
 class client {
  public:
   /// Returns at once and connects in the background; requests wait for a connection until their
   /// timeout. Fails with invalid_argument if there is no endpoint or one is not host:port. If the
   /// nodes reject the credentials, requests fail with no_leader, and the message gives the reason.
   static raft::expected<std::unique_ptr<client>, error> connect(client_options options);
-  /// Completes every request in flight, possibly with outcome_unknown.
+  /// Completes every request in flight, possibly with outcome_unknown, and joins the threads. In a
+  /// completion it cannot, and aborts the process with a message.
   ~client();
   client(const client&) = delete;
   client& operator=(const client&) = delete;

@@ -83,6 +83,10 @@ class group_backend {
 };
 
 /// Cheap to copy and thread-safe. A command, a query and a reply may each have up to 16 MiB.
+///
+/// No function blocks, but waiting for a future does. If a future is created on an I/O thread of a
+/// node or client, and all its I/O threads then stay blocked for 250 ms, the future fails with
+/// outcome_unknown. The request itself continues.
 class group {
  public:
   group(std::string name, std::shared_ptr<group_backend> backend)

@@ -118,24 +118,31 @@ inline void report_missing_value(const start_failure& why) {
 
 /// Open it, add() the same processors on every node, then send requests through group(). Each
 /// `done` is called once, from any thread, and must not block.
+///
+/// A function does not block unless its comment says so. Any thread may call any function: where
+/// waiting would stall the node, it starts the work and returns. The node's *own threads* are those
+/// that run handlers of io(), HTTP routes, completions, processors, effects and on_fatal.
 class node : public cluster_view {
  public:
   /// Opens the data directory, binds the peer port and starts the threads. Blocks on the disk, but
   /// does not wait for other nodes.
   static raft::expected<std::unique_ptr<node>, start_failure> open(node_options options);
-  /// Calls stop().
+  /// Calls stop(), so it blocks. On one of the node's own threads it cannot, and aborts the process
+  /// with a message.
   ~node() override;
 
   /// Starts the processor's group on this node; see docs/internals/founding.md for when a new group
   /// begins to serve. Readiness ignores a group that is not `needed`, which suits one that nodes of
-  /// the previous release lack. Errors: duplicate_group, invalid_argument.
+  /// the previous release lack. The group takes requests as soon as this returns. Appends the name
+  /// to a file and, except on an I/O thread, waits for the replica's actor to be spawned. Errors:
+  /// duplicate_group, invalid_argument, shutting_down.
   error add(std::shared_ptr<processor> p, bool needed = true);
   /// Starts an app of durable actors (actor.hpp) as a group with the app's name and versions. Link
-  /// troupe::durable. Errors: duplicate_group, invalid_argument.
+  /// troupe::durable. Appends the name to a file. Errors: duplicate_group, invalid_argument.
   error add(const app& added);
   /// Declares that all processors are added, so stored groups without one are reported as
   /// unregistered. Without this call, that happens 10 s after the last add(). Groups may still be
-  /// added later. Blocks on the disk.
+  /// added later. Blocks on the disk while it reads the unregistered groups.
   void finish_adding();
   /// Erases an unregistered group's log and state on every node. Nothing was changed after refused
   /// (a node registers the group or does not respond), unknown_group or invalid_argument. After
@@ -184,7 +191,9 @@ class node : public cluster_view {
   /// The port bound for peers and native clients.
   [[nodiscard]] std::uint16_t port() const;
 
-  // For a graceful shutdown, call these three in order. All of them block.
+  // For a graceful shutdown, call these three in order. All of them block. The first two start
+  // their work, log a warning and return if they are called on the only I/O thread, or by an actor
+  // or a completion on any I/O thread.
 
   /// Transfers leadership of every group to other nodes, waiting up to `timeout`. The node
   /// continues to serve by forwarding.
@@ -193,7 +202,8 @@ class node : public cluster_view {
   /// `timeout` for those in flight.
   void finish_requests(std::chrono::milliseconds timeout);
   /// Stops the node and completes every request in flight, possibly with outcome_unknown. Waits for
-  /// processors to return. Idempotent.
+  /// processors to return. Idempotent. On one of the node's own threads it returns at once and the
+  /// node stops in the background; the destructor, or stop() on another thread, waits for that.
   void stop();
 
   /// Internal.

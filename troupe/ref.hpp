@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/future_of.hpp"
 #include "durable/api/any_duration.hpp"
 #include "durable/api/app_client.hpp"
 #include "durable/api/handler_traits.hpp"
@@ -170,10 +171,7 @@ class ref {
 
   template <class T, class Start>
   static std::future<outcome<T>> future_of(const Start& start) {
-    auto promised = std::make_shared<std::promise<outcome<T>>>();
-    auto future = promised->get_future();
-    start([promised](outcome<T> r) { promised->set_value(std::move(r)); });
-    return future;
+    return actors::future_of<outcome<T>>(start);
   }
 
   std::shared_ptr<durable::app_client> app_;

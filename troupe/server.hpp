@@ -59,7 +59,7 @@ class server {
 
   /// Serves until SIGTERM or SIGINT and returns the exit code: 0 after a graceful shutdown, 2 for
   /// an invalid setting, 3 if the node cannot start. Call it once, before the program starts a
-  /// thread: an older thread would receive those signals.
+  /// thread: an older thread would receive those signals. No other function blocks.
   [[nodiscard]] int run(int argc, const char* const* argv) const;
 
  private:

@@ -21,7 +21,8 @@ struct session_options {
   std::chrono::milliseconds timeout{10'000};  ///< for open()
 };
 
-/// Cheap to copy and thread-safe. The processor needs no support for sessions.
+/// Cheap to copy and thread-safe. The processor needs no support for sessions. No function blocks;
+/// see troupe::group for where a future may be waited for.
 class session {
  public:
   using opened = raft::expected<session, error>;

@@ -32,6 +32,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/future_of.hpp"
 #include "durable/workflow/define_workflow.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/actors_of.hpp"
@@ -420,16 +421,15 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
   /// Waits until the run has completed or failed, also while it is stuck or not yet started.
   /// Errors: refused, with the error of a failed run; read_timed_out after `timeout`.
   [[nodiscard]] std::future<outcome<result_type>> result(durable::any_duration timeout) const {
-    auto promised = std::make_shared<std::promise<outcome<result_type>>>();
-    auto future = promised->get_future();
-    this->wait_until(
-        workflow::status{},
-        [](const durable::run_summary& now) { return durable::run_phase::is_final(now.phase); },
-        timeout,
-        [promised](outcome<workflow::status_of<Workflow>> ended) {
-          promised->set_value(result_in(std::move(ended)));
-        });
-    return future;
+    return actors::future_of<outcome<result_type>>([&](const auto& done) {
+      this->wait_until(
+          workflow::status{},
+          [](const durable::run_summary& now) { return durable::run_phase::is_final(now.phase); },
+          timeout,
+          [done](outcome<workflow::status_of<Workflow>> ended) {
+            done(result_in(std::move(ended)));
+          });
+    });
   }
 
  private:

@@ -1,6 +1,7 @@
 // Implements troupe/kv.hpp on the client of apps, which has the retries and the watch loop.
 #include <utility>
 
+#include "actors/future_of.hpp"
 #include "durable/api/app_client.hpp"
 #include "durable/host/hosted_store.hpp"
 #include "processors/kv/key_value.hpp"
@@ -14,10 +15,7 @@ using encoded_outcome = outcome<durable::encoded_reading>;
 /// `start` gets the function that fulfils the future.
 template <class T, class Start>
 std::future<outcome<T>> as_future(const Start& start) {
-  auto promised = std::make_shared<std::promise<outcome<T>>>();
-  auto future = promised->get_future();
-  start([promised](outcome<T> r) { promised->set_value(std::move(r)); });
-  return future;
+  return actors::future_of<outcome<T>>(start);
 }
 
 template <class T>
