@@ -2,92 +2,17 @@
 // things an operator can ask for. Implemented by node; faked in tests of the HTTP folder.
 #pragma once
 
-#include <chrono>
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "actors/latency_histogram.hpp"
-#include "actors/queue_table.hpp"
-#include "codec/group_level.hpp"
 #include "codec/membership.hpp"
 #include "groups/group_problem.hpp"
-#include "raft/core.hpp"
-#include "raft/expected.hpp"
 #include "troupe/group.hpp"
+#include "troupe/status.hpp"
 
 namespace troupe {
-
-struct group_status {
-  std::string name;
-  raft::core_status core;
-  std::string leader_address;  ///< host:port of the leader's peer address; empty when unknown
-  std::uint64_t pending_proposals = 0;
-  /// The longest that a batch of entries was with the processor, of those of the last ten seconds.
-  std::chrono::nanoseconds apply_longest{};
-  bool available = true;  ///< false while the group's actor is being restarted
-  codec::group_level level = codec::group_level::first;  ///< what its members agreed on
-  std::uint64_t pending_proposals_max = 0;
-  std::chrono::nanoseconds leaderless{};     ///< for how long no leader has been known here
-  bool replicas_differ = false;              ///< another node holds other data at the same entry
-  std::vector<actors::queue_fill> queues{};  ///< that its requests pass
-  std::vector<group_problem> problems{};
-  group_versions versions{};
-  std::uint64_t processor_exceptions = 0;  ///< thrown by apply, queries and hooks since the start
-  raft::group_id id{};
-  std::string app{};  ///< of a shard; empty for a group that is on every node
-};
-
-/// A replica of a shard that the directory does not place on this node. It is kept until the
-/// directory orders its deletion.
-struct unaccounted_replica {
-  std::string name;
-  raft::group_id id;
-  std::string app;
-  std::uint32_t shard_count = 1;
-  bool is_group_known = false;  ///< the directory has the group, but on other nodes
-};
-
-/// A group that is on this node's disk although the program registers no processor for it.
-struct unregistered_group {
-  group_status stored;  ///< not available; has one problem, of kind unregistered
-  raft::group_id id;
-  raft::log_index last_command;  ///< in the log but not applied here; none if there is none
-};
-
-/// What a replica has made of the entries that it applied: equal hashes at equal points.
-struct group_content {
-  raft::log_index index;
-  raft::term term;
-  std::uint64_t hash = 0;
-};
-using content_result = raft::expected<group_content, error>;
-
-struct node_address {
-  raft::node_id id;
-  std::string peer_address;  ///< host:port for peers and native clients
-};
-
-/// How long the stages of a write take, one after the other; see actors/write_stages.hpp.
-struct stage_latencies {
-  const char* stage = "";
-  actors::latencies took;
-};
-
-struct node_status {
-  raft::node_id id;
-  std::string cluster;
-  std::uint64_t incarnation = 0;
-  std::vector<node_address> members;  ///< as configured, sorted by id, this node included
-  std::vector<group_status> groups;   ///< sorted by name
-  std::vector<stage_latencies> write_stages;
-  std::uint64_t made_way = 0;                ///< leaderships that ended as the log's disk stalled
-  std::vector<actors::queue_fill> queues{};  ///< beside those of the groups
-  std::vector<unregistered_group> unregistered{};  ///< sorted by name; not among `groups`
-  std::vector<unaccounted_replica> unaccounted{};  ///< sorted by id
-};
 
 class cluster_view {
  public:

@@ -23,11 +23,26 @@
 
 namespace troupe {
 
-/// A function (caf::actor_system&, const std::shared_ptr<persistence::group_state>& data) that
-/// spawns the group's actors::processor_actor in the node's actor system. It is called again each
+/// The types that a processor_maker and its actor use.
+struct processor_protocol {
+  using actor = actors::processor_actor;
+  using state = persistence::group_state;
+  using state_write = persistence::state_write;  ///< from state::begin()
+  using status = persistence::status;            ///< of a commit or a read
+  using status_code = persistence::status_code;
+  using apply_batch = actors::apply_batch;
+  using apply_done = actors::apply_done;
+  using query_job = actors::query_job;
+  using leadership = actors::leadership;
+  /// (command, state_write&, apply) returns the reply; `apply` is like processor::apply().
+  static constexpr auto apply_command = &actors::apply_command;
+};
+
+/// A function (caf::actor_system&, const std::shared_ptr<processor_protocol::state>& data) that
+/// spawns the group's processor_protocol::actor in the node's actor system. It is called again each
 /// time the replica restarts; `data->applied()` is the last index in the stored state.
 ///
-/// The actor accepts these messages of troupe::actors:
+/// The actor accepts these messages of processor_protocol:
 ///   apply_batch   Start a write with `data->begin()`. Apply `commands` in order, each through
 ///                 apply_command(), which undoes rejected commands and handles sessions. Commit the
 ///                 write with `change_at(count)` and reply with apply_done{status, applied,

@@ -10,14 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "actors/tls/context.hpp"
 #include "raft/expected.hpp"
 #include "troupe/group.hpp"
+#include "troupe/tls.hpp"
 
 namespace troupe {
-
-using actors::tls_context;
-using actors::tls_ptr;
 
 struct client_options {
   std::vector<std::string> endpoints;  ///< peer addresses as host:port; one live node is enough

@@ -11,32 +11,32 @@
 #include <string>
 #include <vector>
 
-#include "actors/tls/context.hpp"
+#include "actors/links/memory_budget.hpp"
 #include "codec/credentials.hpp"
 #include "groups/cluster_view.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 #include "troupe/group.hpp"
 #include "troupe/processor.hpp"
+#include "troupe/status.hpp"
+#include "troupe/tls.hpp"
 
 namespace boost::asio {
 class io_context;
 }
 
-namespace troupe::actors {
-class memory_budget;
-}
-
 namespace troupe {
-
-using actors::tls_context;
-using actors::tls_ptr;
 
 class app;
 
 /// `id`, `members` and `data_directory` are required. Most fields match a flag of trouped; see
 /// docs/reference/settings.md. Programs may initialize them by position: add new ones at the end.
 struct node_options {
+  /// What a native client presents: a `user` and a `secret`.
+  using credentials = codec::credentials;
+  /// Construct it with the limit in bytes; used_bytes() is the current use. Thread-safe.
+  using memory_budget = actors::memory_budget;
+
   raft::node_id id;                ///< this node: a key of `members`, not 0
   std::string cluster = "troupe";  ///< the cluster name; nodes with another name are rejected
   /// The peer address (host:port) of every node, including this one.
@@ -81,12 +81,12 @@ struct node_options {
   /// `secret`, which is an access token if `user` is empty. Must not block. Call `done` once, from
   /// any thread, with error_code::ok to accept the client. Its `message` may then name the user,
   /// which actors see as context::caller() in place of the credentials' `user`.
-  std::function<void(const codec::credentials& given, const std::string& address,
+  std::function<void(const credentials& given, const std::string& address,
                      std::function<void(error)> done)>
       check_client;
   /// Limits the memory for clients' requests and unread responses; further requests fail with
   /// overloaded. Null: 25% of the machine's or container's memory.
-  std::shared_ptr<actors::memory_budget> client_memory;
+  std::shared_ptr<memory_budget> client_memory;
   /// For peers and native clients; null: no TLS. Otherwise the value of tls_context::load()
   /// for the PEM files {.authority, .certificate, .key}; see docs/how-to/tls.md.
   tls_ptr tls{};
@@ -124,6 +124,17 @@ inline void report_missing_value(const start_failure& why) {
 /// that run handlers of io(), HTTP routes, completions, processors, effects and on_fatal.
 class node : public cluster_view {
  public:
+  /// For change_members(): a `transition` and a list of `changes`. An empty list ends a joint
+  /// configuration.
+  using membership_request = codec::membership_request;
+  /// One of `changes`: its `kind`, the node's `id`, and its peer `address` if that is new.
+  using member_change = codec::wanted_change;
+  /// add_learner, add_voter (also promotes a learner), remove, or update (of the address).
+  using change_kind = raft::change_kind;
+  /// automatic: one change takes one step, and several take a joint configuration. implicit: always
+  /// a joint configuration, which the leader ends. explicit_leave: it lasts until an empty request.
+  using joint_transition = raft::joint_transition;
+
   /// Opens the data directory, binds the peer port and starts the threads. Blocks on the disk, but
   /// does not wait for other nodes.
   static raft::expected<std::unique_ptr<node>, start_failure> open(node_options options);
@@ -156,7 +167,7 @@ class node : public cluster_view {
   /// A handle to the group. Any node accepts any request and forwards it to the leader if needed.
   [[nodiscard]] troupe::group group(const std::string& name) override;
 
-  // Administration. The parameter types are declared in groups/cluster_view.hpp.
+  // Administration. The types of the results are in status.hpp.
 
   /// Reports the members and, for each group, its role, leader, indexes and problems.
   void status(std::function<void(node_status)> done) override;
@@ -169,7 +180,7 @@ class node : public cluster_view {
   /// Changes the group's members and calls `done` once the change is committed. Nothing was changed
   /// after unknown_group, invalid_argument, change_pending, not_caught_up, not_leader, no_leader or
   /// overloaded. The only other error is outcome_unknown.
-  void change_members(const std::string& group, codec::membership_request wanted,
+  void change_members(const std::string& group, membership_request wanted,
                       std::function<void(error)> done) override;
   /// Flushes this replica's state to disk and compacts its log. Errors: unknown_group, no_leader
   /// (the group is loading), overloaded, outcome_unknown.

@@ -23,6 +23,11 @@ struct tls_file_failure {
 
 class tls_context {
  public:
+  // The public names; see troupe/tls.hpp.
+  using settings_type = tls_settings;
+  using mode_type = tls_mode;
+  using failure_type = tls_file_failure;
+
   /// Rejects a certificate that nodes with the same CA would reject. Blocks on file I/O.
   static raft::expected<std::shared_ptr<tls_context>, tls_file_failure> load(tls_settings settings);
   /// A context for the HTTP and gRPC ports with a second certificate, which needs no clientAuth. A
