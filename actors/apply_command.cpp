@@ -6,6 +6,7 @@
 
 #include "actors/apply_hold.hpp"
 #include "actors/applying/monitored_state.hpp"
+#include "codec/feature.hpp"
 #include "codec/missing_value.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sessions.hpp"
@@ -84,13 +85,15 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   if (!sent) return reply::refused(sent.error().what);
   // The rule counts from the entry on that brought the level: replicas change to it together.
   const auto level = persistence::agreement_of(write.own()).level;
-  const bool is_measured = level >= codec::group_level::second;
+  const bool is_measured = codec::supports(level, codec::feature::measured_session_time);
   persistence::sessions known(
       write.own(), {},
       is_measured ? persistence::time_rule::measured : persistence::time_rule::greatest_stamp);
   if (sent->header.client == 0) return to_reply(known.open(sent->header, c.index, c.term));
   auto header = sent->header;
-  if (level < codec::group_level::level_5) header.ttl_ms = 0;  // see codec::session_in_order
+  if (!codec::supports(level, codec::feature::ordered_sessions)) {
+    header.ttl_ms = 0;  // see codec::session_in_order
+  }
   const auto decided = known.begin(header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
   auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level}, write, apply);
@@ -102,7 +105,8 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
 
 reply apply_command(const command& c, persistence::state_write& write,
                     const command_applier& apply) {
-  const codec::unnamed_missing_values as_released(c.level < codec::group_level::level_5);
+  const codec::unnamed_missing_values as_released(
+      !codec::supports(c.level, codec::feature::named_missing_values));
   try {
     return decide(c, write, apply);
   } catch (const incompatible_program& e) {

@@ -94,7 +94,7 @@ void release_replies(const writer_state& state) {
 
 /// The highest level that the queued entries agree on.
 codec::group_level level_of(const std::vector<append_job>& queued) {
-  auto highest = codec::group_level::first;
+  auto highest = codec::group_level::level_0;
   for (const auto& job : queued) {
     for (const auto& e : job.write->entries) {
       if (e->type != raft::entry_type::level) continue;

@@ -10,6 +10,7 @@
 #include "backup/resharding/build_record.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/replica_record.hpp"
@@ -86,7 +87,8 @@ rescue_result cluster_rescue::rescue_group(const std::string& group, const std::
   const auto view = rescue_here(group, {});
   const bool is_due = view && view->quorum == quorum_state::lost && view->plan == plan;
   const auto entry = node_->inside().groups->find(group);
-  const bool has_directory = directory_ && entry && entry->level() >= codec::group_level::level_2;
+  const bool has_directory =
+      directory_ && entry && codec::supports(entry->level(), codec::feature::placement);
   if (is_due && has_directory && group != codec::directory_group_name) {
     if (auto why = prepare_directory(); why.code != error_code::ok) return raft::unexpected(why);
   }

@@ -17,6 +17,7 @@
 #include "backup/resharded_backup.hpp"
 #include "backup/restore_marks.hpp"
 #include "backup/restored_apps.hpp"
+#include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
@@ -484,7 +485,9 @@ std::string restorer::check_level(std::uint32_t needed) {
 raft::expected<restore_plan, std::string> restorer::with_number(restore_plan plan,
                                                                 std::uint64_t now_ms) {
   const auto shards = shards_in(plan);
-  if (!marks_ || shards.empty() || agreed_level(*node_) < codec::group_level::level_3) return plan;
+  if (!marks_ || shards.empty() ||
+      !codec::supports(agreed_level(*node_), codec::feature::restore_marks))
+    return plan;
   const auto highest = marks_->highest(shards);
   if (!highest) return raft::unexpected(highest.error().message);
   // The time also passes a restore whose node failed before it had marked any shard.
@@ -787,9 +790,10 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   const auto& exported = (*copy)->manifest;
   std::optional<dependent_rows> dependent;
   const auto keys = persistence::dependent_keys_of(exported.group);
-  if (keys && agreed_level(*node_) >= codec::group_level::level_4) {
+  if (keys && codec::supports(agreed_level(*node_), codec::feature::tokens)) {
     dependent = dependent_rows{*keys, wanted.at};
-    level_min = std::max(level_min, static_cast<std::uint32_t>(codec::group_level::level_4));
+    level_min =
+        std::max(level_min, static_cast<std::uint32_t>(codec::level_of(codec::feature::tokens)));
   }
   auto kept = cluster_records_in(**copy, dependent);
   if (!kept) {

@@ -23,20 +23,160 @@ enum class feature : std::uint8_t {
   salted_segments = 1,
   /// A node whose data directory is a copy catches up before it votes.
   copy_checks = 1,
+  /// Sessions expire by the time that has passed, and not by the greatest timestamp.
+  measured_session_time = 1,
+  /// Replicas compare hashes of their state through `#content`, without their local records.
+  content_checks = 1,
+  /// A node asks its peers for the address of a node that it cannot reach.
+  address_queries = 1,
   /// The initial members of a new group are decided by an entry in the anchor group's log.
   founding_entries = 2,
   /// Control entries activate and pin processor versions, and skip commands.
   control_entries = 2,
+  /// Each replica keeps a digest of what its entries have written.
+  replica_digests = 2,
+  /// The processor's data has a hash of its own, and a replica whose data differs is rebuilt.
+  replica_rebuilds = 2,
   /// An operator can have a command applied without the handlers that hang in it.
   set_aside = 4,
   /// A `compare` entry makes all replicas hash their state at the same index.
   comparison_entries = 5,
+  /// A session can require that its commands are applied in the order of their sequence numbers.
+  ordered_sessions = 5,
+  /// The exception for reading the value of a failed result names its error.
+  named_missing_values = 5,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// The directory places groups on nodes, and configuration entries carry its generations.
   placement = 2,
   /// Workers can register apps in the directory.
   worker_apps = 3,
+  /// A restore is numbered, and marks each shard that it restores.
+  restore_marks = 3,
+  /// An app's shard count can change, in a running cluster or after a restore.
+  resharding = 5,
+
+  // ---- durable actors ---------------------------------------------------------------------------
+  /// Groups can be the shards of an app or of the key-value store.
+  shards = 2,
+  /// Work waits in an inbox per actor, which has its own limits, and not in one queue per shard.
+  inboxes = 3,
+  /// Shards accept the operations from `control` on, asynchronous calls and new kinds of messages.
+  extended_commands = 3,
+  /// A schema can have the field types that older replicas would misread, such as floats.
+  extended_types = 3,
+  /// The options of an actor type apply, such as indexes and expiry, and lists can be filtered.
+  type_options = 3,
+  /// Idempotency keys are stored by period, so that they expire together.
+  key_periods = 3,
+  /// A table stores its row count and row type, and can be cleared at once.
+  table_records = 3,
+  /// Handlers can delay messages, set deadlines and repeat timers; long durations are clamped.
+  schedules = 3,
+  /// An effect can end by cancellation or rejection, and not only by success or failure.
+  effect_outcomes = 3,
+  /// A trace that is not sampled is passed on to the work that a handler starts.
+  unsampled_traces = 3,
+  /// Actors whose keys share the part before a separator are in the same shard.
+  shard_separators = 4,
+  /// An effect can be claimed in the log before its only attempt.
+  at_most_once = 4,
+  /// An actor's `migrate` runs even if it is private.
+  private_migrations = 4,
+  /// A cron schedule can use what only a crontab accepts, such as "@daily".
+  plain_cron = 4,
+  /// The calls of an HTTP batch can be numbered in a lane.
+  call_lanes = 4,
+  /// Stored replies carry the reason of an error, and a caller can look up an earlier call's reply.
+  call_outcomes = 5,
+  /// An actor type can retry a handler that has thrown an exception.
+  retried_exceptions = 5,
+  /// An operator can pause all actors of a type, and the steps of a run.
+  operator_pauses = 5,
+  /// Erasing an actor or key also removes its events and dead letters.
+  erasure = 5,
+
+  // ---- workers ----------------------------------------------------------------------------------
+  /// A worker app keeps its earlier versions and who declared them, and an operator can go back.
+  activations = 4,
+  /// The actors of a worker app can have tables.
+  worker_tables = 4,
+  /// Each work item has a key that survives a restore, and a turn's digest covers all its keys.
+  lasting_item_keys = 4,
+  /// Values keep all that their JSON says, such as which fields of a struct were left out.
+  exact_json = 4,
+  /// Takes, queries and health reports carry details such as a worker's limits and a trace.
+  worker_details = 4,
+  /// After going back, data and work of later versions are kept or held, and never lost.
+  lossless_going_back = 5,
+  /// A version of a worker app can remove a type that has no actors.
+  type_removal = 5,
+  /// A worker can serve only some of its app's types.
+  served_types = 5,
+  /// A worker that caches rows can ask which of them have changed.
+  table_changes = 5,
+  /// A worker can check the starts and signals of its workflows before they are accepted.
+  checked_starts = 5,
+
+  // ---- workflows --------------------------------------------------------------------------------
+  /// Apps can run workflows.
+  workflows = 3,
+  /// A run's journal is stored in rows, and records when it nears its size limit.
+  segmented_journals = 4,
+  /// The shard's own engine runs the workflows of a worker app.
+  live_runs = 4,
+  /// An operator can terminate, retry and erase a run, and sees the failures that it has not read.
+  run_operations = 4,
+  /// A cancellation can stop a run's steps, and an effect's retries.
+  stop_rule = 4,
+  /// A changed retention also applies to the runs that have already finished.
+  run_retention = 4,
+  /// A replay escapes from code that catches its suspension, and checks recorded effects too.
+  guarded_replay = 4,
+  /// A run records why it failed or is stuck, so that a repair repeats only the steps at fault.
+  step_repair = 5,
+  /// Undoing stops the waiting effects, covers those that may have run, and can end a stuck run.
+  safe_undo = 5,
+  /// A run keeps track of its pending steps after it has restarted, finished or been deleted.
+  outstanding_steps = 5,
+  /// Signals and failures that a run has never read become dead letters.
+  unread_reports = 5,
+  /// One call can start a run and send it a signal.
+  start_signals = 5,
+  /// A step can await the result of another run, and a worker's step can query an actor.
+  reading_steps = 5,
+  /// A workflow can cancel a single step.
+  step_cancellation = 5,
+  /// A run can publish its progress.
+  run_progress = 5,
+  /// A run's result can have up to 1,000 KiB instead of 960.
+  large_results = 5,
+  /// A limit can be a rate.
+  rates = 5,
+  /// A limit grants a free permit at once, and its shard counts the requests that wait.
+  permit_queues = 5,
+  /// An attempt keeps its permit until its code has returned, even if its run is terminated.
+  held_permits = 5,
+  /// Workers may send the record members of runs.md#from-level-5, such as offers.
+  extended_records = 5,
+
+  // ---- accounts ---------------------------------------------------------------------------------
+  /// Services and end users can have tokens. A restore ends those of services.
+  tokens = 4,
+  /// A permission can be limited to certain handlers of an actor type.
+  narrow_permissions = 4,
+
+  // ---- Nacos ------------------------------------------------------------------------------------
+  /// Configurations are published and removed with `RELEASE` and `RELEASE_REMOVE`.
+  config_releases = 1,
+  /// Locks have owners, and can be renewed and reentered.
+  owned_locks = 2,
+  /// Several ephemeral instances of a service can have the same address.
+  shared_addresses = 2,
+  /// Deregistrations are ordered, and a node can wait for its peers' ephemeral instances.
+  ordered_sync = 5,
+  /// The group itself checks the conditions of a registration, so a node need not catch up first.
+  conditional_registrations = 5,
 };
 
 constexpr group_level level_of(feature wanted) {

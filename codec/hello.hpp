@@ -27,7 +27,7 @@ struct hello {
   std::string address;            ///< host:port where the sender accepts peers; empty from a client
   std::uint64_t birth = 0;        ///< names the sender's data directory; 0 from a client
   // From protocol 3 on.
-  group_level level = group_level::first;  ///< the newest that the sender knows
+  group_level level = group_level::level_0;  ///< the newest that the sender knows
   codec::lineage lineage;                  ///< names the cluster for good, beside its id
   friend bool operator==(const hello&, const hello&) = default;
 };
@@ -42,7 +42,7 @@ struct hello_reply {
   /// What the sender speaks from now on, or would have spoken.
   std::uint32_t protocol = protocol_version;
   // From protocol 3 on; as in `hello`.
-  group_level level = group_level::first;
+  group_level level = group_level::level_0;
   codec::lineage lineage;
   std::string rescue{};  ///< with a rejection: empty, or an encoded rescue_notice
   friend bool operator==(const hello_reply&, const hello_reply&) = default;

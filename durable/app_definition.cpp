@@ -1,5 +1,6 @@
 #include "durable/app_definition.hpp"
 
+#include "codec/feature.hpp"
 #include "codec/utf8.hpp"
 
 namespace troupe::durable {
@@ -14,9 +15,10 @@ const T* find_definition(const by_name<T>& in, std::string_view name) {
 
 }  // namespace
 
-std::string level_5_message(std::string_view what) {
-  return std::string(what) +
-         " needs feature level 5. Upgrade every node, then run troupectl finish-upgrade";
+std::string needs_level_message(codec::feature missing, std::string_view what) {
+  const auto level = static_cast<std::uint32_t>(codec::level_of(missing));
+  return std::string(what) + " needs feature level " + std::to_string(level) +
+         ". Upgrade every node, then run troupectl finish-upgrade";
 }
 
 error check_key(std::string_view what, std::string_view key) {
@@ -28,11 +30,6 @@ error check_key(std::string_view what, std::string_view key) {
   }
   if (codec::is_utf8(key)) return {};
   return {error_code::invalid_argument, std::string(what) + " is not valid UTF-8", {}};
-}
-
-std::string level_3_message(std::string_view what) {
-  return std::string(what) +
-         " needs feature level 3. Upgrade every node, then run troupectl finish-upgrade";
 }
 
 const handler_definition* actor_definition::find_handler(std::string_view handler) const {

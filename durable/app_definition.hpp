@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/effect_options.hpp"
 #include "durable/encoding/row_type.hpp"
 #include "durable/encoding/schema.hpp"
@@ -34,9 +35,8 @@ inline constexpr std::size_t row_key_bytes_max = 1024;
 struct actor_address;
 struct work_item;
 
-/// The message of the error for using `what` below that feature level.
-std::string level_3_message(std::string_view what);
-std::string level_5_message(std::string_view what);
+/// The message of the error for using `what` below the level of the feature that it needs.
+std::string needs_level_message(codec::feature missing, std::string_view what);
 
 /// Accepts 1 to key_bytes_max bytes of UTF-8. Error: invalid_argument, starting with `what`.
 [[nodiscard]] error check_key(std::string_view what, std::string_view key);
@@ -191,9 +191,7 @@ class context_backend {
   [[nodiscard]] virtual std::int64_t now_ms() const = 0;
   [[nodiscard]] virtual const std::string& caller() const = 0;
   [[nodiscard]] virtual std::uint32_t version() const = 0;
-  [[nodiscard]] virtual bool has_level_3() const = 0;
-  [[nodiscard]] virtual bool has_level_4() const = 0;
-  [[nodiscard]] virtual bool has_level_5() const = 0;
+  [[nodiscard]] virtual bool supports(codec::feature wanted) const = 0;
   /// The stored schema, which is the same on all replicas, unlike the program's.
   [[nodiscard]] virtual const schema& active_schema() const = 0;
   /// Of the message, request or response that is being handled; otherwise null.

@@ -1,5 +1,7 @@
 #include "durable/ownership.hpp"
 
+#include "codec/feature.hpp"
+
 namespace troupe::durable {
 namespace {
 
@@ -48,7 +50,7 @@ std::optional<std::string> separator_named_by(const error& why) {
 }
 
 error check_separators_at(const schema& described, codec::group_level level) {
-  if (level >= codec::group_level::level_4) return {};
+  if (codec::supports(level, codec::feature::shard_separators)) return {};
   for (const auto& [name, type] : described.actors) {
     if (type.shard_separator.empty()) continue;
     return {error_code::refused,

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "codec/big_endian.hpp"
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/protocol_fields.hpp"
 
@@ -376,30 +377,33 @@ std::optional<operation> operation_of(std::string_view request) {
 
 codec::group_level level_of(const shard_command& command) {
   const auto* const declare = std::get_if<declare_command>(&command);
-  if (declare != nullptr && declare->by) return codec::group_level::level_4;
+  if (declare != nullptr && declare->by) return codec::level_of(codec::feature::activations);
   const auto* const control = std::get_if<control_command>(&command);
   if (control != nullptr && control->action >= actor_action::pause_type) {
-    return codec::group_level::level_5;
+    return codec::level_of(codec::feature::operator_pauses);
   }
   if (control != nullptr && control->action >= actor_action::terminate_run) {
-    return codec::group_level::level_4;
+    return codec::level_of(codec::feature::run_operations);
   }
   const auto* const restore = std::get_if<restore_command>(&command);
-  if (restore != nullptr && restore->mark.is_resharding) return codec::group_level::level_5;
+  if (restore != nullptr && restore->mark.is_resharding) {
+    return codec::level_of(codec::feature::resharding);
+  }
   const auto is_new_kind = [](const channel_message& message) {
     return message.item && (message.item->kind > work_kind::effect ||
                             message.item->has_deadline() || optional_fields_of(*message.item) > 1);
   };
   const auto* const call = std::get_if<call_command>(&command);
   const auto* const done = std::get_if<effect_done_command>(&command);
-  if (done != nullptr && done->spends_permit) return codec::group_level::level_5;
+  if (done != nullptr && done->spends_permit) return codec::level_of(codec::feature::rates);
   const auto* const batch = std::get_if<receive_command>(&command);
   const bool is_new =
       first_command + command.index() >= static_cast<std::size_t>(operation::control) ||
       (call != nullptr && call->is_async) || (done != nullptr && done->is_rejection) ||
       (batch != nullptr &&
        (batch->restore != 0 || std::ranges::any_of(batch->messages, is_new_kind)));
-  return is_new ? codec::group_level::level_3 : codec::group_level::level_2;
+  return is_new ? codec::level_of(codec::feature::extended_commands)
+                : codec::level_of(codec::feature::shards);
 }
 
 bool dead_letter_filter::matches(const work_item& letter) const {
@@ -497,7 +501,10 @@ void merge_pages(actors_reply& total, actors_reply more, std::uint32_t limit) {
 
 error explain_list_error(error failure) {
   if (failure.message != "payload: has more fields than it should") return failure;
-  return {error_code::refused, level_3_message("a list with a prefix, a condition or states"), {}};
+  return {error_code::refused,
+          needs_level_message(codec::feature::type_options,
+                              "a list with a prefix, a condition or states"),
+          {}};
 }
 
 bool has_update(const poll_query& query, const poll_reply& reply) {

@@ -17,6 +17,7 @@
 #include <variant>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "raft/expected.hpp"
 #include "troupe/error.hpp"
@@ -639,7 +640,7 @@ struct shard_status {
   std::uint32_t last_gap_from = 0;
 
   // The rest keeps its defaults until an entry is applied at level 3.
-  codec::group_level level = codec::group_level::level_2;  ///< of the last entry
+  codec::group_level level = codec::level_of(codec::feature::shards);  ///< of the last entry
   backlog_totals backlogs{};
   std::uint32_t options_version = 0;  ///< of the schema whose options the shard applies
   std::vector<workflow_runs> runs{};  ///< by version
@@ -653,10 +654,12 @@ struct shard_status {
   /// For this replica's driver to propose. Only in a commit_summary: it is never encoded.
   std::shared_ptr<const row_type_command> unrecorded{};
 
-  [[nodiscard]] bool has_level_3() const { return level >= codec::group_level::level_3; }
+  [[nodiscard]] bool supports(codec::feature wanted) const {
+    return codec::supports(level, wanted);
+  }
   /// Whether a deliver_command would have work.
   [[nodiscard]] bool has_deliveries() const {
-    return has_level_3() ? backlogs.has_deliveries : messages.count > 0;
+    return supports(codec::feature::inboxes) ? backlogs.has_deliveries : messages.count > 0;
   }
   /// Whether the shard is frozen or being restored, or was restored and has not been started.
   [[nodiscard]] bool is_stopped(std::uint64_t own_origin) const {

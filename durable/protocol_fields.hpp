@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "codec/fields.hpp"
 #include "durable/protocol.hpp"
 #include "durable/trace_link.hpp"
@@ -193,21 +194,23 @@ void fields(auto& f, codec::is<type_pause> auto& m) {
   f("review_from", m.review_from, codec::as::optional{codec::as::binary{}});
 }
 
-void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followed) {
+void fields_from_level(auto& f, codec::is<shard_status> auto& m, bool is_followed) {
   f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
   f("backlogs", m.backlogs);
   f("options_version", m.options_version);
   f("runs", m.runs, codec::as::list{UINT32_MAX, "run counts", codec::as::tuple{3}});
-  f.require(m.has_level_3() || final_part(f, is_followed),
+  f.require(m.supports(codec::feature::inboxes) || final_part(f, is_followed),
             "level: must be left out if it is below 3");
-  if (m.level < codec::group_level::level_5) return;
+  if (!m.supports(codec::feature::permit_queues)) return;
   f("permit_waits", m.permit_waits);
   f("type_pauses", m.type_pauses, codec::as::list{UINT32_MAX, "pause", codec::as::tuple{4}});
 }
 
 /// `is_followed`: more is written after it, so no part is left out.
 void fields_from_place(auto& f, codec::is<shard_status> auto& m, bool is_followed = false) {
-  if (!final_part(f, m.place.count > 1 || m.has_level_3() || is_followed)) return;
+  if (!final_part(f, m.place.count > 1 || m.supports(codec::feature::inboxes) || is_followed)) {
+    return;
+  }
   f("place", m.place);
   f("outgoing", m.outgoing);
   f("oldest_outgoing_ms", m.oldest_outgoing_ms);
@@ -217,7 +220,9 @@ void fields_from_place(auto& f, codec::is<shard_status> auto& m, bool is_followe
   f("gaps", m.gaps);
   f("last_gap_ms", m.last_gap_ms);
   f("last_gap_from", m.last_gap_from, as_shard_index);
-  if (final_part(f, m.has_level_3() || is_followed)) return fields_of_level_3(f, m, is_followed);
+  if (final_part(f, m.supports(codec::feature::inboxes) || is_followed)) {
+    return fields_from_level(f, m, is_followed);
+  }
   f.require(m.place.count > 1, "shard count: must be left out if it is 1");
 }
 

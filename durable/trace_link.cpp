@@ -28,12 +28,12 @@ std::string first_trace_link(std::string_view traceparent) {
   return encode_with_flag(*parent, codec::decode_traceparent(traceparent).has_value()) + '\0';
 }
 
-std::string next_trace_link(std::string_view link, std::uint64_t span, bool has_level_3) {
+std::string next_trace_link(std::string_view link, std::uint64_t span, bool keeps_unsampled) {
   auto parent = parent_in(link);
   if (!parent) return {};
   const bool is_logged = is_sampled(link);
   const auto depth = static_cast<unsigned char>(link.back()) + 1;
-  if (depth >= trace_depth_max || (!is_logged && !has_level_3)) return {};
+  if (depth >= trace_depth_max || (!is_logged && !keeps_unsampled)) return {};
   if (is_logged && span != 0) parent->span_id = hex_of_number(span);
   return encode_with_flag(*parent, is_logged) + static_cast<char>(depth);
 }

@@ -21,9 +21,9 @@ inline constexpr unsigned char trace_depth_max = 32;
 /// For a call. Empty unless `traceparent` is valid. It keeps the `sampled` flag.
 std::string first_trace_link(std::string_view traceparent);
 /// For the work that the handler with this span starts. Empty at trace_depth_max. A link that is
-/// not sampled keeps its parent, because no span is logged; below feature level 3 it ends here.
-/// The span 0 keeps the parent too.
-std::string next_trace_link(std::string_view link, std::uint64_t span, bool has_level_3);
+/// not sampled keeps its parent, because no span is logged; without `keeps_unsampled` it ends
+/// here. The span 0 keeps the parent too.
+std::string next_trace_link(std::string_view link, std::uint64_t span, bool keeps_unsampled);
 /// Whether sampled or not.
 std::optional<codec::trace_context> parent_in(std::string_view link);
 /// Whether the link is valid and its spans are logged.

@@ -64,7 +64,7 @@ class data_directory {
   std::uint64_t birth_ = 0;
   data_identity whose_;
   mutable std::mutex raising_;
-  codec::group_level level_ = codec::group_level::first;
+  codec::group_level level_ = codec::group_level::level_0;
 };
 
 }  // namespace troupe::persistence

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/configuration/token_rows.hpp"
 #include "processors/counted_keys.hpp"
@@ -109,10 +110,10 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
   payload_reader head(entry.data.view(), configuration_format, payload_kind::command);
   const auto verb = head.text("verb");
   if (verb.starts_with(auth::token_verb_prefix)) {
-    if (entry.level >= codec::group_level::level_4) return change_token(entry, batch);
+    if (codec::supports(entry.level, codec::feature::tokens)) return change_token(entry, batch);
     return reply::refused(auth::refusal_below_level(verb));
   }
-  if (entry.level >= codec::group_level::level_4) {
+  if (codec::supports(entry.level, codec::feature::narrow_permissions)) {
     const auto narrow = auth::decode_narrow_permission(entry.data.view());
     if (narrow) return change(*narrow, entry.index, batch);
   }

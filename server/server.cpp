@@ -15,6 +15,7 @@
 #include "backup/placed_restore.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "codec/address.hpp"
+#include "codec/feature.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/level_check.hpp"
 #include "groups/requests/shard_names.hpp"
@@ -199,8 +200,8 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
       [running](const std::string& name, auto done) {
         groups::check_not_being_restored(*running, name, std::move(done));
       },
-      [facts = running->inside().facts] {
-        return groups::reachable_level(*facts) >= codec::group_level::level_4;
+      [facts = running->inside().facts](codec::feature wanted) {
+        return codec::supports(groups::reachable_level(*facts), wanted);
       }};
   parts.extensions.push_back(http::actors_extension(apps));
   parts.extensions.push_back(

@@ -6,6 +6,7 @@
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "persistence/group_agreement.hpp"
 
 namespace troupe::actors {
@@ -47,7 +48,7 @@ void monitored_state::reload() {
   const auto level = persistence::agreement_of(*own).level;
   const auto at = stored_->point();
   std::unique_lock lock(guard_);
-  digests_.is_enabled = level >= codec::group_level::level_2;
+  digests_.is_enabled = codec::supports(level, codec::feature::replica_digests);
   digests_.stored = persistence::digest_of(*own);
   const auto now = digests_;
   lock.unlock();

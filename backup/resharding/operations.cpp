@@ -9,6 +9,7 @@
 #include "backup/resharding/frozen_shards.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 
 namespace troupe::groups {
@@ -23,7 +24,7 @@ raft::unexpected<error> cannot_reshard(const std::string& app, const std::string
 
 raft::expected<std::shared_ptr<const placement::directory>, error> directory_with(
     node& on, const std::string& app) {
-  if (agreed_level(on) < codec::group_level::level_5) {
+  if (!codec::supports(agreed_level(on), codec::feature::resharding)) {
     return cannot_reshard(
         app, "that needs feature level 5. Upgrade every node, then run troupectl finish-upgrade");
   }

@@ -8,6 +8,7 @@
 
 #include "backup/scratch_states.hpp"
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/reshard/reshard.hpp"
 #include "persistence/apply_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
@@ -105,7 +106,8 @@ std::unique_ptr<persistence::snapshot_maker> begin_snapshot(const shard_build& j
 
 /// The groups start with the origin that their rows have, so the app needs no `start`.
 codec::agreement write_own_records(const shard_build& job, state_batch& own) {
-  codec::agreement agreed{codec::group_level::level_5, job.attempt.shards.front().id.value()};
+  codec::agreement agreed{codec::level_of(codec::feature::resharding),
+                          job.attempt.shards.front().id.value()};
   persistence::version_record version;
   for (const auto& shard : job.from) {
     agreed.level = std::max(agreed.level, persistence::agreement_of(*shard.own).level);

@@ -6,6 +6,7 @@
 
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/format/entries.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "raft/invariant.hpp"
 #include "raft/rescue.hpp"
@@ -34,14 +35,14 @@ bool follows_rescue(const placement::log_clock& last, raft::term term) {
   return term.value() >= last.position.term.value() + raft::rescue_term_leap;
 }
 
-bool needs_level_3(const placement::command& asked) {
+bool needs_worker_apps(const placement::command& asked) {
   if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->has_workers;
   const auto* adopted = std::get_if<placement::adopt_group>(&asked);
   return adopted != nullptr && adopted->app && adopted->app->has_workers();
 }
 
 /// The other commands of resharding act only on what these have stored.
-bool needs_level_5(const placement::command& asked) {
+bool needs_resharding(const placement::command& asked) {
   if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->is_restored;
   return std::holds_alternative<placement::begin_resharding>(asked);
 }
@@ -59,10 +60,12 @@ class directory_processor final : public processor {
     if (entry.index <= std::exchange(applied_, entry.index)) discard_batch();
     const auto decoded = placement::decode_entry(entry.data.view());
     if (!decoded) return reply::refused(decoded.error().what);
-    if (entry.level < codec::group_level::level_3 && needs_level_3(decoded->command)) {
+    if (!codec::supports(entry.level, codec::feature::worker_apps) &&
+        needs_worker_apps(decoded->command)) {
       return reply::refused("the directory is not at feature level 3 yet");
     }
-    if (entry.level < codec::group_level::level_5 && needs_level_5(decoded->command)) {
+    if (!codec::supports(entry.level, codec::feature::resharding) &&
+        needs_resharding(decoded->command)) {
       return reply::refused("the directory is not at feature level 5 yet");
     }
 

@@ -354,9 +354,12 @@ codec::founding_state founder::step(const founding_inputs& inputs) {
   if (all_reported && !std::exchange(state_.is_complete, true)) ++version_;
   if (deciders->uses_entries && !(inputs.anchor && inputs.anchor->leads)) return entry;
 
-  const bool has_level_2 = deciders->uses_entries || (deciders->anchor.is_none() && all_reported);
+  const bool may_found_directory =
+      deciders->uses_entries || (deciders->anchor.is_none() && all_reported);
   for (const auto& [id, record] : state_.groups) {
-    if (record.founded || !record.is_registered || (id == directory_ && !has_level_2)) continue;
+    if (record.founded || !record.is_registered || (id == directory_ && !may_found_directory)) {
+      continue;
+    }
     auto latest = record.confirmed;
     bool is_wanted_by_all = true;
     for (const auto node : *present) {

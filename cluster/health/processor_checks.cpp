@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "cluster/health/checks.hpp"
+#include "codec/feature.hpp"
 #include "groups/group_problem.hpp"
 
 namespace troupe::health {
@@ -148,8 +149,10 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
         .offer("restart " + nodes + " with a fixed program", action::fix_program, p.nodes, p.group)
         .say(", or resume the actor to try again; see docs/how-to/repair-a-processor.md");
   }
-  const auto has_level_4 = [](const node_report* node) { return node->level >= 4; };
-  if (is_in_handler(p) && std::ranges::any_of(cluster.nodes(), has_level_4)) {
+  const auto can_set_aside = [](const node_report* node) {
+    return codec::supports(codec::group_level{node->level}, codec::feature::set_aside);
+  };
+  if (is_in_handler(p) && std::ranges::any_of(cluster.nodes(), can_set_aside)) {
     return remedy_for_handler(p);
   }
   if (p.kind == "not_founded") {

@@ -1,6 +1,7 @@
 #include "cluster/health/report_format.hpp"
 
 #include "cluster/placement/format/field_rules.hpp"
+#include "codec/feature.hpp"
 
 namespace troupe::health {
 
@@ -153,8 +154,11 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("apps", m.apps, map_of(as::tuple{6}));
   f("machine", m.machine, as::tuple{11});
   // After the array of 16, which is all that the releases without level 4 can read.
-  if (m.level >= 4) f("workers", m.workers, map_of(as::tuple{10}));
-  if (m.level < 5) return;
+  const codec::group_level level{m.level};
+  if (codec::supports(level, codec::feature::worker_details)) {
+    f("workers", m.workers, map_of(as::tuple{10}));
+  }
+  if (!codec::supports(level, codec::feature::served_types)) return;
   for (auto& [app, workers] : m.workers) {
     f("unserved_types", workers.unserved_types, map_of(as::tuple{2}));
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/placement/directory/commands.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "groups/cluster_view.hpp"
 #include "persistence/log_store.hpp"
@@ -29,7 +30,7 @@ inline constexpr raft::group_id unknown_shards{};
 /// Whether the groups that are marked as copies include one that can exist at `level`.
 inline bool is_in_doubt(const group_ids& marked, codec::group_level level) {
   const bool is_placeholder = marked.size() == 1 && marked.contains(unknown_shards);
-  return !marked.empty() && (!is_placeholder || level >= codec::group_level::level_2);
+  return !marked.empty() && (!is_placeholder || codec::supports(level, codec::feature::shards));
 }
 
 /// What shard_replicas needs from its node. Every function may block.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/schema_builder.hpp"
 
@@ -59,7 +60,7 @@ std::string context::field_set_after_destroy() const {
 }
 
 std::chrono::milliseconds context::in_milliseconds(durable::any_duration given) const {
-  return backend_.has_level_3() ? given.clamped : given.wrapped;
+  return backend_.supports(codec::feature::schedules) ? given.clamped : given.wrapped;
 }
 
 time_point context::after(durable::any_duration delay) const {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/ownership.hpp"
@@ -288,7 +289,7 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
         send({&type, id}, false,
              encode(effect_done_command{.id = id, .key = effect.key, .spends_permit = true}));
       } else if (effect.at == active_effect::stage::unclaimed) {
-        if (status.level < codec::group_level::level_4) {
+        if (!codec::supports(status.level, codec::feature::at_most_once)) {
           effect.give_up("at_most_once needs feature level 4; run troupectl finish-upgrade");
         } else {
           effect.at = active_effect::stage::claiming;
@@ -322,10 +323,11 @@ effect_done_command effect_schedule::result_of(const effect_type& type, std::uin
   effect_done_command done{.id = id,
                            .key = effect.key,
                            .value = effect.outcome.value,
-                           .is_rejection = effect.outcome.is_rejection && status.has_level_3()};
+                           .is_rejection = effect.outcome.is_rejection &&
+                                           status.supports(codec::feature::effect_outcomes)};
   if (effect.outcome.failure.code == error_code::ok) return done;
   done.failure = as_final(effect.outcome.failure);
-  if (effect.is_of_run && status.level >= codec::group_level::level_5) {
+  if (effect.is_of_run && codec::supports(status.level, codec::feature::step_repair)) {
     const auto& past = histories_[id];
     const bool is_inherited = id < first_own_id_ && !past.is_claimed;
     const auto own_bytes = done.failure.message.size();

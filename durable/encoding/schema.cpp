@@ -9,10 +9,10 @@ namespace troupe::durable {
 
 namespace {
 
-bool needs_level_3(const schema_type& type) {
+bool is_extended_type(const schema_type& type) {
   return type.kind > type_kind::structure || (type.kind == type_kind::real && type.bits != 0) ||
          !type.key.empty() || type.length != 0 || !type.names.empty() ||
-         std::ranges::any_of(type.element, needs_level_3);
+         std::ranges::any_of(type.element, is_extended_type);
 }
 
 raft::unexpected<error> schema_error(std::string message) {
@@ -53,7 +53,7 @@ std::optional<std::string> level_3_feature_of(const schema& described) {
   }
   std::optional<std::string> found;
   for_each_type(described, [&](const std::string& what, const schema_type& type) {
-    if (!found && needs_level_3(type)) found = "the type of " + what;
+    if (!found && is_extended_type(type)) found = "the type of " + what;
   });
   return found;
 }

@@ -6,6 +6,7 @@
 
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/app_counting.hpp"
@@ -37,8 +38,10 @@ std::string describe_handler(const handler_report& handled) {
 
 /// Why the program's schema cannot be stored at this level; empty if it can.
 std::string level_problem(const schema& own, codec::group_level level) {
-  const auto type = level < codec::group_level::level_3 ? level_3_type_of(own) : std::nullopt;
-  return type ? level_3_message(*type) : check_separators_at(own, level).message;
+  const auto type =
+      !codec::supports(level, codec::feature::extended_types) ? level_3_type_of(own) : std::nullopt;
+  return type ? needs_level_message(codec::feature::extended_types, *type)
+              : check_separators_at(own, level).message;
 }
 
 }  // namespace
@@ -166,10 +169,11 @@ void app_replica::committed(const commit_summary& summary) {
   log_warnings(summary);
   log_handlers(summary);
   const auto& status = summary.status;
-  if (!summary.is_reloaded && is_declared_ && !status.has_level_3() &&
+  if (!summary.is_reloaded && is_declared_ && !status.supports(codec::feature::type_options) &&
       !std::exchange(has_warned_of_level_, true) && has_options(app()->schema)) {
     actors::log_warning("app {}: {}", group_name(),
-                        level_3_message("an index, an expiry, a workflow or a start message"));
+                        needs_level_message(codec::feature::type_options,
+                                            "an index, an expiry, a workflow or a start message"));
   }
 }
 

@@ -12,6 +12,7 @@
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/encoding/start_signal.hpp"
@@ -409,7 +410,7 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
                           const propose_options& options, completion done) {
   // An older replica would reject it with another text, which looks like a faulty processor.
   const auto needs = level_of(command);
-  if (needs > codec::group_level::level_2 && needs > node_.facts->nodes->agreed()) {
+  if (needs > codec::level_of(codec::feature::shards) && needs > node_.facts->nodes->agreed()) {
     return done(raft::unexpected(
         error{error_code::refused,
               "this operation needs feature level " + std::to_string(static_cast<int>(needs)) +
@@ -418,9 +419,11 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
   }
   const auto* const call = std::get_if<call_command>(&command);
   if (call != nullptr && !signal_after_start(call->name).empty() &&
-      node_.facts->nodes->agreed() < codec::group_level::level_5) {
-    return done(
-        raft::unexpected(error{error_code::refused, level_5_message("a start with a signal"), {}}));
+      !codec::supports(node_.facts->nodes->agreed(), codec::feature::start_signals)) {
+    return done(raft::unexpected(
+        error{error_code::refused,
+              needs_level_message(codec::feature::start_signals, "a start with a signal"),
+              {}}));
   }
   // It is meant for every shard, so it must not succeed on only some.
   if (actor_in(command) == nullptr) {

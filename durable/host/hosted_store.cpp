@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/shard_gate.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -104,7 +105,8 @@ class store_replica final : public hosted_store, public shard_gate, private stor
     auto why = check_level(view().agreement);
     if (why.code != error_code::no_leader) return why;
     // If every node supports the level, the leader's gate holds the command until it is agreed.
-    const bool is_supported = groups::reachable_level(*facts_) >= codec::group_level::level_2;
+    const bool is_supported =
+        codec::supports(groups::reachable_level(*facts_), codec::feature::shards);
     return is_supported ? error{} : why;
   }
 

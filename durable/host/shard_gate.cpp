@@ -6,6 +6,7 @@
 #include "actors/contained.hpp"
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
@@ -14,7 +15,6 @@
 namespace troupe::durable {
 namespace {
 
-constexpr auto app_level = codec::group_level::level_2;
 /// Short, because the next attempt is harmless and may find a new leader.
 constexpr std::chrono::seconds delivery_timeout{3};
 /// The driver sets no timer for later work, so that an idle shard has none. See tick().
@@ -170,7 +170,9 @@ bool shard_gate::finishes_deletion(std::string_view command) const {
 }
 
 error shard_gate::check_level(const codec::agreement& agreement) const {
-  return agreement.level >= app_level ? error{} : groups::below_level_2(*node_.facts, feature_);
+  return codec::supports(agreement.level, codec::feature::shards)
+             ? error{}
+             : groups::below_level_2(*node_.facts, feature_);
 }
 
 clock_reading shard_gate::read_clock() {
@@ -245,7 +247,9 @@ std::uint64_t shard_gate::take_turn() {
   const auto replica = view();
   const auto monotonic_ms = read_local_time().monotonic_ms;
   const auto cluster_ms = cluster_time_ms();
-  if (replica.agreement.level >= app_level) node_clock_->want_samples(cluster_ms == 0);
+  if (codec::supports(replica.agreement.level, codec::feature::shards)) {
+    node_clock_->want_samples(cluster_ms == 0);
+  }
   const auto poll_ms = polls_->run(monotonic_ms);
   const auto driver_ms = drive(replica, cluster_ms);
   return std::min(poll_ms == never_ms ? never_ms : poll_ms - std::min(poll_ms, monotonic_ms),
@@ -263,7 +267,10 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
   if (!replica.is_leading || replica.drivers != work_driver_) work_.reset();
   due_ms_ = never_ms;
   const auto watched = replica.is_leading ? monitor() : nullptr;
-  if (!watched || !replica.status || replica.agreement.level < app_level) return never_ms;
+  if (!watched || !replica.status ||
+      !codec::supports(replica.agreement.level, codec::feature::shards)) {
+    return never_ms;
+  }
   if (now_ms == 0) return node_clock::recheck_ms;
   if (!work_) {
     work_.emplace(services_for_leader(), *loop_, *shared_.effects, replica.agreement.lineage);

@@ -4,6 +4,7 @@
 
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/types/removed_types.hpp"
@@ -18,7 +19,7 @@ std::uint32_t worker_host::pin_of(std::uint32_t shard) const {
 }
 
 void worker_host::versions(std::function<void(raft::expected<versions_reply, error>)> done) const {
-  const bool has_history = has_level_4();
+  const bool has_history = supports(codec::feature::activations);
   const auto query = has_history ? shard_query(versions_query{}) : schema_query{};
   node_.query(group_of(0), raft::bytes(encode(query)), {},
               [has_history, done = std::move(done)](const result& r) {
@@ -35,7 +36,7 @@ void worker_host::versions(std::function<void(raft::expected<versions_reply, err
 void worker_host::check_unused_types(const versions_reply& stored, const schema& next,
                                      std::function<void(error)> done) const {
   const actors::gather<error> all(std::move(done));
-  if (!has_level_5()) return;
+  if (!supports(codec::feature::type_removal)) return;
   const auto newest = decode_schema(stored.schemas.rbegin()->second).value();
   const auto active = decode_schema(stored.schemas.at(stored.active)).value();
   const auto current = with_removed_parts(newest, active);
@@ -61,7 +62,7 @@ void worker_host::check_unused_types(const versions_reply& stored, const schema&
 
 void worker_host::send_proposal(shard_request sent, completion done) const {
   if (sent.shard != 0 || shard_count_ == 1 || operation_of(sent.bytes) != operation::declare ||
-      !has_level_5()) {
+      !supports(codec::feature::type_removal)) {
     return send(std::move(sent), std::move(done));
   }
   versions([self = shared_from_this(), sent, done](const auto& stored) {
@@ -94,7 +95,7 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
   }
 
   void start() {
-    if (!host_->has_level_4()) {
+    if (!host_->supports(codec::feature::activations)) {
       return refuse(
           "activating a version needs feature level 4. Upgrade every node, then run "
           "troupectl finish-upgrade");
@@ -152,7 +153,7 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
     auto why =
         goes_back ? check_going_back(newest, wanted, rule) : check_compatible(newest, wanted, rule);
     if (why.code != error_code::ok) return fail(std::move(why));
-    outcome_.may_lose_data = goes_back && !host_->has_level_5();
+    outcome_.may_lose_data = goes_back && !host_->supports(codec::feature::lossless_going_back);
     outcome_.lacked = lacked_parts(wanted, newest);
     if (!goes_back || outcome_.may_lose_data) {
       outcome_.shortened = shortened_lifetimes(current, wanted);

@@ -3,6 +3,7 @@
 #include <atomic>
 
 #include "actors/gather.hpp"
+#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/ownership.hpp"
@@ -97,8 +98,8 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
     auto too_new = check_separators_at(e->app->schema, level);
     if (too_new.code == error_code::ok) too_new = check_tables_at(e->app->schema, level);
     if (too_new.code != error_code::ok) return self->conclude(*e, too_new);
-    if (e->app->has_live_runs &&
-        !may_have_live_runs(e->app->schema.version, *all, self->has_level_4())) {
+    if (e->app->has_live_runs && !may_have_live_runs(e->app->schema.version, *all,
+                                                     self->supports(codec::feature::live_runs))) {
       e->app = e->app->without_live_runs;
     }
     if (all->schemas.empty()) return self->declare_first(e, 0);
@@ -111,7 +112,7 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
     const auto& [newest, stored] = *all->schemas.rbegin();
     // A running worker with another schema is the one that is being replaced.
     if (e->from.is_development && !e->from.is_running && e->app->schema.version == newest &&
-        all->active == newest && self->has_level_4()) {
+        all->active == newest && self->supports(codec::feature::activations)) {
       return self->change_schema(e, decode_schema(stored).value(), conflict);
     }
     if (conflict.code != error_code::ok || e->app->schema.version <= newest) {
@@ -161,7 +162,7 @@ void worker_host::stand_by(const std::shared_ptr<enrolment>& e, const error& con
 /// Shard 0 is first; see relay::declare().
 void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
   declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  if (has_level_4() || e->app->has_live_runs) {
+  if (supports(codec::feature::activations) || e->app->has_live_runs) {
     declare.by = {e->from.account, e->from.worker, false, {}, e->is_extension};
   }
   send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {

@@ -7,6 +7,7 @@
 #include "actors/deadline.hpp"
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/protocol_fields.hpp"
@@ -49,12 +50,8 @@ std::uint64_t worker_host::steady_ms() {
   return ms_of(std::chrono::steady_clock::now());
 }
 
-bool worker_host::has_level_4() const {
-  return node_.facts->nodes->agreed() >= codec::group_level::level_4;
-}
-
-bool worker_host::has_level_5() const {
-  return node_.facts->nodes->agreed() >= codec::group_level::level_5;
+bool worker_host::supports(codec::feature wanted) const {
+  return codec::supports(node_.facts->nodes->agreed(), wanted);
 }
 
 std::vector<std::uint64_t> worker_host::all_nodes() const {
@@ -71,7 +68,7 @@ void worker_host::start(caf::actor_system& system) {
   auto respond = [weak = weak_from_this()](const raft::bytes& request, completion done) {
     const auto self = weak.lock();
     if (!self) return done(host_is_stopping());
-    const bool has_details = self->has_level_4();
+    const bool has_details = self->supports(codec::feature::worker_details);
     if (request.size() == 0) {
       auto report = self->report();
       report.has_details = has_details;

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "actors/loop_actor.hpp"
+#include "codec/feature.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/workers/relay.hpp"
@@ -98,11 +99,11 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   /// Asks all nodes. `done` gets the registration's JSON, which is empty if none has it.
   void fetch(const std::string& key, std::function<void(std::string)> done) const;
   void fetch(const schema& of, std::function<void(std::string)> done) const;
-  [[nodiscard]] bool has_level_4() const;
-  [[nodiscard]] bool has_level_5() const;
+  /// By the level that the cluster has agreed on.
+  [[nodiscard]] bool supports(codec::feature wanted) const;
   /// For JSON that is to be stored.
   [[nodiscard]] fidelity stored_fidelity() const {
-    return has_level_4() ? fidelity::exact : fidelity::plain;
+    return supports(codec::feature::exact_json) ? fidelity::exact : fidelity::plain;
   }
   [[nodiscard]] std::shared_ptr<worker_presence> presence_of(const std::string& worker);
   /// Returns a function to call if the worker no longer waits.
@@ -173,7 +174,7 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   void read_shard(pending_reads reads, consistency level) const;
 
   [[nodiscard]] removals removal_rule() const {
-    return has_level_5() ? removals::allowed : removals::forbidden;
+    return supports(codec::feature::type_removal) ? removals::allowed : removals::forbidden;
   }
   /// Asks all shards whether a type that activating `next` removes has an actor. Each shard checks
   /// that again, but by then the others may have activated the version.

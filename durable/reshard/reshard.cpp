@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/reshard/bulk_rows.hpp"
 #include "durable/reshard/client_rows.hpp"
 #include "durable/shard/handlers/table_types.hpp"
@@ -33,7 +34,7 @@ shard_record first_record(const std::vector<old_shard>& from) {
   first.schema_hash = from.front().record.schema_hash;
   status.schema_version = from.front().record.status.schema_version;
   status.options_version = status.schema_version;
-  status.level = codec::group_level::level_3;
+  status.level = codec::level_of(codec::feature::inboxes);
   const auto raise = [](auto& value, auto to) { value = std::max(value, to); };
   for (const auto& shard : from) {
     const auto& old = shard.record;
@@ -365,7 +366,7 @@ class resharding {
   void move_timer(const old_shard& shard, std::string_view key, work_item item) {
     auto& w = shard_for(owner_in(key));
     // The key of one from level 3 depends on the old shard.
-    if (w.mode.has_workers && w.mode.has_level_4) {
+    if (w.mode.has_workers && w.supports(codec::feature::lasting_item_keys)) {
       item.effect_key = scheduled_key(shard.rows, shard.record, item);
     }
     w.batch.put(key, encode_fields(item));

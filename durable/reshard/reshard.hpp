@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "durable/protocol.hpp"
 #include "troupe/error.hpp"
@@ -36,7 +37,7 @@ struct reshard_options {
 [[nodiscard]] error reshard(std::span<const state_view* const> from,
                             std::span<state_batch* const> to, bool has_workers,
                             std::uint64_t origin,
-                            codec::group_level level = codec::group_level::level_3,
+                            codec::group_level level = codec::level_of(codec::feature::inboxes),
                             const reshard_options& options = {});
 
 }  // namespace troupe::durable

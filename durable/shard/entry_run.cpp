@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -65,7 +66,9 @@ void entry_run::begin_writing() {
 
 void entry_run::adopt(const schema& stored) {
   const auto& status = w_.record.status;
-  if (!w_.has_level_3() || status.options_version == status.schema_version) return;
+  if (!w_.supports(codec::feature::type_options) || status.options_version == status.schema_version) {
+    return;
+  }
   for (auto& message : adopt_options(w_, stored)) work_.send(std::move(message));
 }
 
@@ -140,7 +143,7 @@ reply entry_run::operator()(const effect_done_command& done) {
   auto effect = find_work(w_.batch, row_kind::effect, done.id);
   const bool is_pending = effect && effect->effect_key == done.key;
   if (done.is_claim) {
-    if (!is_pending || effect->is_claimed() || !w_.mode.has_level_4) {
+    if (!is_pending || effect->is_claimed() || !w_.supports(codec::feature::at_most_once)) {
       return failed_reply(error_code::refused, "the effect cannot be claimed");
     }
     claim_effect(w_, *std::move(effect));
@@ -174,7 +177,9 @@ reply entry_run::operator()(const declare_command& declare) {
   }
   if (activate_version(w_, declare)) {
     // The new version may have repaired the handler before which an actor is paused.
-    if (w_.has_level_3()) w_.record.status.backlogs.retry_position = w_.record.status.position;
+    if (w_.supports(codec::feature::inboxes)) {
+      w_.record.status.backlogs.retry_position = w_.record.status.position;
+    }
     declared_ = decode_schema(w_.batch.get(row_key(row_kind::schema)).value()).value();
     w_.active = &declared_;
     w_.mode = shard_mode::of(w_.record.status.level, w_.mode.has_workers, has_live_runs(declared_));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "actors/applying/handler_call.hpp"
+#include "codec/feature.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -31,11 +32,12 @@ reply entry_run::finish_with(const control_reply& done) {
 /// with a run whose journal is damaged, or that an SDK's own engine has started.
 void entry_run::erase_actor(const actor_address& actor) {
   // First, so that the watchers of an unfinished run still get the event of its end.
-  if (w_.mode.has_level_5) {
+  if (w_.supports(codec::feature::erasure)) {
     erase_events(w_, actor);
     erase_dead_letters(w_, actor);
   }
-  const bool is_run = w_.mode.has_level_4 && active_.actors.at(actor.type).is_workflow;
+  const bool is_run =
+      w_.supports(codec::feature::run_operations) && active_.actors.at(actor.type).is_workflow;
   if (is_run && work_.order_run(actor, run_order::erase).code == error_code::ok) return;
   work_.delete_actor(actor);
 }
@@ -69,7 +71,8 @@ reply entry_run::operator()(const control_command& control) {
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   begin_writing();
   control_reply done;
-  const bool is_run = w_.mode.has_level_5 && active_.actors.at(actor.type).is_workflow;
+  const bool is_run =
+      w_.supports(codec::feature::operator_pauses) && active_.actors.at(actor.type).is_workflow;
   const bool is_paused_run = is_run && backlog_of(w_, actor).pause == pause_reason::by_operator;
   switch (control.action) {
     case actor_action::pause:

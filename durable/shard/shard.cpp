@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/applying/handler_call.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/handlers/call_record.hpp"
@@ -44,7 +45,7 @@ error check_running(const app_definition& defined, const shard_status& status,
   // From a node that still has the count from before a resharding. It must not pass for a conflict
   // with the program, which would hold up the log.
   const auto* const declare = std::get_if<declare_command>(&sent.command);
-  if (declare != nullptr && status.level >= codec::group_level::level_5 &&
+  if (declare != nullptr && codec::supports(status.level, codec::feature::resharding) &&
       status.restore.number != 0 && status.schema_version != 0 && declare->place != status.place) {
     return being_resharded(app);
   }
@@ -63,7 +64,8 @@ error check_running(const app_definition& defined, const shard_status& status,
 
 /// A stopped shard may have accepted this call before, and must not say that it was not applied.
 error refusal_of(const call_command& call, shard_write& w, error why) {
-  const bool is_stopped = w.mode.has_level_5 && why.reason == error_reason::app_stopped;
+  const bool is_stopped =
+      w.supports(codec::feature::call_outcomes) && why.reason == error_reason::app_stopped;
   if (!is_stopped && !w.record.status.restore.is_resharding) return why;
   const auto known = call_record(w, call, w.mode.has_workers ? w.active : nullptr).find_reply();
   if (!known || !known->success || decode_row<call_reply>(known->data).is_stale) return why;
@@ -108,7 +110,8 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
   if (declare.by && !defined.has_workers) {
     return raft::unexpected(error{error_code::invalid_argument, "by: the app has no workers", {}});
   }
-  const bool may_remove = defined.has_workers && entry.level >= codec::group_level::level_5;
+  const bool may_remove =
+      defined.has_workers && codec::supports(entry.level, codec::feature::type_removal);
   const auto rule = may_remove ? removals::allowed : removals::forbidden;
   // The stored schema then has the earlier version's options and types.
   auto as_declared = has_gone_back ? with_options_of(*stored, *declared) : schema{};
@@ -116,7 +119,7 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     as_declared = without_removed_parts(std::move(as_declared), *declared);
   }
   if (has_gone_back) stored = &as_declared;
-  if (defined.has_workers && entry.level < codec::group_level::level_3) {
+  if (defined.has_workers && !codec::supports(entry.level, codec::feature::worker_apps)) {
     return raft::unexpected(
         error{error_code::no_leader, "the shard is not at feature level 3 yet", {}});
   }
@@ -142,9 +145,10 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
               "schema: is not that of version " + std::to_string(entry.version) + " of " + app,
               {}});
   }
-  if (entry.level < codec::group_level::level_3) {
+  if (!codec::supports(entry.level, codec::feature::extended_types)) {
     if (const auto type = level_3_type_of(*declared)) {
-      return raft::unexpected(error{error_code::refused, level_3_message(*type), {}});
+      return raft::unexpected(error{
+          error_code::refused, needs_level_message(codec::feature::extended_types, *type), {}});
     }
   }
   auto conflict = check_separators_at(*declared, entry.level);
@@ -164,7 +168,7 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
 error check_removals(const shard_write& w, const declare_command& declare, const schema& declared) {
   const bool may_activate =
       declared.version > w.active->version || (declare.by && declare.by->is_by_operator);
-  if (!w.mode.has_workers || !w.mode.has_level_5 || !may_activate) return {};
+  if (!w.mode.has_workers || !w.supports(codec::feature::type_removal) || !may_activate) return {};
   const bool goes_back = declare.by && !declare.by->earlier_schema.empty();
   const auto earlier = goes_back ? decode_schema(declare.by->earlier_schema).value() : schema{};
   auto why = check_removed_types(w.batch, *w.active, with_removed_parts(declared, earlier));
@@ -189,7 +193,7 @@ marked_entry read_marks(const command& entry) {
   if (!data.starts_with(skipped_mark) || end == std::string_view::npos) return {data, true};
   marked_entry marked{data.substr(end + 1)};
   // Without inboxes, work can only be set aside as dead letters.
-  marked.is_skipped = entry.level < codec::group_level::level_3;
+  marked.is_skipped = !codec::supports(entry.level, codec::feature::inboxes);
   for (auto rest = data.substr(1, end - 1); !rest.empty() && !marked.is_skipped;) {
     const auto word = rest.substr(0, rest.find(' '));
     rest.remove_prefix(std::min(word.size() + 1, rest.size()));
@@ -232,7 +236,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   auto sent = decode_command(marked.command);
   if (!sent) return failed_reply(std::move(sent).error());
   if (const auto needs = level_of(sent->command);
-      needs > std::max(entry.level, codec::group_level::level_2)) {
+      needs > std::max(entry.level, codec::level_of(codec::feature::shards))) {
     // Retriable: its sender has seen that level elsewhere, so this shard is about to follow.
     return failed_reply(
         error_code::no_leader,

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 
 namespace troupe::durable {
@@ -27,9 +28,7 @@ class detached_backend final : public context_backend {
   [[nodiscard]] std::int64_t now_ms() const override { return 0; }
   [[nodiscard]] const std::string& caller() const override { return no_caller_; }
   [[nodiscard]] std::uint32_t version() const override { return active_.version; }
-  [[nodiscard]] bool has_level_3() const override { return true; }
-  [[nodiscard]] bool has_level_4() const override { return true; }
-  [[nodiscard]] bool has_level_5() const override { return true; }
+  [[nodiscard]] bool supports(codec::feature /*wanted*/) const override { return true; }
   [[nodiscard]] const schema& active_schema() const override { return active_; }
   [[nodiscard]] const actor_address* sender() const override { return nullptr; }
   std::uint64_t random() override { return new_id(); }

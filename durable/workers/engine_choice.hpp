@@ -8,8 +8,9 @@
 
 namespace troupe::durable {
 
-/// The engine belongs to a version, and every later version has it too.
+/// The engine belongs to a version, and every later version has it too. `is_supported`: the
+/// cluster has feature::live_runs.
 [[nodiscard]] bool may_have_live_runs(std::uint32_t version, const versions_reply& all,
-                                      bool has_level_4);
+                                      bool is_supported);
 
 }  // namespace troupe::durable

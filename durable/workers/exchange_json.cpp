@@ -341,7 +341,7 @@ bool has_retired_fields(const schema& active) {
 
 /// Ends the turn before a later item that has no JSON form, or that would make it too long.
 void append_turn(std::string& out, const registration& app, const turn& read, fidelity detail,
-                 bool has_level_5) {
+                 bool lists_changes) {
   const auto& actor = read.basis.actor;
   const auto type = find_actor(app.schema, actor.type);
   if (!type) throw bad_member{type.error()};
@@ -369,7 +369,7 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
     add.value("state_with_retired", (*type)->state, read.state, retired_fields::stored);
   }
   if (read.tables_stamp != 0) add.text("stamp", hex_of_number(read.tables_stamp));
-  if (read.tables_stamp != 0 && has_level_5) add.json("lists_changes", "true");
+  if (read.tables_stamp != 0 && lists_changes) add.json("lists_changes", "true");
   add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
   add.json("items", "[");
   for (const auto& item : read.items) {
@@ -449,7 +449,7 @@ std::uint64_t lease_in(const std::string& id) {
 
 written_exchange write_exchange(const registration& app, const exchange_reply& reply,
                                 const std::vector<std::string>& problems, fidelity detail,
-                                bool has_level_5) {
+                                bool lists_changes) {
   written_exchange out{R"({"turns":[)"};
   auto& json = out.json;
   for (const auto& read : reply.turns) {
@@ -462,7 +462,7 @@ written_exchange write_exchange(const registration& app, const exchange_reply& r
         results.push_back({.how = result_kind::retry});
       } else if (before < json_output_bytes_max) {
         append_turn(json.append(json.back() == '[' ? "" : ","), app, allowed ? *allowed : read,
-                    detail, has_level_5);
+                    detail, lists_changes);
         continue;
       }
     } catch (const bad_member& bad) {

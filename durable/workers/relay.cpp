@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "durable/ownership.hpp"
 #include "durable/shard/storage/limits.hpp"
 
@@ -59,7 +60,7 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
     return reject(error_code::overloaded, "too many results wait to commit");
   }
   // A worker retries this error, because this node may be the last to learn of the level.
-  if (!request.served_types.empty() && !has_level_5_) {
+  if (!request.served_types.empty() && !codec::supports(level_, codec::feature::served_types)) {
     return reject(error_code::unreachable, "types: needs feature level 5");
   }
   sessions_.try_emplace(request.worker);
@@ -280,7 +281,7 @@ void relay::declare(pending_declare wanted) {
   };
   if (std::ranges::any_of(declares_, is_same)) return;
   declare_command command{wanted.app->encoded_schema, {wanted.shard, shard_count_}};
-  if (has_level_4_) command.by = wanted.by;
+  if (codec::supports(level_, codec::feature::activations)) command.by = wanted.by;
   out_.proposals.push_back({++requests_, wanted.shard, false, encode(command)});
   declares_.emplace(requests_, std::move(wanted));
 }
@@ -393,7 +394,7 @@ std::uint64_t relay::send(const std::string& worker, session& own, std::uint64_t
   request.version = own.app->schema.version;
   request.schema_hash = own.app->schema_hash;
   request.is_gone = own.is_gone;
-  if (has_level_4_ || own.app->has_live_runs) {
+  if (codec::supports(level_, codec::feature::worker_details) || own.app->has_live_runs) {
     request.held_bytes_max = own.held_bytes_max;
     request.blocked = own.blocked;
     request.is_superseded = own.superseded_by != 0;
@@ -408,7 +409,8 @@ std::uint64_t relay::send(const std::string& worker, session& own, std::uint64_t
     request.timeouts = own.app->timeouts;
     // The rules of a version that stands by may be why an operator has gone back from it.
     const bool is_active = own.active_version == 0 || own.active_version == request.version;
-    if (has_level_5_ && own.app->has_live_runs && is_active) {
+    if (codec::supports(level_, codec::feature::checked_starts) && own.app->has_live_runs &&
+        is_active) {
       request.checked_types = own.checked_types;
     }
     to.waiting_take = requests_;

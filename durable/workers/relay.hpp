@@ -87,10 +87,7 @@ class relay {
   explicit relay(std::uint32_t shard_count) : shard_count_(shard_count) {}
 
   /// The feature level that all nodes support.
-  void set_level(codec::group_level level) {
-    has_level_4_ = level >= codec::group_level::level_4;
-    has_level_5_ = level >= codec::group_level::level_5;
-  }
+  void set_level(codec::group_level level) { level_ = level; }
 
   /// The ID comes back once in the output.
   void exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms);
@@ -205,8 +202,7 @@ class relay {
   std::map<std::uint64_t, std::uint32_t> shards_by_node_;  ///< led, by its last response
   std::uint64_t reachable_shards_ = 0;
   std::uint64_t incomplete_since_ms_ = never_ms;
-  bool has_level_4_ = false;
-  bool has_level_5_ = false;
+  codec::group_level level_{};
   std::size_t committing_bytes_ = 0;
   relay_output out_;
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/workflow/earlier_steps.hpp"
@@ -28,7 +29,8 @@ cpp_run::cpp_run(run_store& store)
 }
 
 journal_form cpp_run::new_form() const {
-  return backend_.has_level_4() ? journal_form::segmented : journal_form::single_field;
+  return backend_.supports(codec::feature::segmented_journals) ? journal_form::segmented
+                                                               : journal_form::single_field;
 }
 
 // ---- starting ----------------------------------------------------------------------------------
@@ -43,16 +45,16 @@ void cpp_run::record_options() {
 
 encoded_outcome cpp_run::start_with(std::string_view input, const run_parent& parent) {
   if (parent.id != 0 && input.empty()) return reject(name().append(child_is_gone));
-  if (state_.phase.empty() && !backend_.has_level_4() && has_stop_rule()) {
-    return reject(needs_level_4(stop_rule_text));
+  if (state_.phase.empty() && !backend_.supports(codec::feature::stop_rule) && has_stop_rule()) {
+    return reject(needs_level_message(codec::feature::stop_rule, stop_rule_text));
   }
   return start(input, codec::checksum64(input), parent);
 }
 
 /// The first pass is left to the timer, so that a loop of restarts does not block the shard.
 void cpp_run::begin_again(std::string_view input, bool keeps_cancellation) {
-  if (!backend_.has_level_4() && has_stop_rule()) {
-    return become_stuck(needs_level_4(stop_rule_text));
+  if (!backend_.supports(codec::feature::stop_rule) && has_stop_rule()) {
+    return become_stuck(needs_level_message(codec::feature::stop_rule, stop_rule_text));
   }
   keep_earlier_steps(store_);
   if (!restart(input, keeps_cancellation)) return;
@@ -94,7 +96,7 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
       become_stuck(std::move(result.text));
       return prepare_repair(pass, result.has_diverged);
     case end::restarted:
-      if (backend_.has_level_5()) report_failures(pass.unread_steps());
+      if (backend_.supports(codec::feature::unread_reports)) report_failures(pass.unread_steps());
       return begin_again(result.text, store_.is_stopping() || !pass.has_thrown_cancelled());
     case end::failed:
       fail(std::move(result.text));
@@ -120,7 +122,7 @@ void cpp_run::report_cancelled(step_number unread) {
 }
 
 void cpp_run::report_failures(const std::vector<step_number>& unread) {
-  if (!backend_.has_level_4()) return;
+  if (!backend_.supports(codec::feature::run_operations)) return;
   for (const auto number : unread) {
     if (journal_.step(number).is_cancelled) report_cancelled(number);
   }
@@ -143,13 +145,14 @@ void cpp_run::report_failures(const std::vector<step_number>& unread) {
 // ---- repair ------------------------------------------------------------------------------------
 
 void cpp_run::note(const run_record& record) {
-  if (backend_.has_level_5() && store_.has_room_for_result(short_value_bytes_max + 1)) {
+  if (backend_.supports(codec::feature::step_repair) &&
+      store_.has_room_for_result(short_value_bytes_max + 1)) {
     journal_.append(record);
   }
 }
 
 void cpp_run::prepare_repair(const replay& pass, bool has_diverged) {
-  if (!backend_.has_level_5()) return;
+  if (!backend_.supports(codec::feature::step_repair)) return;
   const bool is_retry = state_.phase == run_phase::failed;
   auto& steps = journal_.header().awaited;
   if (!has_diverged) steps = pass.steps_to_repair(is_retry);
@@ -251,13 +254,15 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
   const auto kind = journal_.step(number).request.kind;
   const auto code = response.failure.code;
   // A permit and a child's result come as messages. After a purge, `resume` asks for them again.
-  const bool is_purged = code == error_code::outcome_unknown && backend_.has_level_4();
+  const bool is_purged =
+      code == error_code::outcome_unknown && backend_.supports(codec::feature::run_operations);
   if (journal_.step(number).awaits_permit() ||
       (kind == step_kind::child && (code == error_code::ok || is_purged))) {
     return unchanged();
   }
   if (code == error_code::ok) return end_step(number, step_state::completed, response.message);
-  const bool has_facts = kind == step_kind::effect && backend_.has_level_5();
+  const bool has_facts =
+      kind == step_kind::effect && backend_.supports(codec::feature::step_repair);
   const auto facts = has_facts ? failure_facts::decode(response.message) : failure_facts{};
   if (const auto& step = journal_.step(number);
       step.is_cancelled && !step.was_uncertain && facts.has_not_begun) {
@@ -279,7 +284,9 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
 std::uint32_t cpp_run::flags_of_failure(step_number number, const handler_input& response) {
   const auto& step = journal_.step(number);
   if (step.request.kind == step_kind::call) return response.has_thrown ? record_flag::threw : 0;
-  if (step.request.kind != step_kind::effect || !backend_.has_level_5()) return 0;
+  if (step.request.kind != step_kind::effect || !backend_.supports(codec::feature::safe_undo)) {
+    return 0;
+  }
   const auto facts = failure_facts::decode(response.message);
   return (facts.may_have_run || step.was_uncertain ? record_flag::may_have_run : 0) |
          (facts.at_most_once ? record_flag::at_most_once : 0);
@@ -313,7 +320,9 @@ void cpp_run::stop_step(step_number number) {
   if (step.request.kind != step_kind::effect) return;
   store_.stop_retries(number);  // tells an attempt that is running
   // The effect's row holds the permit, so it stays until the leader has seen that attempt return.
-  if (step.request.limit == 0 || !backend_.has_level_5()) backend_.cancel_effect(step.id);
+  if (step.request.limit == 0 || !backend_.supports(codec::feature::held_permits)) {
+    backend_.cancel_effect(step.id);
+  }
 }
 
 void cpp_run::set_paused(bool is_paused) {

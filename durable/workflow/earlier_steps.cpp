@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/effects/retry_stop.hpp"
 
 namespace troupe::durable {
@@ -23,7 +24,7 @@ constexpr std::size_t earlier_stops_max = 2000;
 }  // namespace
 
 void keep_earlier_steps(run_store& store) {
-  if (!store.backend.has_level_5()) return;
+  if (!store.backend.supports(codec::feature::outstanding_steps)) return;
   for (const auto number : store.journal.totals().pending.first(SIZE_MAX)) {
     const auto& step = store.journal.step(number);
     const auto keep_as = [&](char kind) {
@@ -40,7 +41,7 @@ void keep_earlier_steps(run_store& store) {
 }
 
 bool end_earlier_step(run_store& store, std::uint64_t id) {
-  if (!store.backend.has_level_5()) return false;
+  if (!store.backend.supports(codec::feature::outstanding_steps)) return false;
   for (const char kind : {earlier_unshielded_effect, earlier_shielded_effect, earlier_wait}) {
     const auto key = kind + std::to_string(id);
     if (!store.backend.get_row(earlier_table, key)) continue;
@@ -53,7 +54,9 @@ bool end_earlier_step(run_store& store, std::uint64_t id) {
 bool stop_earlier_effects(run_store& store) {
   auto& backend = store.backend;
   const bool is_terminated = store.journal.totals().is_terminated;
-  if (!backend.has_level_5() || (!is_terminated && !store.is_stopping())) return false;
+  if (!backend.supports(codec::feature::outstanding_steps) ||
+      (!is_terminated && !store.is_stopping()))
+    return false;
   const std::string from(1, is_terminated ? earlier_shielded_effect : earlier_unshielded_effect);
   std::vector<std::string> keys;
   backend.scan_rows(earlier_table, from, [&](std::string_view key, std::string_view /*value*/) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/live_run.hpp"
 
@@ -24,7 +25,7 @@ std::uint64_t hash_of_first_line(std::string_view why) {
 }  // namespace
 
 void live_run::note_named_steps(const run_record& end) {
-  if (!backend_.has_level_5()) return;
+  if (!backend_.supports(codec::feature::step_repair)) return;
   auto named = decode_fields<step_set>(end.check);
   live_.resumed_error = 0;
   live_.are_steps_caught = end.has(record_flag::caught);
@@ -34,7 +35,7 @@ void live_run::note_named_steps(const run_record& end) {
 }
 
 bool live_run::are_caught(const std::vector<step_number>& numbers) {
-  if (!backend_.has_level_5()) return false;
+  if (!backend_.supports(codec::feature::step_repair)) return false;
   if (live_.has_named_steps) return live_.are_steps_caught;
   // The SDKs of level 4 name no steps, but copy the error of one that has stopped the run.
   return std::ranges::none_of(numbers, [&](step_number number) {
@@ -68,7 +69,8 @@ bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_ret
     if (step.request.kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
     live_.unanswered.erase(number);
     live_.undelivered.erase(number);
-    const bool retries_child = backend_.has_level_5() && may_have_started_child(journal_, number);
+    const bool retries_child =
+        backend_.supports(codec::feature::step_repair) && may_have_started_child(journal_, number);
     tell({.kind = record_kind::repeat,
           .flags = step.state == step_state::failed ? record_flag::new_key : 0,
           .step = number});

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/held_runs.hpp"
@@ -43,10 +44,10 @@ void fields(auto& f, codec::is<live_header> auto& m) {
   f("undelivered", m.undelivered);
   f("unanswered", m.unanswered);
   const bool has_last_part = m.has_last_append || !m.offered.empty() || m.has_declined;
-  const bool uses_level_5 = m.oldest_reader != 0 || m.is_held || m.is_paused ||
-                            m.resumed_error != 0 || m.can_undo || m.has_named_steps ||
-                            has_last_part;
-  if (!final_part(f, uses_level_5)) return;
+  const bool has_optional_part = m.oldest_reader != 0 || m.is_held || m.is_paused ||
+                                 m.resumed_error != 0 || m.can_undo || m.has_named_steps ||
+                                 has_last_part;
+  if (!final_part(f, has_optional_part)) return;
   f("oldest reader", m.oldest_reader);
   f("is held", m.is_held);
   f("is paused", m.is_paused);
@@ -116,7 +117,8 @@ void live_run::remove_owner() {
   live_.has_declined = false;
   const bool had_attempts = !live_.running.empty();
   live_.running.clear();
-  const bool is_terminated = journal_.totals().is_terminated && backend_.has_level_5();
+  const bool is_terminated =
+      journal_.totals().is_terminated && backend_.supports(codec::feature::held_permits);
   if (had_attempts && (state_.phase == run_phase::stuck || is_terminated)) review_steps();
 }
 

@@ -29,6 +29,7 @@
 #include <string_view>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/workflow/live_backend.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_engine.hpp"
@@ -134,7 +135,7 @@ class live_run final : public run_engine {
   [[nodiscard]] std::uint32_t needed_version() const;
   [[nodiscard]] bool is_owned() const;
   [[nodiscard]] bool is_await(const step_request& request) const {
-    return backend_.has_level_5() && awaits_other_run(request);
+    return backend_.supports(codec::feature::reading_steps) && awaits_other_run(request);
   }
   void remove_owner();
   [[nodiscard]] bool needs_owner();

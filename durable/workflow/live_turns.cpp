@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/rate_limit.hpp"
 #include "durable/trace_link.hpp"
@@ -99,7 +100,9 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
     while (in.bytes_left() > 0) {
       auto record = read_record(in);
       if (!in.ok()) fail_as_damaged(in.error().what);
-      if (at.records == 0 && backend_.has_level_5()) record.flags |= record_flag::level_5;
+      if (at.records == 0 && backend_.supports(codec::feature::extended_records)) {
+        record.flags |= record_flag::level_5;
+      }
       const bool is_own = is_for_owner && at.records >= live_.records_before_owner &&
                           record.has(record_flag::by_worker);
       const bool is_sent = !is_own && record.kind != record_kind::end;
@@ -152,7 +155,7 @@ encoded_outcome live_run::finish_turn(const finished_turn& done) {
   const auto& result = done.results.front();
   const bool is_too_old =
       result.how == result_kind::retry || (basis.revision == 0 && basis.version < needed_version());
-  if (is_too_old && backend_.has_level_5()) {
+  if (is_too_old && backend_.supports(codec::feature::lossless_going_back)) {
     hold(basis.version);
     return save();
   }
@@ -248,14 +251,15 @@ void live_run::append(const run_append& sent, std::uint32_t worker_version) {
 // ---- records -----------------------------------------------------------------------------------
 
 void live_run::append_record(run_record record, std::uint32_t worker_version) {
-  if (journal_.totals().is_terminated && backend_.has_level_5()) {
+  if (journal_.totals().is_terminated && backend_.supports(codec::feature::held_permits)) {
     return note_returned_attempt(record);
   }
   record.flags |= record_flag::by_worker;
   if (record.kind != record_kind::deliver) record.time_ms = backend_.now_ms();
   require_rule(record.value.size() <= value_bytes_max, "a value has more than 1048576 bytes");
   if (record.kind == record_kind::step) return start_step(record);
-  if (record.kind == record_kind::event && record.name == progress_name && backend_.has_level_5()) {
+  if (record.kind == record_kind::event && record.name == progress_name &&
+      backend_.supports(codec::feature::run_progress)) {
     return record_progress(record.value);
   }
   require_rule(record.step <= journal_.totals().steps,
@@ -324,7 +328,8 @@ void live_run::check_step(const run_record& record) const {
   } else if (is_message || kind == step_kind::child) {
     const auto* const handler = handler_in(backend_.active_schema(), record.type,
                                            is_message ? record.name : live_child_name);
-    const bool may_query = kind == step_kind::call && backend_.has_level_5();
+    const bool may_query =
+        kind == step_kind::call && backend_.supports(codec::feature::reading_steps);
     const bool is_allowed = handler != nullptr && (may_query || !handler->is_query);
     check_part(what, is_allowed ? &handler->message : nullptr, record.value);
   } else {
@@ -392,7 +397,8 @@ void live_run::record_progress(std::string_view value) {
 void live_run::record_attempt(run_record record) {
   const auto& step = journal_.step(record.step);
   const bool is_ready = step.stage == effect_stage::ready;
-  const bool is_offer = record.has(record_flag::offered) && backend_.has_level_5();
+  const bool is_offer =
+      record.has(record_flag::offered) && backend_.supports(codec::feature::extended_records);
   require_rule(step.request.kind == step_kind::effect && (is_ready || is_offer),
                "an attempt has begun for a step that is not ready");
   require_room();
@@ -440,11 +446,11 @@ void live_run::begin_attempt(run_record record) {
   const auto until_ms =
       static_cast<std::uint64_t>(backend_.now_ms() + std::exchange(record.ms, 0)) + ownership_ms;
   live_.owned_until_ms = std::max(live_.owned_until_ms, until_ms);
-  if (rate_period_ms(step.request.key) != 0 && backend_.has_level_5()) {
+  if (rate_period_ms(step.request.key) != 0 && backend_.supports(codec::feature::rates)) {
     shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
                     .name = std::string(release_name),
                     .payload = encode_value(note_of_attempt(tag_of(record.step)))});
-  } else if (step.limit != 0 && backend_.has_level_5()) {
+  } else if (step.limit != 0 && backend_.supports(codec::feature::held_permits)) {
     auto& flags = journal_.change_step(record.step).flags;
     flags = (flags & ~record_flag::holds_permit) | (record.flags & record_flag::holds_permit);
   }
@@ -487,7 +493,8 @@ void live_run::record_result(const run_record& record) {
   const bool has_error = how != step_state::completed;
   const auto why = as_final({error_code::refused, has_error ? std::string(record.value) : "", {}});
   change_.has_progress = true;
-  const auto flags = backend_.has_level_5() ? record.flags & record_flag::may_have_run : 0;
+  const auto flags =
+      backend_.supports(codec::feature::safe_undo) ? record.flags & record_flag::may_have_run : 0;
   end_step({.kind = record_kind::result,
             .flags = record_flag::by_worker | flags,
             .step = record.step,
@@ -502,7 +509,7 @@ void live_run::deliver_notice(const run_record& record) {
   for (const auto& one : journal_.signals()) {
     if (one.arrived.number != record.number) continue;
     const auto why = record.value.empty() ? "the workflow has dropped the signal" : record.value;
-    if (backend_.has_level_5()) {
+    if (backend_.supports(codec::feature::unread_reports)) {
       backend_.add_dead_message(one.name, journal_.payload_of(one), std::string(why));
     } else {
       backend_.add_dead_letter(one.name, std::string(why));
@@ -521,7 +528,7 @@ void live_run::deliver(run_record record) {
     require_rule(!is_pending, "a step without a result was delivered");
     if (!peeks && live_.undelivered.erase(record.step)) live_.unanswered.insert(record.step);
     // Only the worker knows that the function has cancelled the step, and never read its result.
-    if (!record.value.empty() && backend_.has_level_5()) {
+    if (!record.value.empty() && backend_.supports(codec::feature::unread_reports)) {
       backend_.add_dead_letter(journal_.step(record.step).request.name, std::string(record.value));
     }
   } else {
@@ -570,7 +577,9 @@ void live_run::report_undelivered() {
 void live_run::give_up(std::string why, std::uint32_t worker_version) {
   change_.has_progress = true;
   if (!is_unfinished()) {
-    if (live_.ready == 0 || (journal_.totals().is_terminated && backend_.has_level_5())) return;
+    if (live_.ready == 0 ||
+        (journal_.totals().is_terminated && backend_.supports(codec::feature::held_permits)))
+      return;
     // A finished run cannot be stuck, so its effects are given up.
     backend_.add_dead_letter("run", "the steps that the workflow has left cannot run: " + why);
     return terminate_steps();
@@ -596,7 +605,7 @@ void live_run::begin_again(std::string_view input) {
                  "the run has restarted with a pending effect");
   }
   for (const auto number : pending) stop_step(number);
-  if (backend_.has_level_5()) report_undelivered();
+  if (backend_.supports(codec::feature::unread_reports)) report_undelivered();
   restart(input, !live_.is_cancellation_delivered);
   proceed(record_kind::start, {});
   change_.has_progress = true;

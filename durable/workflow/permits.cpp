@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/ownership.hpp"
 #include "durable/rate_limit.hpp"
@@ -57,7 +58,7 @@ std::optional<std::string> take_next_holder(permit_state& state, context_backend
 
 /// 0 unless the limit is a rate.
 std::uint32_t own_period_ms(const context_backend& backend) {
-  return backend.has_level_5() ? rate_period_ms(backend.key()) : 0;
+  return backend.supports(codec::feature::rates) ? rate_period_ms(backend.key()) : 0;
 }
 
 /// While no request waits, a rate only needs to wake once, to delete itself. After `reset-time`,
@@ -74,7 +75,8 @@ void set_rate_timer(const permit_state& state, context_backend& backend) {
 bool grant_permits(permit_state& state, context_backend& backend, const permit_sender& grant) {
   const bool is_rate = own_period_ms(backend) != 0;
   if (is_rate) state.held -= permit_uses(backend).remove_ended();
-  auto left = backend.has_level_5() ? permit_places_max : level_4_permit_places_max;
+  auto left = backend.supports(codec::feature::permit_queues) ? permit_places_max
+                                                              : level_4_permit_places_max;
   for (; state.held < state.max && has_waiting_requests(state, backend); --left) {
     if (left == 0) return true;
     const auto key = take_next_holder(state, backend);
@@ -100,7 +102,7 @@ bool acquire_permit(permit_state& state, context_backend& backend, const run_not
   auto request = find_request(backend, key);
   if (!request) {
     request = permit_request{run->type, run->key};
-    if (!backend.has_level_5()) {
+    if (!backend.supports(codec::feature::permit_queues)) {
       request->place = state.next++;
       backend.put_row(permit_queue_table, std::to_string(request->place), key);
     } else if (state.held < note.max && !has_waiting_requests(state, backend)) {

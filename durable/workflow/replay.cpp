@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/rate_limit.hpp"
 #include "durable/workflow/escape.hpp"
@@ -126,7 +127,7 @@ pass_result replay::call_workflow() {
     return {.how = end::completed, .text = *std::move(returned)};
   };
   // A replica of an earlier release would hang or end instead.
-  if (!store_.backend.has_level_4()) return result_of(code);
+  if (!store_.backend.supports(codec::feature::guarded_replay)) return result_of(code);
   pass_result result;
   can_escape_ = true;
   const auto how = call_with_escape([&] { result = result_of(code); },
@@ -218,8 +219,8 @@ void replay::log(std::string_view text) {
   if (is_beyond_earlier_passes()) store_.backend.log(text);
 }
 
-void replay::require_level_5(std::string_view what) const {
-  if (!store_.backend.has_level_5()) misuse(level_5_message(what));
+void replay::require_feature(codec::feature needed, std::string_view what) const {
+  if (!store_.backend.supports(needed)) misuse(needs_level_message(needed, what));
 }
 
 /// Until the version that declares it is active, other replicas may run code without this call.
@@ -234,7 +235,7 @@ void replay::set_progress(const type_info& type, const void* value) {
           "set_progress() got a " + type_text(type) +
           "; pass the type T of the workflow's `using progress = troupe::workflow::progress<T>;`");
     }
-    require_level_5("set_progress()");
+    require_feature(codec::feature::run_progress, "set_progress()");
     auto encoded = encode_or_fail("the progress", type, value);
     if (encoded.size() > progress_bytes_max) {
       misuse("the progress has " + std::to_string(encoded.size()) + " bytes; it may have at most " +
@@ -250,7 +251,8 @@ bool replay::should_restart() {
   const auto limits = journal_.limits();
   if (uses_.size() >= limits.steps_max / 5 * 4) return true;
   const auto& near_limit = journal_.totals().near_limit;
-  if (!near_limit && is_beyond_earlier_passes() && store_.backend.has_level_4() &&
+  if (!near_limit && is_beyond_earlier_passes() &&
+      store_.backend.supports(codec::feature::segmented_journals) &&
       !journal_.has_room(limits.bytes_max / 5)) {
     journal_.append({.kind = record_kind::near_limit,
                      .step = static_cast<step_number>(uses_.size()),
@@ -353,7 +355,7 @@ step_request replay::message_request(step_kind kind, const type_info& actor, std
 step_request replay::effect_request(const type_info& type, const type_info& result) const {
   const step_request request{.kind = step_kind::effect, .name = type.name};
   const bool is_new = uses_.size() >= recorded_steps_;
-  if (!is_new && !store_.backend.has_level_4()) return request;
+  if (!is_new && !store_.backend.supports(codec::feature::guarded_replay)) return request;
   const auto* defined = store_.app.find_effect(type.name);
   if (defined == nullptr || (is_new && &defined->request() != &type)) {
     misuse("app " + store_.app.name + " has no effect " + type_text(type) + "; add effect<" +
@@ -380,7 +382,7 @@ step_number replay::post(step_kind kind, const type_info& actor, std::string_vie
 
 step_number replay::await_run(const type_info& type, std::string_view key) {
   return start([&] {
-    require_level_5("result_of()");
+    require_feature(codec::feature::reading_steps, "result_of()");
     auto request = message_request(step_kind::call, type, key, type_of<get_run_status>());
     request.name = run_result_name;
     request.arguments = encoded_defaults;
@@ -410,7 +412,9 @@ void replay::add_limit(step_request& request, const step_limit& limit) {
   if (period_ms != 0 && limit.name.size() + limit.key.size() > rate_name_bytes_max) {
     misuse("a rate's name and key may have 240 bytes together");
   }
-  if (period_ms != 0 && !store_.backend.has_level_5()) misuse(level_5_message("a rate"));
+  if (period_ms != 0 && !store_.backend.supports(codec::feature::rates)) {
+    misuse(needs_level_message(codec::feature::rates, "a rate"));
+  }
   request.key = journal_.keep(key_of_limit(limit.name, limit.key, period_ms));
   request.limit = static_cast<std::uint32_t>(limit.max);
   require_key("a limit's name with its key", request.key);
@@ -444,7 +448,7 @@ void replay::undo(step_number undone, const type_info* actor, std::string_view k
 void replay::cancel(step_number step) {
   if (step == 0) return;
   start([&] {
-    require_level_5("a step's cancel()");
+    require_feature(codec::feature::step_cancellation, "a step's cancel()");
     if (journal_.form() == journal_form::single_field) {
       misuse("a step's cancel() needs a run that has started at feature level 4");
     }

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/workflow/run_store.hpp"
 
 namespace troupe {
@@ -129,7 +130,7 @@ class replay {
   };
 
   [[nodiscard]] bool is_unwinding() const;
-  void require_level_5(std::string_view what) const;
+  void require_feature(codec::feature needed, std::string_view what) const;
   void start_held_steps();
   void drop_held_steps();
   void start_new_step(const held_step& step);

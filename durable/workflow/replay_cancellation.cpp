@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/workflow/replay.hpp"
 #include "troupe/workflow.hpp"
@@ -93,7 +94,7 @@ pass_result replay::cancel_steps(pass_result ended) {
 
 /// No forward step may begin once undoing has.
 void replay::stop_waiting_effects() {
-  if (uses_.size() < recorded_steps_ || !store_.backend.has_level_5()) return;
+  if (uses_.size() < recorded_steps_ || !store_.backend.supports(codec::feature::safe_undo)) return;
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
     const auto& step = journal_.step(number);
     if (step.awaits_permit()) {
@@ -118,8 +119,9 @@ pass_result replay::run_final_steps(pass_result ended) {
   if (ended.how == end::failed || (has_returned && has_thrown_cancelled_)) {
     return undo_steps(std::move(ended));
   }
-  const auto bytes_max =
-      store_.backend.has_level_5() ? run_result_bytes_max : level_4_result_bytes_max;
+  const auto bytes_max = store_.backend.supports(codec::feature::large_results)
+                             ? run_result_bytes_max
+                             : level_4_result_bytes_max;
   const bool will_be_stuck = has_returned && ended.text.size() > bytes_max;
   if (!will_be_stuck) clean_up();
   return ended;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "codec/feature.hpp"
 #include "durable/effects/exception_causes.hpp"
 #include "durable/workflow/replay.hpp"
 #include "troupe/workflow.hpp"
@@ -28,7 +29,7 @@ std::string replay::error_of(step_number number) const {
 /// An undo step's exception leaves after the function's, and has the higher number.
 std::string replay::with_causes(const std::exception& error) const {
   std::string text = error.what();
-  if (!store_.backend.has_level_5()) return text;
+  if (!store_.backend.supports(codec::feature::step_repair)) return text;
   text += causes_of(error);
   if (!escaped_.empty()) text += causes_of_step(journal_, escaped_.first(SIZE_MAX).back());
   return text;
@@ -63,15 +64,15 @@ bool replay::awaits_fixed_handler(step_number call) const {
   const bool is_undo_step = shields_ != 0;  // the function's own shields are unwound by now
   // Level 4 may have made it stuck here, and `resume` must then repeat the call.
   const bool was_resumed = std::ranges::count(totals.resumes, steps, &resume_point::steps) != 0;
-  return !store_.backend.has_level_5() || totals.options == stop_options || is_undo_step ||
-         was_resumed;
+  return !store_.backend.supports(codec::feature::step_repair) || totals.options == stop_options ||
+         is_undo_step || was_resumed;
 }
 
 /// A step that started after the exception may depend on it, so it must be thrown again.
 bool replay::has_stopped_run(step_number number, bool is_retry) const {
   if (uses_[number - 1].thrown_at != uses_.size()) return false;
   const auto& recorded = journal_.step(number);
-  if (!store_.backend.has_level_5()) {
+  if (!store_.backend.supports(codec::feature::step_repair)) {
     return is_retry || recorded.state == step_state::uncertain || recorded.has(record_flag::threw);
   }
   if (!recorded.is_repeatable(is_retry)) return false;
@@ -88,7 +89,7 @@ std::vector<step_number> replay::steps_to_repair(bool is_retry) const {
     const auto& use = uses_[number - 1];
     const bool is_cause = has_stopped_run(number, is_retry);
     has_cause = has_cause || is_cause;
-    const bool may_join = !store_.backend.has_level_5() ||
+    const bool may_join = !store_.backend.supports(codec::feature::step_repair) ||
                           (use.thrown_at == 0 && recorded.state != step_state::completed &&
                            !recorded.has(record_flag::at_most_once));
     const bool is_cancelled = recorded.state == step_state::failed && store_.is_stopping() &&

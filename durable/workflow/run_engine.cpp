@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/run_waiters.hpp"
@@ -68,11 +69,13 @@ encoded_outcome run_engine::reject_finished() const {
 
 encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_hash,
                                   const run_parent& parent, const first_signal& first) {
-  if (!backend_.has_level_3()) return reject(level_3_message("a workflow"));
+  if (!backend_.supports(codec::feature::workflows)) {
+    return reject(needs_level_message(codec::feature::workflows, "a workflow"));
+  }
   if (!state_.phase.empty()) {
     if (!first.name.empty()) return signal(first.name, first.message);
     if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
-    if (journal_.header().is_deleted && backend_.has_level_5()) {
+    if (journal_.header().is_deleted && backend_.supports(codec::feature::outstanding_steps)) {
       return rejection(error_reason::run_exists,
                        name() + " is being deleted; start it again once its steps have stopped");
     }
@@ -105,7 +108,9 @@ encoded_outcome run_engine::signal(std::string_view name, std::string_view paylo
 
 encoded_outcome run_engine::await_result(std::uint64_t request_id, std::string_view tag,
                                          std::string_view response_name) {
-  if (!backend_.has_level_5()) return reject(level_5_message("awaiting another run"));
+  if (!backend_.supports(codec::feature::reading_steps)) {
+    return reject(needs_level_message(codec::feature::reading_steps, "awaiting another run"));
+  }
   if (state_.phase.empty()) return reject_finished();
   const auto* const waiter = backend_.sender();
   if (waiter == nullptr || (waiter->type == type_ && waiter->key == backend_.key())) {
@@ -125,7 +130,8 @@ encoded_outcome run_engine::await_result(std::uint64_t request_id, std::string_v
 
 encoded_outcome run_engine::cancel() {
   if (!is_unfinished()) return reject_finished();
-  const bool undoes = backend_.has_level_5() && state_.phase == run_phase::stuck && can_undo();
+  const bool undoes = backend_.supports(codec::feature::safe_undo) &&
+                      state_.phase == run_phase::stuck && can_undo();
   if (journal_.cancellation().number == 0) {
     journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
     review_steps();
@@ -230,7 +236,9 @@ void run_engine::stop_remaining_steps() {
 
 std::vector<step_number> run_engine::steps_to_repeat() {
   const bool is_retry = state_.phase == run_phase::failed && !journal_.totals().is_terminated;
-  if (!backend_.has_level_5() || (!is_retry && state_.phase != run_phase::stuck)) return {};
+  if (!backend_.supports(codec::feature::step_repair) ||
+      (!is_retry && state_.phase != run_phase::stuck))
+    return {};
   auto steps = steps_to_repair();
   std::erase_if(steps, [&](auto number) { return !journal_.step(number).is_repeatable(is_retry); });
   return steps;
@@ -285,7 +293,9 @@ void run_engine::become_stuck(std::string why) {
 }
 
 void run_engine::complete(std::string_view result) {
-  const auto bytes_max = backend_.has_level_5() ? run_result_bytes_max : level_4_result_bytes_max;
+  const auto bytes_max = backend_.supports(codec::feature::large_results)
+                             ? run_result_bytes_max
+                             : level_4_result_bytes_max;
   if (result.size() > bytes_max && journal_.form() != journal_form::single_field) {
     return become_stuck("the run's result has more than " + std::to_string(bytes_max) + " bytes");
   }
@@ -308,7 +318,9 @@ void run_engine::finish() {
   header.awaited.clear();
   header.ended_ms = backend_.now_ms();
   if (header.parent.id != 0) report_to_parent();
-  if (backend_.has_level_5() && !header.is_deleted) report_queued_signals(journal_, backend_);
+  if (backend_.supports(codec::feature::unread_reports) && !header.is_deleted) {
+    report_queued_signals(journal_, backend_);
+  }
 }
 
 void run_engine::report_to_waiters() {
@@ -404,7 +416,9 @@ void run_engine::report_unread(step_number number, std::size_t others) {
 }
 
 void run_engine::report_late_failure(std::string_view why) {
-  if (!backend_.has_level_5() || state_.phase.empty() || journal_.totals().is_terminated) return;
+  if (!backend_.supports(codec::feature::unread_reports) || state_.phase.empty() ||
+      journal_.totals().is_terminated)
+    return;
   backend_.add_dead_letter(
       "run", "a step has failed after the workflow had started again: " + std::string(why));
 }
@@ -418,7 +432,7 @@ std::int64_t run_engine::retention_end_ms() const {
 
 /// Each command asks this after the retention, so it lists the steps only until it finds one.
 bool run_engine::has_pending_work() {
-  if (!backend_.has_level_5()) return false;
+  if (!backend_.supports(codec::feature::outstanding_steps)) return false;
   constexpr std::size_t batch_steps = 256;
   const auto& pending = journal_.totals().pending;
   for (auto batch = pending.first(batch_steps); !batch.empty();
@@ -435,7 +449,8 @@ bool run_engine::has_pending_work() {
 /// Reporting removes them, so it waits for as long as `retry` may need them.
 bool run_engine::has_signals_to_report() {
   const auto& header = journal_.header();
-  return backend_.has_level_5() && !header.waiting.empty() && !header.is_deleted &&
+  return backend_.supports(codec::feature::unread_reports) && !header.waiting.empty() &&
+         !header.is_deleted &&
          (retention_end_ms() <= backend_.now_ms() || steps_to_repeat().empty());
 }
 
@@ -459,7 +474,8 @@ encoded_outcome run_engine::save() {
   before_saving();
   const auto wake_ms = next_wake_ms();
   // A run that has outlasted its retention has no timer, even if that has been extended since.
-  const bool may_lack_timer = backend_.has_level_5() && run_phase::is_final(state_.phase);
+  const bool may_lack_timer =
+      backend_.supports(codec::feature::outstanding_steps) && run_phase::is_final(state_.phase);
   if (wake_ms != timer_ms_ || (wake_ms && may_lack_timer)) set_timer(wake_ms);
   replaced_field_ = std::exchange(state_.journal, raft::bytes(journal_.save()));
   return unchanged();

@@ -1,5 +1,6 @@
 #include "durable/workflow/run_progress.hpp"
 
+#include "codec/feature.hpp"
 #include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
@@ -10,8 +11,9 @@ constexpr std::string_view progress_table = "troupe_progress";
 }  // namespace
 
 void store_progress(context_backend& backend, std::string_view encoded) {
-  if (!backend.has_level_5()) {
-    throw handler_failure(error_code::refused, level_5_message("a run's progress"));
+  if (!backend.supports(codec::feature::run_progress)) {
+    throw handler_failure(error_code::refused,
+                          needs_level_message(codec::feature::run_progress, "a run's progress"));
   }
   if (encoded.size() > progress_bytes_max) {
     throw handler_failure(error_code::too_large, "the run's progress has more than " +

@@ -4,6 +4,7 @@
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/rate_limit.hpp"
 #include "durable/trace_link.hpp"
@@ -31,11 +32,6 @@ const Definition& require_in_program(const Definition* found, std::string_view n
 }
 
 }  // namespace
-
-std::string needs_level_4(std::string_view what) {
-  return std::string(what) +
-         " needs feature level 4. Upgrade every node, then run troupectl finish-upgrade";
-}
 
 run_store::run_store(const run_call& call)
     : definition(call.definition),
@@ -161,7 +157,8 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
   }
   if (request.kind == step_kind::child) {
     name = start_child_name;
-    if (earlier.id != 0 && backend.has_level_5() && may_have_started_child(journal, number)) {
+    if (earlier.id != 0 && backend.supports(codec::feature::step_repair) &&
+        may_have_started_child(journal, number)) {
       payload.clear();  // without an input, it can only be retried
     }
     payload = encode_value(child_message{.id = earlier.id,
@@ -195,7 +192,9 @@ void run_store::repeat_step(step_number number, bool keeps_place) {
 
 void run_store::stop_retries(step_number number) {
   const auto& step = journal.step(number);
-  if (step.request.kind != step_kind::effect || !backend.has_level_4()) return;
+  if (step.request.kind != step_kind::effect || !backend.supports(codec::feature::stop_rule)) {
+    return;
+  }
   if (step.awaits_permit()) {
     release_permit(step.request.key, step.id);
     const bool fails = step.is_cancelled && !step.was_uncertain;

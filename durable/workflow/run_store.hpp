@@ -14,9 +14,6 @@ namespace troupe::durable {
 /// The `options` record of a run with cancellation_rule::stop.
 inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
 
-/// Like level_3_message().
-std::string needs_level_4(std::string_view what);
-
 /// The error of a cancelled effect that has had no attempt.
 inline constexpr std::string_view cancelled_before_start = "the step was cancelled before it began";
 

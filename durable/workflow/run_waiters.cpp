@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/journal.hpp"
 #include "durable/workflow/messages.hpp"
@@ -19,7 +20,7 @@ constexpr std::size_t waiter_batch_bytes_max = std::size_t{256} << 10U;
 }  // namespace
 
 std::uint32_t count_waiters(const context_backend& backend) {
-  if (!backend.has_level_5()) return 0;
+  if (!backend.supports(codec::feature::reading_steps)) return 0;
   const auto row = backend.get_row(waiters_table, waiter_count_key);
   if (!row) return 0;
   const auto count = decode_value<std::uint32_t>(*row);

@@ -6,6 +6,7 @@
 
 #include "actors/gather.hpp"
 #include "actors/loop_actor.hpp"
+#include "codec/feature.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/tables/neighbours.hpp"
 #include "persistence/big_endian.hpp"
@@ -43,7 +44,7 @@ class content_checker::worker {
           error_code::unknown_group, "this node has no replica of group '" + group + "'", {}}));
     }
     // An older leader could not even decode the request.
-    if (entry->level() < codec::group_level::level_5) {
+    if (!codec::supports(entry->level(), codec::feature::comparison_entries)) {
       return done(raft::unexpected(
           error{error_code::refused, "group '" + group + "' is below feature level 5", {}}));
     }
@@ -212,7 +213,9 @@ class content_checker::worker {
 
   void begin_pass() {
     for (const auto& entry : node_.groups->all()) {
-      if (entry->level() >= codec::group_level::level_1) left_.push_back(entry->id());
+      if (codec::supports(entry->level(), codec::feature::content_checks)) {
+        left_.push_back(entry->id());
+      }
     }
     pause_ =
         std::max(next_group_pause, same_group_pause / std::max<std::int64_t>(std::ssize(left_), 1));
@@ -228,11 +231,13 @@ class content_checker::worker {
     const auto entry = node_.groups->find(left_.back());
     left_.pop_back();
     if (!entry || !entry->monitor()->facts().members.contains(node_.facts->self)) return;
-    if (entry->level() < codec::group_level::level_5) return check_below_level_5(entry, now);
+    if (!codec::supports(entry->level(), codec::feature::comparison_entries)) {
+      return check_without_entry(entry, now);
+    }
     if (auto* const r = woken(entry, now)) r->check(now);
   }
 
-  void check_below_level_5(const group_entry_ptr& entry, clock::time_point now) {
+  void check_without_entry(const group_entry_ptr& entry, clock::time_point now) {
     using content = raft::expected<persistence::content, persistence::status>;
     const auto snapshotter = snapshotter_->get();
     if (!snapshotter) return;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -23,13 +24,13 @@ void record_difference(group_entry& entry, const collected_hashes& found, raft::
   const auto all = weigh(own, others, members, same_at);
   // Below level 2 no replica watch rebuilds a replica, and the hashes also cover the responses in
   // sessions, which may differ.
-  const bool has_level_2 = entry.level() >= codec::group_level::level_2;
-  if (all == verdict_on_data::right && !has_level_2) entry.set_to_heal(nodes.front());
+  const bool can_rebuild = codec::supports(entry.level(), codec::feature::replica_rebuilds);
+  if (all == verdict_on_data::right && !can_rebuild) entry.set_to_heal(nodes.front());
   const auto known = entry.differs();
   if (known && (known->is_ours || known->has_no_majority) && all == verdict_on_data::open) return;
   const bool is_ours = all == verdict_on_data::wrong;
   const bool has_no_majority =
-      has_level_2 && agreeing(own, others) + nodes.size() == members &&
+      can_rebuild && agreeing(own, others) + nodes.size() == members &&
       weigh(own, others, members, raft::log_index::max()) == verdict_on_data::open;
   const difference now{own.content.index, is_ours, has_no_majority, all == verdict_on_data::open};
   if (known == now) return;

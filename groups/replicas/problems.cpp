@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "codec/feature.hpp"
 #include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
@@ -174,7 +175,9 @@ void describe_difference(const group_entry& entry, group_status& status) {
   if (!found || status.replicas_differ) return;
   status.replicas_differ = true;
   // An older node would take a replica with this problem to be out of service.
-  if (!found->is_undecided || entry.level() < codec::group_level::level_5) return;
+  if (!found->is_undecided || !codec::supports(entry.level(), codec::feature::comparison_entries)) {
+    return;
+  }
   status.problems.push_back(
       {problem_kind::data_differs,
        "the replicas hold different data at entry " + to_string(found->at) +

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/worker_host.hpp"
@@ -137,7 +138,9 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
   durable::actor_query query{path.actor, path.name, std::move(message), call->user()};
   if (const auto parent = traceparent_of(call->request()); !parent.empty()) {
     const auto workers = app->workers();
-    if (workers && workers->has_level_4()) query.trace = durable::first_trace_link(parent);
+    if (workers && workers->supports(codec::feature::worker_details)) {
+      query.trace = durable::first_trace_link(parent);
+    }
   }
   if (path.name == "status" && called.active->actors.at(path.actor.type).is_workflow) {
     const auto wait = read_run_wait(call->request());

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workers/exchange_json.hpp"
@@ -105,7 +106,8 @@ struct registration_call {
       body["exact_json"] = true;
     }
     if (parameters query; query.add_form(call->request().query) &&
-                          query.find("filters_types") == "true" && host && host->has_level_5()) {
+                          query.find("filters_types") == "true" && host &&
+                          host->supports(codec::feature::served_types)) {
       body["filters_types"] = true;
     }
     if (app->has_live_runs) body["live_runs"] = true;
@@ -168,7 +170,7 @@ struct worker_call {
 
   void respond(const durable::exchange_reply& reply) const {
     auto written = durable::write_exchange(*sender.app, reply, problems, detail,
-                                           app->workers()->has_level_5());
+                                           app->workers()->supports(codec::feature::table_changes));
     if (!written.left_out.empty()) finish(std::move(written.left_out));
     auto out = json_text_response(std::move(written.json));
     // A worker of another version is usually idle or about to stop, so a move would gain little.

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
+#include "codec/feature.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -102,7 +103,7 @@ void config_centre::after_barrier(const exchange_ptr& call, read_barrier::contin
 void config_centre::when_level_known(const exchange_ptr& call,
                                      std::function<void(codec::group_level)> then) {
   const auto known = level_.load();
-  if (known >= codec::group_level::second) return then(known);
+  if (codec::supports(known, codec::feature::config_releases)) return then(known);
   view_->status([self = shared_from_this(), call, then = std::move(then)](const node_status& node) {
     for (const auto& g : node.groups) {
       if (g.name == group_name) self->level_ = g.level;

@@ -98,7 +98,7 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   read_barrier barrier_;
   catch_up catch_up_;
   std::atomic<bool> is_current_{false};                               ///< once and for all
-  std::atomic<codec::group_level> level_{codec::group_level::first};  ///< never goes down
+  std::atomic<codec::group_level> level_{codec::group_level::level_0};  ///< never goes down
   mutable std::atomic<std::chrono::steady_clock::time_point> leaderless_until_{};
   /// Starts by chance, so that a restarted node does not use an id again.
   std::atomic<std::uint64_t> next_request_;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "processors/md5.hpp"
 
 namespace troupe::http {
@@ -52,7 +53,7 @@ void find_type_before(config_centre& centre, const publication_ptr& p, publish_c
 
 void publish_at(codec::group_level level, config_centre& centre, const publication_ptr& p,
                 publish_callback then) {
-  if (level >= codec::group_level::level_1) {
+  if (codec::supports(level, codec::feature::config_releases)) {
     return centre.propose(
         p->by, cfg::encode(cfg::release{p->what, p->to}),
         [then = std::move(then)](const cfg::write_reply& done) { then(done.done); });
@@ -71,7 +72,7 @@ void with_release_level(config_centre& centre, const caller& by,
                         std::function<void(codec::group_level)> then) {
   centre.when_level_known(by.call, [centre = centre.shared_from_this(), by,
                                     then = std::move(then)](codec::group_level level) {
-    if (level >= codec::group_level::level_1) return then(level);
+    if (codec::supports(level, codec::feature::config_releases)) return then(level);
     centre->require(by,
                     [centre, then](const caller& to) { centre->when_level_known(to.call, then); });
   });
@@ -218,7 +219,7 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
                       command = std::move(command)](auto level) {
                        // Older nodes do not understand this command, and have no releases to
                        // remove.
-                       if (level < codec::group_level::level_1) return then();
+                       if (!codec::supports(level, codec::feature::config_releases)) return then();
                        centre->propose(by, command, [then](const cfg::write_reply&) { then(); });
                      });
 }

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
+#include "codec/feature.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 #include "nacos/operations/naming_services.hpp"
 #include "node/node_internals.hpp"
@@ -62,12 +63,10 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
     });
   };
   // A group activates a level only when every node supports it.
-  const auto has = [groups = on->inside().groups](codec::group_level level) {
+  o.supports = [groups = on->inside().groups](codec::feature wanted) {
     const auto naming = groups->find(std::string(http::instances_group));
-    return naming && naming->level() >= level;
+    return naming && codec::supports(naming->level(), wanted);
   };
-  o.has_level_2 = [has] { return has(codec::group_level::level_2); };
-  o.has_level_5 = [has] { return has(codec::group_level::level_5); };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
   // A weak pointer, because `shared` holds the catalogue.
   shown->stamp_by([weak = std::weak_ptr(shared)] {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "nacos/operations/instance_ids.hpp"
 
 namespace troupe::http {
@@ -83,7 +84,9 @@ void naming_operations::register_instance(const caller& by, registration r,
 }
 
 bool naming_operations::can_skip_catch_up(const registration& r) const {
-  if (services_.shared && !services_.shared->has_level_5()) return false;
+  if (services_.shared && !services_.shared->supports(codec::feature::conditional_registrations)) {
+    return false;
+  }
   const auto& h = r.instance;
   // The group checks neither the default kind nor the reuse of an id.
   if (!r.ephemeral.has_value() || needs_generated_id(h)) return false;

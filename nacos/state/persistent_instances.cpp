@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "nacos/state/naming/instance_rules.hpp"
 #include "nacos/state/naming/naming_state.hpp"
 #include "nacos/state/naming/service_rules.hpp"
@@ -121,7 +122,8 @@ reply persistent_instances::change(const command& entry, persistence::state_batc
   const auto verb = naming::decode_verb(bytes);
   if (!verb) return operation_failed(verb.error().what);
   if (*verb == naming::verb_add || *verb == naming::verb_change ||
-      (*verb == naming::verb_try_add && entry.level >= codec::group_level::level_5)) {
+      (*verb == naming::verb_try_add &&
+       codec::supports(entry.level, codec::feature::conditional_registrations))) {
     return decided(bytes, naming::decode_command,
                    [&](const auto& c) { return put_instance(c, index, batch); });
   }

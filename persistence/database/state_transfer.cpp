@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "codec/backup_format.hpp"
+#include "codec/feature.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/durable_file.hpp"
@@ -59,7 +60,7 @@ class frozen_generation {
     const auto key = state_key(generation_, state_space::own).append(agreement_key);
     const auto found = db_.Get(reads, key, &value);
     const auto known = codec::decode_agreement(value);
-    return found.ok() && known ? known->level : codec::group_level::first;
+    return found.ok() && known ? known->level : codec::group_level::level_0;
   }
 
   /// Calls visit(space, key within the space, value) until it fails.
@@ -258,7 +259,7 @@ raft::expected<content, status> content_of(rocksdb::DB& db, const state_generati
   const auto point = from.point();
   if (!point) return unexpected(point.error());
   // Whoever knows the first level only counts all records.
-  const bool counts_all = from.level() == codec::group_level::first;
+  const bool counts_all = !codec::supports(from.level(), codec::feature::content_checks);
   codec::content_sum sum;
   std::uint64_t data_hash = sum.hash();
   auto done =
@@ -271,7 +272,9 @@ raft::expected<content, status> content_of(rocksdb::DB& db, const state_generati
         return {};
       });
   if (!done.ok()) return unexpected(std::move(done));
-  if (from.level() < codec::group_level::third) return content{*point, sum.hash()};
+  if (!codec::supports(from.level(), codec::feature::replica_rebuilds)) {
+    return content{*point, sum.hash()};
+  }
   return content{*point, sum.hash(), data_hash};
 }
 

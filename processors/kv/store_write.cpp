@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/host/hosted_store.hpp"
 #include "durable/shard/handlers/call_record.hpp"
@@ -73,7 +74,7 @@ reply store_write::run(const durable::stamped_command& sent) {
 reply store_write::call(const durable::call_command& sent) {
   const bool starts_recording = sent.name == durable::record_events_call;
   const bool forgets = sent.name == forget_events_call &&
-                       entry_.level >= codec::group_level::level_5 &&
+                       codec::supports(entry_.level, codec::feature::erasure) &&
                        sent.message.size() == sizeof(std::uint64_t);
   if (sent.actor != store_address ||
       (!starts_recording && !forgets && sent.name != transaction_call)) {

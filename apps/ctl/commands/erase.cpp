@@ -4,6 +4,7 @@
 #include "apps/ctl/backup/replica_barrier.hpp"
 #include "apps/ctl/backup_report.hpp"
 #include "apps/ctl/discovery.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "server/options_values.hpp"
 
@@ -79,7 +80,8 @@ class cluster_erasure {
       return failure_on(node, {exit_unreachable, node.problem + "; every node must respond"});
     }
     for (const auto& group : listing->at("groups")) {
-      if (group.value("level", 0U) >= static_cast<unsigned>(codec::group_level::level_5)) return {};
+      const codec::group_level level{group.value("level", 0U)};
+      if (codec::supports(level, codec::feature::erasure)) return {};
     }
     return raft::unexpected<failure>(
         {exit_refused, "it needs feature level 5; see troupectl finish-upgrade"});

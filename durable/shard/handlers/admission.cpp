@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "codec/feature.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
@@ -119,7 +120,7 @@ error check_not_paused(shard_write& w, const actor_address& actor) {
 
 error admit_call(shard_write& w, const handler_run& run) {
   if (auto why = check_types_stored(w, run); why.code != error_code::ok) return why;
-  if (!w.has_level_3()) return queues_of_level_2(w, true).check(run);
+  if (!w.supports(codec::feature::inboxes)) return queues_of_level_2(w, true).check(run);
   if (run.sets_timers()) {
     if (auto why = check_receiver(w, run.actor()); why.code != error_code::ok) return why;
   }
@@ -144,7 +145,7 @@ error admit_to_inbox(shard_write& w, const actor_address& actor) {
 }
 
 error admit_retry(shard_write& w, const work_item& letter) {
-  if (w.has_level_3()) return check_shard(w);
+  if (w.supports(codec::feature::inboxes)) return check_shard(w);
   const queues_of_level_2 queues(w, true);
   return letter.kind == work_kind::effect ? queues.check_effects()
                                           : queues.check_messages(letter.actor);

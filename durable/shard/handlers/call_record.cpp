@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/call_lookup.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
@@ -124,7 +125,7 @@ std::optional<reply> call_record::find_by_key() {
   key_.append(call_.idempotency_key);
   command_hash_ = hash_of_call();
   auto stored = may_have_key_rows() ? find_row<idempotency_record>(w_.batch, key_) : std::nullopt;
-  if (!stored && w_.has_level_3()) {
+  if (!stored && w_.supports(codec::feature::key_periods)) {
     period_key_id_ = period_key_id(w_, call_.actor, key_);
     stored = find_in_periods(w_, period_key_id_);
   }
@@ -135,7 +136,7 @@ std::optional<reply> call_record::find_by_key() {
     return failed_reply(error_code::invalid_argument,
                         "idempotency key: was already used for a different request");
   }
-  if (w_.has_level_3() ||
+  if (w_.supports(codec::feature::key_periods) ||
       w_.record.status.idempotency_keys.bytes < w_.limits.idempotency_bytes_max) {
     return std::nullopt;
   }
@@ -146,10 +147,11 @@ std::optional<reply> call_record::find_by_key() {
 
 /// Which structs of the same JSON are partial depends on the level and on the app's version.
 std::uint64_t call_record::hash_of_call() const {
-  const bool is_lookup = w_.mode.has_level_5 && call_.name.starts_with(call_lookup_mark);
+  const bool is_lookup =
+      w_.supports(codec::feature::call_outcomes) && call_.name.starts_with(call_lookup_mark);
   const auto called = call_.name.substr(is_lookup ? 1 : 0);
   const auto name = called + '\0';
-  if (active_ == nullptr || !w_.mode.has_level_4 ||
+  if (active_ == nullptr || !w_.supports(codec::feature::exact_json) ||
       call_.message.find(partial_struct_mark) == std::string::npos) {
     return codec::checksum64(name, call_.message);
   }
@@ -203,7 +205,9 @@ void call_record::store(const std::string& response, std::uint64_t key_ttl_ms) {
   if (call_.idempotency_key.empty()) {
     return store_in_lane(w_, key_, lane_, call_.id.sequence, response);
   }
-  if (!w_.has_level_3()) return store_at_level_2(w_, key_, {command_hash_, response}, key_ttl_ms);
+  if (!w_.supports(codec::feature::key_periods)) {
+    return store_at_level_2(w_, key_, {command_hash_, response}, key_ttl_ms);
+  }
   store_in_period(w_, period_key_id_, {command_hash_, response}, key_ttl_ms);
 }
 

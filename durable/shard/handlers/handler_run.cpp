@@ -5,6 +5,7 @@
 
 #include "actors/applying/handler_call.hpp"
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "codec/utf8.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/value_reader.hpp"
@@ -63,7 +64,7 @@ std::string escaped_for_log(std::string_view text) {
 
 error failure_for_client(const run_result& result, const shard_mode& mode) {
   auto failure = result.failure;
-  if (!mode.has_level_5 || failure.code == error_code::ok) {
+  if (!mode.supports(codec::feature::call_outcomes) || failure.code == error_code::ok) {
     failure.reason = error_reason::unspecified;
   } else if (failure.reason == error_reason::unspecified) {
     const bool is_rejected = result.how == handler_report::result::rejected;
@@ -93,7 +94,8 @@ run_result handler_run::invoke(const actor_definition& type, const handler_defin
 run_result handler_run::run_or_fail(const actor_definition& type, const handler_definition& handler,
                                     handler_input input) {
   input.state = record_.state;
-  const bool may_migrate = !type.has_private_migrate || scope_.mode.has_level_4;
+  const bool may_migrate =
+      !type.has_private_migrate || scope_.mode.supports(codec::feature::private_migrations);
   input.migrate_from = may_migrate && record_.version < version() ? record_.version : 0;
   try {
     auto* const decoded = scope_.decoded;
@@ -169,9 +171,9 @@ void handler_run::commit_destruction(shard_write& w) {
   w.record.last_orphan_event = std::max(w.record.last_orphan_event, record_.last_event);
   if (record_.revision == 0) return;
   if (record_.timers > 0) remove_timers_of(w, actor_);
-  if (is_limit_at_level_5()) count_permit_waits(w, true);
+  if (is_counted_limit()) count_permit_waits(w, true);
   // A limit destroys itself after most steps, and has erased its rows. Garbage would cost an entry.
-  if (is_limit_at_level_5() && is_destroyed_ && record_.tables_id != 0) {
+  if (is_counted_limit() && is_destroyed_ && record_.tables_id != 0) {
     rows_.commit_emptied(w, std::exchange(record_.tables_id, 0));
   }
   if (is_paused_with_type(w.batch, w.record.status, actor_)) {
@@ -185,8 +187,8 @@ void handler_run::commit_destruction(shard_write& w) {
   record_.revision = 0;
 }
 
-bool handler_run::is_limit_at_level_5() const {
-  return has_level_5() && actor_.type == limit_type;
+bool handler_run::is_counted_limit() const {
+  return supports(codec::feature::permit_queues) && actor_.type == limit_type;
 }
 
 void handler_run::count_permit_waits(shard_write& w, bool is_deleted) {
@@ -200,7 +202,7 @@ void handler_run::count_permit_waits(shard_write& w, bool is_deleted) {
 }
 
 void handler_run::commit_rows_and_timers(shard_write& w) {
-  if (is_limit_at_level_5()) count_permit_waits(w, false);
+  if (is_counted_limit()) count_permit_waits(w, false);
   if (rows_.has_changes() && record_.tables_id == 0) record_.tables_id = w.take_id();
   if (is_of_worker_ && rows_.has_changes()) stamp_tables(w);
   tables_.commit(w, record_.tables_id);
@@ -242,8 +244,10 @@ void handler_run::warn_if_destroyed(std::string_view what, std::string_view name
              "' after destroy(), which discards it; to start afresh, send the actor a message";
 }
 
-void handler_run::require_level_3(std::string_view what) const {
-  if (!has_level_3()) throw handler_failure(error_code::refused, level_3_message(what));
+void handler_run::require_feature(codec::feature needed, std::string_view what) const {
+  if (!supports(needed)) {
+    throw handler_failure(error_code::refused, needs_level_message(needed, what));
+  }
 }
 
 void handler_run::log(std::string_view text) {
@@ -278,7 +282,7 @@ std::uint64_t handler_run::request(const actor_definition& to, std::string_view 
 
 void handler_run::send_at(std::int64_t due_ms, const actor_definition& to, std::string_view key,
                           const handler_definition& handler, std::string message) {
-  require_level_3("a delayed send");
+  require_feature(codec::feature::schedules, "a delayed send");
   post({.id = new_id(),
         .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
         .actor = {to.name, std::string(key)},
@@ -287,7 +291,7 @@ void handler_run::send_at(std::int64_t due_ms, const actor_definition& to, std::
 }
 
 void handler_run::set_deadline(std::uint64_t request_id, std::int64_t due_ms) {
-  require_level_3("a request with a deadline");
+  require_feature(codec::feature::schedules, "a request with a deadline");
   const auto request = std::find_if(messages_.rbegin(), messages_.rend(), [&](const auto& one) {
     return one.kind == work_kind::request && one.id == request_id;
   });
@@ -356,8 +360,8 @@ void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
 
 void handler_run::set_repeating_timer(std::string_view name, std::string schedule,
                                       const handler_definition& handler, std::string message) {
-  require_level_3("a repeating timer");
-  if (scope_.mode.has_level_4 && schedule.starts_with("cron ")) {
+  require_feature(codec::feature::schedules, "a repeating timer");
+  if (scope_.mode.supports(codec::feature::plain_cron) && schedule.starts_with("cron ")) {
     schedule = "cron " + plain_cron(std::string_view(schedule).substr(5));
   }
   const auto now = scope_.shard.status.now_ms;
@@ -399,7 +403,7 @@ std::uint64_t handler_run::keyed_effect(const effect_definition& effect, std::st
 }
 
 void handler_run::cancel_effect(std::uint64_t id) {
-  require_level_3("cancel_effect");
+  require_feature(codec::feature::effect_outcomes, "cancel_effect");
   charge(row_overhead_bytes);
   cancelled_.push_back(id);
 }
@@ -444,12 +448,12 @@ void handler_run::scan_rows_reverse(std::string_view table, std::string_view bef
 }
 
 std::uint64_t handler_run::count_rows(std::string_view table) const {
-  require_level_3("counting a table");
+  require_feature(codec::feature::table_records, "counting a table");
   return rows_.count(table);
 }
 
 void handler_run::clear_rows(std::string_view table) {
-  require_level_3("clearing a table");
+  require_feature(codec::feature::table_records, "clearing a table");
   charge(row_overhead_bytes + table.size());
   rows_.clear(table);
 }
@@ -523,7 +527,9 @@ raft::expected<public_handler, error> check_call(const run_scope& scope, const c
     return check_request(scope.app, scope.running(), call.actor, name, message, false);
   };
   const auto signal = signal_after_start(call.name);
-  if (signal.empty() || !scope.mode.has_level_5) return check(call.name, call.message);
+  if (signal.empty() || !scope.mode.supports(codec::feature::start_signals)) {
+    return check(call.name, call.message);
+  }
   if (auto found = find_signal(scope.running(), call.actor.type, signal); !found) {
     return raft::unexpected(std::move(found).error());
   }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/shard/handlers/table_types.hpp"
 #include "durable/shard/queues/work_queues.hpp"
@@ -99,9 +100,9 @@ class handler_run final : public live_backend {
   [[nodiscard]] std::int64_t now_ms() const override;
   [[nodiscard]] const std::string& caller() const override { return caller_; }
   [[nodiscard]] std::uint32_t version() const override { return version_; }
-  [[nodiscard]] bool has_level_3() const override { return scope_.mode.has_level_3; }
-  [[nodiscard]] bool has_level_4() const override { return scope_.mode.has_level_4; }
-  [[nodiscard]] bool has_level_5() const override { return scope_.mode.has_level_5; }
+  [[nodiscard]] bool supports(codec::feature wanted) const override {
+    return scope_.mode.supports(wanted);
+  }
   [[nodiscard]] const schema& active_schema() const override { return scope_.active; }
   [[nodiscard]] const actor_address* sender() const override { return sender_; }
   std::uint64_t random() override;
@@ -156,11 +157,12 @@ class handler_run final : public live_backend {
   [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;
   std::uint64_t new_id() { return take_id(next_id_, scope_.shard.status.place); }
   void warn_if_destroyed(std::string_view what, std::string_view name);
-  void require_level_3(std::string_view what) const;
+  void require_feature(codec::feature needed, std::string_view what) const;
   template <class Command>
   run_result run_engine(const Command& command);
   void commit_run_change(shard_write& w);
-  [[nodiscard]] bool is_limit_at_level_5() const;
+  /// Whether the actor is a limit whose waiting requests the shard counts.
+  [[nodiscard]] bool is_counted_limit() const;
   /// Before the tables of such a limit are written or discarded.
   void count_permit_waits(shard_write& w, bool is_deleted);
   void post(work_item message);
@@ -180,7 +182,8 @@ class handler_run final : public live_backend {
   std::uint32_t version_ = scope_.shard.status.version;
   actor_record record_;
   table_checks tables_{scope_, actor_.type};
-  mutable actor_tables rows_{scope_.view, record_.tables_id, scope_.mode.has_level_3};
+  mutable actor_tables rows_{scope_.view, record_.tables_id,
+                             scope_.mode.supports(codec::feature::table_records)};
   const actor_address* sender_ = nullptr;
   std::string trace_;
   std::uint64_t next_id_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/shard/handlers/handler_run.hpp"
@@ -130,7 +131,9 @@ class journal_pager {
         auto record = read_record(in);
         if (!in.ok()) fail_as_damaged(in.error().what);
         at.offset = static_cast<std::uint32_t>(records.size() - in.bytes_left());
-        if (cursor_.records == 0 && backend_.has_level_5()) record.flags |= record_flag::level_5;
+        if (cursor_.records == 0 && backend_.supports(codec::feature::extended_records)) {
+          record.flags |= record_flag::level_5;
+        }
         ++cursor_.records;
         if (record.kind == record_kind::end) continue;
         add_to_page(page.records, cursor_.records, record);

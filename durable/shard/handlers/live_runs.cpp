@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
@@ -124,7 +125,9 @@ run_result handler_run::run_engine(const Command& command) {
     if (actor_.type == limit_type) return {.response = command(nullptr).value()};
     loaded_run run(actor_, record_.state, *this);
     // After going back, neither a resume nor a restart moves a run to an older version.
-    if (has_level_5()) version_ = std::max(version_, run.state.version);
+    if (supports(codec::feature::lossless_going_back)) {
+      version_ = std::max(version_, run.state.version);
+    }
     auto response = command(&run);
     if (!response) return {handler_report::result::rejected, as_final(std::move(response).error())};
     if (!run.is_foreign()) state_ = encode_value(run.state);
@@ -149,7 +152,8 @@ run_result handler_run::invoke_engine(const work_item& item) {
                                {parts.back().name, parts.back().message});
     }
     // A start that a later version has sent begins a run of the newest, unless the active one fits.
-    if (run != nullptr && run->state.phase.empty() && has_level_5() && scope_.earlier != nullptr &&
+    if (run != nullptr && run->state.phase.empty() &&
+        supports(codec::feature::lossless_going_back) && scope_.earlier != nullptr &&
         (item.name == "start" || item.name == live_child_name) &&
         !lacked_for_item(scope_.view, scope_.mode, *scope_.earlier, item).empty()) {
       version_ = scope_.active.version;
@@ -263,7 +267,7 @@ found_turns read_run_turns(const run_scope& scope, const turn_search& search) {
       if (is_paused && !run.engine.has_attempts_to_report()) continue;
       auto next = run.engine.read_turn(wanted.absent);
       if (!next) continue;
-      if (scope.mode.has_level_5) {
+      if (scope.mode.supports(codec::feature::lossless_going_back)) {
         next->read.state =
             encode_fields(run_versions{version_of_queue(next->facts.queue), scope.running().version,
                                        scope.active.version, next->facts.has_attempts});

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/shard/handlers/handler_run.hpp"
 #include "durable/shard/storage/schema_conflict.hpp"
 
@@ -94,7 +95,7 @@ std::shared_ptr<const row_type_command> unrecorded_row_types::first() const {
 
 void table_checks::check(std::uint64_t tables_id, std::string_view table, const row_type& type,
                          bool is_write) {
-  if (!scope_.mode.has_level_3) return;
+  if (!scope_.mode.supports(codec::feature::table_records)) return;
   auto at = tables_.find(table);
   if (at == tables_.end()) {
     at = tables_.emplace(table, used_table{}).first;

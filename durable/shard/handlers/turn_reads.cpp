@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/handlers/worker_tables.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -95,8 +96,9 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
   out.basis.items = static_cast<std::uint32_t>(out.items.size());
   std::string keys;
   for (const auto& item : out.items) keys += item.key;
-  out.basis.digest =
-      digest_of(out.state, out.tables_stamp, scope.mode.has_level_4 ? keys : out.items.back().key);
+  out.basis.digest = digest_of(
+      out.state, out.tables_stamp,
+      scope.mode.supports(codec::feature::lasting_item_keys) ? keys : out.items.back().key);
   return out;
 }
 

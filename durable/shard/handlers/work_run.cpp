@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/shard/handlers/admission.hpp"
@@ -21,7 +22,7 @@ namespace {
 
 /// Empty if the item needs no key, or gets one from its inbox.
 std::string key_when_due(const shard_write& w, const work_item& item) {
-  const bool is_lasting = w.mode.has_workers && w.mode.has_level_4;
+  const bool is_lasting = w.mode.has_workers && w.supports(codec::feature::lasting_item_keys);
   return is_lasting ? scheduled_key(w.batch, w.record, item) : std::string();
 }
 
@@ -115,7 +116,7 @@ std::uint64_t work_run::span_of_next_handler(const std::string& link) const {
 /// No worker exports a span for the workflow engine, so a collector would miss it as a parent.
 std::string work_run::link_after(const std::string& link, std::uint64_t span) const {
   const bool is_engine = w_.mode.has_live_runs && worker_.given == nullptr;
-  return next_trace_link(link, is_engine ? 0 : span, w_.has_level_3());
+  return next_trace_link(link, is_engine ? 0 : span, w_.supports(codec::feature::unsampled_traces));
 }
 
 run_result work_run::invoke(handler_run& run, const actor_definition& type,
@@ -150,7 +151,8 @@ run_result work_run::invoke_call(handler_run& run, const call_command& call,
 /// By the stored schema, because the replicas' programs may differ.
 bool work_run::retries_exceptions(const std::string& type) const {
   const auto found = active_.actors.find(type);
-  return w_.mode.has_level_5 && found != active_.actors.end() && found->second.retries_exceptions;
+  return w_.supports(codec::feature::retried_exceptions) && found != active_.actors.end() &&
+         found->second.retries_exceptions;
 }
 
 void work_run::conclude(handler_run& run, const run_result& result, handler_report report) {
@@ -236,7 +238,7 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
       worker_.is_in_step = result.how == handler_report::result::returned;
     }
   }
-  if (result.how == handler_report::result::returned && !w_.has_level_3()) {
+  if (result.how == handler_report::result::returned && !w_.supports(codec::feature::inboxes)) {
     auto full = admit_at_level_2(w_, run, item, result.response.size());
     if (full.code != error_code::ok) result = failed_with(std::move(full));
   } else if (result.how == handler_report::result::returned) {
@@ -291,7 +293,8 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
   if (answering != nullptr && !result->responds_later) {
     auto response = response_to_request(item, *answering, w_.now_ms(), *std::move(result),
                                         link_after(item.trace, span));
-    response.can_retry = w_.mode.has_level_4 && how == handler_report::result::failed;
+    response.can_retry =
+        w_.supports(codec::feature::run_operations) && how == handler_report::result::failed;
     messages_.push(std::move(response));
   }
   if (how == handler_report::result::returned) {
@@ -333,7 +336,7 @@ void work_run::deliver_own_messages() {
 void work_run::deliver_waiting_work() {
   while (messages_.stored() > 0 && has_budget()) {
     const auto message = messages_.pop();
-    if (!w_.has_level_3()) {
+    if (!w_.supports(codec::feature::inboxes)) {
       dispatch(message);
       continue;
     }
@@ -342,7 +345,7 @@ void work_run::deliver_waiting_work() {
     written_bytes_ += size_of(message);
     add_to_inbox(w_, message);
   }
-  if (!w_.has_level_3()) return;
+  if (!w_.supports(codec::feature::inboxes)) return;
   const auto& status = w_.record.status;
   while (status.backlogs.undeclared_results > 0 && status.schema_version >= status.version &&
          has_budget()) {
@@ -397,7 +400,7 @@ pause_reason work_run::try_first_in_inbox(const work_item& first) {
 void work_run::discard(const work_item& item, bool is_deleted) {
   written_bytes_ += size_of(item);
   // A run cannot end without the results of its steps, and a call must not be repeated.
-  if (w_.mode.has_level_5 && !is_deleted && continues_step(item)) {
+  if (w_.supports(codec::feature::outstanding_steps) && !is_deleted && continues_step(item)) {
     const auto type = active_.actors.find(item.actor.type);
     if (type != active_.actors.end() && type->second.is_workflow) return add_to_inbox(w_, item);
   }
@@ -429,8 +432,10 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   if (is_response) {
     auto lost = item;
     lost.payload.clear();
-    if (w_.mode.has_level_4) lost.effect_key.clear();  // it is another item
+    if (w_.supports(codec::feature::lasting_item_keys)) {
+      lost.effect_key.clear();  // it is another item
     lost.failure = {error_code::outcome_unknown, "an operator purged the response", {}};
+    }
     return messages_.push(std::move(lost));
   }
   const error why{
@@ -548,7 +553,8 @@ void work_run::end_effect(effect_result result) {
   return_permit(result.effect);
   auto response = response_to(result);
   const bool is_answered = response.has_value();
-  if (!is_answered && w_.has_level_3() && status.schema_version < status.version) {
+  if (!is_answered && w_.supports(codec::feature::inboxes) &&
+      status.schema_version < status.version) {
     // The active version may have the handler, but no leader has stored its schema yet.
     return add_undeclared_result(w_, result);
   }
@@ -574,8 +580,8 @@ void work_run::cancel_effect(work_item effect) {
   // The stored schema may not have this type yet, but every replica's program has run it.
   const auto* const owner = scope_.app.find_actor(effect.actor.type);
   // Only an effect with at_most_once is claimed, and no repair of another step may repeat it.
-  const bool is_once =
-      w_.mode.has_level_5 && effect.is_claimed() && owner != nullptr && owner->is_workflow;
+  const bool is_once = w_.supports(codec::feature::step_repair) && effect.is_claimed() &&
+                       owner != nullptr && owner->is_workflow;
   end_effect({.effect = std::move(effect),
               .failure = {error_code::outcome_unknown,
                           "the effect was cancelled, and may or may not have run",

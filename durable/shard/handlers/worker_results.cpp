@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/level_4_merge.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/call_record.hpp"
@@ -32,7 +33,8 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   const bool keeps_state = given.state.empty() && record_.revision != 0;
   version_ = keeps_state ? record_.version : worker_version;
   auto state = keeps_state ? record_.state : given.state;
-  if (scope_.earlier != nullptr && !has_level_5() && !keeps_state && record_.revision != 0) {
+  if (scope_.earlier != nullptr && !supports(codec::feature::lossless_going_back) && !keeps_state &&
+      record_.revision != 0) {
     const auto& type = scope_.earlier->actors.at(actor_.type).state;
     state = merge_at_level_4(*scope_.earlier, type, record_.state, state);
     const auto why =
@@ -45,7 +47,7 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   } catch (const handler_failure& e) {
     return {how::failed, as_final({e.code(), e.what(), {}})};
   }
-  if (scope_.mode.has_level_4) {
+  if (scope_.mode.supports(codec::feature::lasting_item_keys)) {
     // The others get their keys from this entry's inbox or channel.
     const auto give_key = [this](work_item& scheduled) {
       scheduled.effect_key = new_item_key(scope_.entry_id, 'd', scheduled.id);
@@ -100,8 +102,9 @@ void handler_run::perform(const worker_action& action) {
 
 void handler_run::put_worker_row(const worker_action& action) {
   const auto& key = action.to.key;
-  const auto stored =
-      scope_.earlier != nullptr && !has_level_5() ? get_row(action.name, key) : std::nullopt;
+  const auto stored = scope_.earlier != nullptr && !supports(codec::feature::lossless_going_back)
+                          ? get_row(action.name, key)
+                          : std::nullopt;
   if (!stored) return put_row(action.name, key, action.payload);
   const auto& table = scope_.earlier->actors.at(actor_.type).tables.at(action.name);
   auto row = merge_at_level_4(*scope_.earlier, table.element.front(), *stored, action.payload);
@@ -173,7 +176,7 @@ std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
   const auto stamp = tables_stamp_of(scope_, basis.actor.type, record);
   // A turn of one item, or one that was read at level 3.
   if (digest_of(record.state, stamp, last_key) == basis.digest) return offset;
-  if (!w_.mode.has_level_4) return std::nullopt;
+  if (!w_.supports(codec::feature::lasting_item_keys)) return std::nullopt;
   std::string keys;
   for (std::uint32_t i = 0; i + 1 < basis.items; ++i) {
     keys += item_in_inbox(w_.batch, own, i).effect_key;
@@ -221,7 +224,7 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
                            .span = given.span};
   const auto* adopted = is_valid ? &given : &failed;
   std::optional<item_result> merged;
-  if (w_.mode.has_level_5 && scope_.earlier != nullptr && is_valid) {
+  if (w_.supports(codec::feature::lossless_going_back) && scope_.earlier != nullptr && is_valid) {
     const auto record = load_actor(w_.batch, w_.record, basis.actor);
     if (given.how == result_kind::returned) {
       merged = merge_result(w_.batch, *scope_.earlier, active_, record, first, given);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/shard/queues/channels.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
@@ -82,7 +83,9 @@ void add_charge(shard_write& w, const actor_address& payer, work_kind kind, std:
 }
 
 void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
-  if (!w.has_level_3() || item.kind == work_kind::timer || item.kind == work_kind::call) return;
+  if (!w.supports(codec::feature::inboxes) || item.kind == work_kind::timer ||
+      item.kind == work_kind::call)
+    return;
   // Not the responder: one requester that takes no responses would then stop it for all others.
   const auto& payer = item.kind < work_kind::response ? item.sender : item.actor;
   if (payer.type.empty()) return;  // a start message
@@ -143,7 +146,7 @@ const backlog& backlog_of(shard_write& w, const actor_address& actor) {
 }
 
 void store_backlogs(shard_write& w) {
-  if (!w.has_level_3()) return;
+  if (!w.supports(codec::feature::inboxes)) return;
   auto& status = w.record.status;
   send_remote_charges(w);
   find_longest_pauses(w);
@@ -284,7 +287,8 @@ std::uint64_t purge_inbox(shard_write& w, const actor_address& actor, bool is_de
 /// The shard's own handlers stop at the hard limit, so only others can fill the space above it.
 bool has_inbox_space(const shard_write& w) {
   const auto& status = w.record.status;
-  return !w.has_level_3() || status.messages.bytes <= 2 * w.limits.work_bytes_hard;
+  return !w.supports(codec::feature::inboxes) ||
+         status.messages.bytes <= 2 * w.limits.work_bytes_hard;
 }
 
 std::uint64_t messages_of_level_2(const shard_status& status) {
@@ -411,24 +415,24 @@ std::uint64_t work_bytes(const shard_status& status) {
 // ---- results -----------------------------------------------------------------------------------
 
 void expect_result(shard_write& w, const actor_address& actor) {
-  if (w.has_level_3()) ++change_backlog(w, actor).awaited;
+  if (w.supports(codec::feature::inboxes)) ++change_backlog(w, actor).awaited;
 }
 
 void settle_result(shard_write& w, const actor_address& actor) {
-  if (!w.has_level_3() || backlog_of(w, actor).awaited == 0) return;
+  if (!w.supports(codec::feature::inboxes) || backlog_of(w, actor).awaited == 0) return;
   auto& b = change_backlog(w, actor);
   if (--b.awaited == 0) b.destroyed_id = 0;
 }
 
 void mark_destroyed(shard_write& w, const actor_address& actor) {
-  if (!w.has_level_3() || backlog_of(w, actor).awaited == 0) return;
+  if (!w.supports(codec::feature::inboxes) || backlog_of(w, actor).awaited == 0) return;
   auto& b = change_backlog(w, actor);
   b.destroyed_id = w.record.status.next_id;
   b.is_revived = false;
 }
 
 void note_issued_ids(shard_write& w, const actor_address& actor, bool is_destroyed) {
-  if (!w.has_level_3() || backlog_of(w, actor).destroyed_id == 0) return;
+  if (!w.supports(codec::feature::inboxes) || backlog_of(w, actor).destroyed_id == 0) return;
   auto& b = change_backlog(w, actor);
   b.is_revived = b.is_revived || !is_destroyed;
   if (!b.is_revived) b.destroyed_id = w.record.status.next_id;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/storage/item_keys.hpp"
@@ -122,10 +123,10 @@ outgoing_batch read_batch(const state_view& view, const shard_status& status,
 bool is_ahead_of_schema(const shard_write& w, const receive_command& batch,
                         std::uint64_t stamp_ms) {
   // The replicas' programs may differ while a version is not active, and must not be consulted.
-  if (w.record.status.version < batch.version) return w.mode.has_level_4;
+  if (w.record.status.version < batch.version) return w.supports(codec::feature::shard_separators);
   // An extension may be about to add an unknown type. But the type may also belong to a version
   // that this shard has skipped, and then never comes, so only a recent message waits for it.
-  const bool may_be_removed = w.mode.has_workers && w.mode.has_level_5;
+  const bool may_be_removed = w.mode.has_workers && w.supports(codec::feature::type_removal);
   return std::ranges::any_of(batch.messages, [&](const channel_message& message) {
     const auto& item = message.item;
     if (!item || (may_be_removed && item->time_ms + type_wait_ms <= stamp_ms)) return false;
@@ -200,7 +201,7 @@ bool delete_received(shard_write& w, std::span<const channel_position> received)
 batches_reply read_batches(const state_view& view, const shard_status& status,
                            const shard_limits& limits, const batches_query& query,
                            shard_mode mode) {
-  const bool gives_keys = mode.has_workers && mode.has_level_4;
+  const bool gives_keys = mode.has_workers && mode.supports(codec::feature::lasting_item_keys);
   batches_reply out{status.outgoing_added};
   std::uint64_t bytes = 0;
   for (const auto& after : query.after) {
@@ -231,7 +232,8 @@ error check_batch(const shard_write& w, const receive_command& batch, std::uint6
   // Responses are exempt from the limit, so a sender that takes none must be slowed down. The shard
   // with the shorter queue always accepts, so two shards never wait for each other.
   const auto queued_bytes = load_channel(w.batch, batch.from.index).queued.bytes;
-  const auto limit = 2 * (w.has_level_3() ? w.limits.work_bytes_hard : w.limits.message_bytes_hard);
+  const auto limit = 2 * (w.supports(codec::feature::inboxes) ? w.limits.work_bytes_hard
+                                                              : w.limits.message_bytes_hard);
   if (queued_bytes > std::max(limit, batch.queued_bytes)) {
     return later("the sender must first receive the messages that are queued for it");
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "groups/index_margin.hpp"
 #include "persistence/big_endian.hpp"
 
@@ -65,7 +66,7 @@ void drop_oldest_event(shard_write& w) {
   const auto index_key = row_key(row_kind::event_index, number);
   // After a split, the numbers of the other shards' events have no row.
   const auto index = find_row<event_index_record>(w.batch, index_key);
-  if (!index && (!w.mode.has_level_5 || w.record.status.events.count == 0)) {
+  if (!index && (!w.supports(codec::feature::resharding) || w.record.status.events.count == 0)) {
     throw std::runtime_error("a shard row is missing");
   }
   if (index) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
 
@@ -30,7 +31,7 @@ void retry_first_item(shard_write& w, work_item first) {
 }
 
 bool waits_for_retry(const shard_write& w, const work_item& first) {
-  return w.mode.has_level_5 && first.failed_ms > w.now_ms();
+  return w.supports(codec::feature::retried_exceptions) && first.failed_ms > w.now_ms();
 }
 
 }  // namespace troupe::durable

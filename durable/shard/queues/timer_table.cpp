@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "durable/shard/queues/schedule.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 
@@ -76,7 +77,7 @@ work_item repeat_timer(shard_write& w, const work_item& timer) {
   auto next = timer;
   next.time_ms = *due_ms;
   next.effect_key.clear();
-  if (w.mode.has_workers && w.mode.has_level_4) {
+  if (w.mode.has_workers && w.supports(codec::feature::lasting_item_keys)) {
     next.effect_key =
         key_of_later_run(scheduled_key(w.batch, w.record, timer), timer.time_ms, next.time_ms);
   }

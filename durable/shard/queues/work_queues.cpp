@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
 
@@ -55,7 +56,7 @@ work_item outbox::pop() {
 }
 
 void outbox::store() {
-  if (stored_ == 0 && w_.has_level_3()) {
+  if (stored_ == 0 && w_.supports(codec::feature::inboxes)) {
     while (!empty()) add_to_inbox(w_, pop());
     return;
   }
@@ -142,7 +143,7 @@ void remove_effect(shard_write& w, const work_item& effect) {
 void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried) {
   if (letter.kind == work_kind::response && !is_retried) settle_result(w, letter.actor);
   w.batch.erase(row_key(row_kind::dead_letter, letter.dead_letter_id));
-  if (w.mode.has_level_5) w.batch.erase(dead_letter_index_key(letter));
+  if (w.supports(codec::feature::erasure)) w.batch.erase(dead_letter_index_key(letter));
   remove_from(w.record.status.dead_letters, size_of(letter));
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/ownership.hpp"
 #include "durable/shard/storage/commit_summary.hpp"
 #include "durable/shard/storage/limits.hpp"
@@ -18,7 +19,8 @@ namespace troupe::durable {
 /// For the type of work that was valid when it was sent; see types/removed_types.hpp.
 [[nodiscard]] inline bool is_removed_type(const shard_mode& mode, const schema& active,
                                           std::string_view type) {
-  return mode.has_workers && mode.has_level_5 && !active.actors.contains(type);
+  return mode.has_workers && mode.supports(codec::feature::type_removal) &&
+         !active.actors.contains(type);
 }
 
 class decoded_actors;
@@ -56,7 +58,7 @@ struct shard_write {
   const schema* program = nullptr;  ///< this node's, which may be ahead of `active`
   table_history* history = nullptr;  ///< this replica's
 
-  [[nodiscard]] bool has_level_3() const { return mode.has_level_3; }
+  [[nodiscard]] bool supports(codec::feature wanted) const { return mode.supports(wanted); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
   [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const {
     if (active == nullptr) return 0;
@@ -72,7 +74,8 @@ struct shard_write {
     if (is_removed_type(mode, *active, type)) {
       return !batch.get(row_key(row_kind::type_options).append(type));
     }
-    return mode.has_workers ? mode.has_level_4 : !separator_of(*program, type).empty();
+    return mode.has_workers ? mode.supports(codec::feature::shard_separators)
+                            : !separator_of(*program, type).empty();
   }
   std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }
 };

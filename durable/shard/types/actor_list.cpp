@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/types/indexed_fields.hpp"
@@ -129,8 +130,9 @@ raft::expected<actors_reply, error> read_actors(const state_view& view, const sh
     if (shard.status.schema_version == 0) {
       return unusable_index(error_code::no_leader, query, name, "the app is starting");
     }
-    if (!shard.status.has_level_3()) {
-      return unusable_index(error_code::refused, query, name, level_3_message("an index"));
+    if (!shard.status.supports(codec::feature::type_options)) {
+      return unusable_index(error_code::refused, query, name,
+                            needs_level_message(codec::feature::type_options, "an index"));
     }
     const auto index = std::ranges::find(indexes, name, &field_index::field);
     if (index == indexes.end() || !index->is_filled) {

@@ -58,7 +58,7 @@ void store_tables_stamp(shard_write& w, std::uint64_t tables_id, std::uint64_t s
 actor_tables::open_table& actor_tables::open(std::string_view table) {
   if (const auto found = tables_.find(table); found != tables_.end()) return found->second;
   open_table t;
-  if (tables_id_ != 0 && has_level_3_) {
+  if (tables_id_ != 0 && has_records_) {
     t.record = find_row<table_record>(view_, table_record_key(tables_id_, table))
                    .value_or(table_record{.uncounted_from = ""});
   }
@@ -158,7 +158,7 @@ void actor_tables::change(std::string_view table, std::string_view key,
   auto& t = open(table);
   auto own = t.rows.find(key);
   const bool is_first = own == t.rows.end();
-  const bool exists = is_first ? has_level_3_ && get(table, key) : own->second.value.has_value();
+  const bool exists = is_first ? has_records_ && get(table, key) : own->second.value.has_value();
   if (is_first) own = t.rows.emplace(key, row_change{.is_stored = exists}).first;
   t.added += (value ? 1 : 0) - (exists ? 1 : 0);
   own->second.value = std::move(value);
@@ -207,7 +207,7 @@ void actor_tables::commit(shard_write& w, std::uint64_t tables_id) {
       if (record.uncounted_from && key >= *record.uncounted_from) continue;
       record.count = record.count + (row.value ? 1 : 0) - (row.is_stored ? 1 : 0);
     }
-    if (has_level_3_ && (t.is_record_changed || record.count != before)) {
+    if (has_records_ && (t.is_record_changed || record.count != before)) {
       w.batch.put(table_record_key(tables_id, table), encode_fields(record));
     }
   }

@@ -43,8 +43,9 @@ void store_tables_stamp(shard_write& w, std::uint64_t tables_id, std::uint64_t s
 class actor_tables {
  public:
   /// `view` must outlive it. `tables_id` is 0 if the actor has no stored rows.
-  actor_tables(const state_view& view, std::uint64_t tables_id, bool has_level_3)
-      : view_(view), tables_id_(tables_id), has_level_3_(has_level_3) {}
+  /// `has_records`: the shard supports feature::table_records.
+  actor_tables(const state_view& view, std::uint64_t tables_id, bool has_records)
+      : view_(view), tables_id_(tables_id), has_records_(has_records) {}
 
   // See context_backend.
   [[nodiscard]] std::optional<std::string> get(std::string_view table, std::string_view key);
@@ -86,7 +87,7 @@ class actor_tables {
 
   const state_view& view_;
   const std::uint64_t tables_id_;
-  const bool has_level_3_;
+  const bool has_records_;
   std::map<std::string, open_table, std::less<>> tables_;
 };
 

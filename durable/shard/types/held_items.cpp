@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
@@ -58,7 +59,8 @@ std::string lacked_for_item(const state_view& view, shard_mode mode, const schem
   if (found.has_unknown_name) return "an enum value for " + name;
   if (!found.has_unknown_field) return {};
   if (!is_response) return "a parameter of " + name;
-  return mode.has_level_5 ? "a field in the result of " + name : "";
+  return mode.supports(codec::feature::lossless_going_back) ? "a field in the result of " + name
+                                                            : "";
 }
 
 std::string lacked_for_state(const schema& earlier, const std::string& type,
@@ -75,7 +77,8 @@ next_item find_next_item(const state_view& view, shard_mode mode, const schema& 
                          const backlog& of, std::string_view state) {
   next_item found{std::nullopt, lacked_for_state(earlier, of.actor.type, state)};
   if (!found.held.empty()) return found;
-  if (mode.has_level_5 && earlier.actors.at(of.actor.type).is_workflow) {
+  if (mode.supports(codec::feature::lossless_going_back) &&
+      earlier.actors.at(of.actor.type).is_workflow) {
     const auto version = read_stored_run(state).version;  // on its SDK's own engine
     if (version > earlier.version) return {std::nullopt, code_of_version(version)};
   }

@@ -1,5 +1,6 @@
 #include "durable/shard/types/result_check.hpp"
 
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema_lookup.hpp"
 #include "durable/protocol_fields.hpp"
@@ -73,7 +74,7 @@ raft::expected<const schema_type*, error> find_table(const schema& active, std::
 }
 
 error check_tables_at(const schema& described, codec::group_level level) {
-  if (level >= codec::group_level::level_4) return {};
+  if (codec::supports(level, codec::feature::worker_tables)) return {};
   for (const auto& [name, type] : described.actors) {
     if (type.tables.empty()) continue;
     return {error_code::refused,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
@@ -128,7 +129,7 @@ void adopt_type(shard_write& w, const schema& active, const std::string& name,
   type_options after{
       {}, std::min(type.expiry_ms, calendar_ms_max), type.is_workflow, before.fill_from};
   bool is_changed = after.expiry_ms != before.expiry_ms || after.is_workflow != before.is_workflow;
-  if (type.is_workflow && w.mode.has_level_4) {
+  if (type.is_workflow && w.supports(codec::feature::run_retention)) {
     after.retention_ms = active.workflow_retention_ms;
     // A run handles a longer retention itself, when its timer fires.
     is_changed = is_changed || before.retention_ms == 0 || after.retention_ms < before.retention_ms;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/feature.hpp"
 #include "durable/shard/types/removed_types.hpp"
 
 namespace troupe::durable {
@@ -64,7 +65,9 @@ schema with_lasting_options(const schema& newest, const schema& current, const s
 std::string row_after_going_back(const shard_write& w, const schema& newest,
                                  std::string_view earlier) {
   const auto running = decode_schema(earlier).value();
-  if (!w.mode.has_level_5) return encode_schema(with_options_of(newest, running));
+  if (!w.supports(codec::feature::lossless_going_back)) {
+    return encode_schema(with_options_of(newest, running));
+  }
   const auto& current = w.record.schema_hash == 0 ? newest : *w.active;
   return encode_schema(with_lasting_options(with_removed_parts(newest, running), current, running));
 }
@@ -120,8 +123,8 @@ bool activate_version(shard_write& w, const declare_command& declare) {
   const auto row = earlier.empty() ? declare.schema : row_after_going_back(w, newest, earlier);
   // An app that has gone back at level 4 gets the longer lifetimes when the command is repeated.
   const bool differs =
-      earlier != stored_earlier ||
-      (w.mode.has_level_5 && w.record.schema_hash != hash_of_schema(row + earlier));
+      earlier != stored_earlier || (w.supports(codec::feature::lossless_going_back) &&
+                                    w.record.schema_hash != hash_of_schema(row + earlier));
   // So a worker of a version from which an operator has gone back does not activate it again.
   const bool switches = declare.by && declare.by->is_by_operator && differs;
   const bool extends = declare.by && declare.by->is_extension && stored_earlier.empty() &&

@@ -6,6 +6,7 @@
 #include <random>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "nacos/grpc/requests/lock_waiters.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/operations/catch_up.hpp"
@@ -113,7 +114,8 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   void notify_waiters();
 
  private:
-  void with_level_2(const call_ptr& call, std::function<void()> then, bool has_caught_up = false);
+  void with_owned_locks(const call_ptr& call, std::function<void()> then,
+                        bool has_caught_up = false);
   void operate_plain(const call_ptr& call, const lock_request& r);
   void operate_owned(const call_ptr& call, lock_request r);
   void respond_owned(const call_ptr& call, const lock_request& r, const locks::owned_reply& said);
@@ -128,7 +130,7 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   const std::function<std::uint64_t()> now_ms_;
   /// Starts at a random value, so that a restarted node does not reuse an ID.
   std::atomic<std::uint64_t> next_request_;
-  std::atomic<bool> has_level_2_{false};
+  std::atomic<bool> has_owned_locks_{false};
   lock_waiters waiters_;
   /// Calls of notify_waiters() since the query in flight began, including its own; 0 without one.
   std::atomic<std::uint32_t> wanted_queries_{0};
@@ -138,22 +140,25 @@ void lock_api::operate(const call_ptr& call) {
   auto r = lock_request_in(call->body());
   if (!r) return call->refuse(r.error());
   if (r->is_plain && r->action != owned_action::renew) return operate_plain(call, *r);
-  with_level_2(call, [self = shared_from_this(), call, r = std::move(*r)] {
+  with_owned_locks(call, [self = shared_from_this(), call, r = std::move(*r)] {
     r.is_plain ? self->operate_plain(call, r) : self->operate_owned(call, r);
   });
 }
 
-void lock_api::with_level_2(const call_ptr& call, std::function<void()> then, bool has_caught_up) {
-  if (has_level_2_) return then();
+void lock_api::with_owned_locks(const call_ptr& call, std::function<void()> then,
+                                bool has_caught_up) {
+  if (has_owned_locks_) return then();
   view_->status([self = shared_from_this(), call, then = std::move(then),
                  has_caught_up](const node_status& node) {
     for (const auto& g : node.groups) {
-      if (g.name == lock_group && g.level >= codec::group_level::level_2) self->has_level_2_ = true;
+      if (g.name == lock_group && codec::supports(g.level, codec::feature::owned_locks)) {
+        self->has_owned_locks_ = true;
+      }
     }
-    if (self->has_level_2_) return call->post(then);
+    if (self->has_owned_locks_) return call->post(then);
     if (!has_caught_up) {
       return self->catch_up_.require({call}, [self, call, then](const http::caller&) {
-        self->with_level_2(call, then, true);
+        self->with_owned_locks(call, then, true);
       });
     }
     call->refuse(nacos_error::invalid,

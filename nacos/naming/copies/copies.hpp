@@ -59,8 +59,8 @@ class copies {
   /// The highest timestamp of any registration that another node has reported.
   [[nodiscard]] std::uint64_t latest_registered_us() const { return latest_registered_us_; }
   /// All nodes read requests of feature level 5 from now on.
-  void enable_level_5() { has_level_5_ = true; }
-  [[nodiscard]] bool has_level_5() const { return has_level_5_; }
+  void enable_ordered_sync() { has_ordered_sync_ = true; }
+  [[nodiscard]] bool has_ordered_sync() const { return has_ordered_sync_; }
 
   // ---- clients of this node
   /// Registers or changes an instance that this node owns.
@@ -181,7 +181,7 @@ class copies {
   bool has_caught_up_ = false;
   bool leaving_ = false;
   bool ready_ = false;
-  bool has_level_5_ = false;
+  bool has_ordered_sync_ = false;
   std::uint64_t latest_registered_us_ = 0;
 
   owner_records own_;

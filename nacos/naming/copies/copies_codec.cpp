@@ -172,8 +172,8 @@ owner_update read_update(payload_reader& r, bool is_long) {
 }  // namespace
 
 std::string encode(const sync_request& q) {
-  payload_writer w(copies_version, payload_kind::query, q.is_level_5 ? 7 : 6);
-  w.integer(q.is_level_5 ? operation_ordered_sync : operation_sync);
+  payload_writer w(copies_version, payload_kind::query, q.is_ordered ? 7 : 6);
+  w.integer(q.is_ordered ? operation_ordered_sync : operation_sync);
   write(w, q.from);
   w.integer(q.time_ms).array(size_of(q.has));
   for (const auto& has : q.has) {
@@ -183,12 +183,12 @@ std::string encode(const sync_request& q) {
   }
   w.array(size_of(q.visits));
   for (const auto& v : q.visits) {
-    w.array(q.is_level_5 ? 6 : 5);
+    w.array(q.is_ordered ? 6 : 5);
     write(w, v.name);
     w.boolean(v.deregisters);
-    if (q.is_level_5) w.integer(v.deregisters ? v.until_us : 0);
+    if (q.is_ordered) w.integer(v.deregisters ? v.until_us : 0);
   }
-  if (q.is_level_5) w.boolean(q.is_immediate);
+  if (q.is_ordered) w.boolean(q.is_immediate);
   return std::move(w).take();
 }
 
@@ -196,8 +196,8 @@ raft::expected<sync_request, codec::decode_error> decode_question(std::string_vi
   payload_reader r(bytes, copies_version, payload_kind::query, fields_max);
   const auto operation = r.integer("operation");
   sync_request q;
-  q.is_level_5 = operation == operation_ordered_sync;
-  if (!q.is_level_5 && operation != operation_sync) r.fail("operation: is unknown");
+  q.is_ordered = operation == operation_ordered_sync;
+  if (!q.is_ordered && operation != operation_sync) r.fail("operation: is unknown");
   q.from = read_owner(r);
   q.time_ms = r.integer("time", state::proposer_ms_max);
   const auto owners = r.array("owners", owners_max);
@@ -211,14 +211,14 @@ raft::expected<sync_request, codec::decode_error> decode_question(std::string_vi
   }
   const auto visits = r.array("visits", records_max);
   for (std::size_t i = 0; i < visits && r.ok(); ++i) {
-    r.tuple("visit", q.is_level_5 ? 6 : 5);
+    r.tuple("visit", q.is_ordered ? 6 : 5);
     visit v;
     v.name = read_instance_name(r);
     v.deregisters = r.boolean("deregisters");
-    if (q.is_level_5) v.until_us = r.integer("until");
+    if (q.is_ordered) v.until_us = r.integer("until");
     q.visits.push_back(std::move(v));
   }
-  if (q.is_level_5) q.is_immediate = r.boolean("immediate");
+  if (q.is_ordered) q.is_immediate = r.boolean("immediate");
   return r.finish(std::move(q));
 }
 

@@ -63,7 +63,7 @@ struct sync_request {
   /// Positions for the receiver, and for owners that the sender cannot reach itself.
   std::vector<copy_position> has;
   std::vector<visit> visits;
-  bool is_level_5 = false;    ///< selects the form that has `is_immediate` and visit::until_us
+  bool is_ordered = false;    ///< selects the form that has `is_immediate` and visit::until_us
   bool is_immediate = false;  ///< the response must not wait for a change
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 
 namespace troupe::naming {
@@ -67,7 +68,7 @@ void shared_instances::review() {
 
 void shared_instances::publish_withheld() {
   if (withheld_.empty()) return;
-  if (!options_.has_level_2()) {
+  if (!options_.supports(codec::feature::shared_addresses)) {
     if (std::exchange(has_warned_of_level_, true)) return;
     actors::log_warning(
         "service {} has several instances at one address, which needs feature level 2; only the "
@@ -85,7 +86,9 @@ void shared_instances::publish_withheld() {
 }
 
 void shared_instances::update_level() {
-  if (!copies_.has_level_5() && options_.has_level_5()) copies_.enable_level_5();
+  if (!copies_.has_ordered_sync() && options_.supports(codec::feature::ordered_sync)) {
+    copies_.enable_ordered_sync();
+  }
 }
 
 void shared_instances::warn_about_clocks() {
@@ -106,7 +109,7 @@ std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_k
   const auto name = name_of(key, client);
   auto lock = at_this_moment();
   if (r.instance->ordinal != 0) {
-    if (!options_.has_level_2()) {
+    if (!options_.supports(codec::feature::shared_addresses)) {
       withheld_.insert_or_assign(name, std::move(r));
       return std::nullopt;
     }
@@ -198,7 +201,7 @@ void shared_instances::leave() {
 void shared_instances::await_round(round_callback done) {
   auto lock = at_this_moment();
   update_level();
-  if (!copies_.has_level_5()) {
+  if (!copies_.has_ordered_sync()) {
     lock.unlock();
     return done({});
   }

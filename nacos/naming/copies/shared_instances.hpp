@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "actors/result.hpp"
+#include "codec/feature.hpp"
 #include "nacos/naming/catalogue.hpp"
 #include "nacos/naming/copies/copies.hpp"
 #include "nacos/naming/ephemeral_display.hpp"
@@ -39,10 +40,8 @@ struct shared_instances_options {
   /// Runs `work` after `delay_ms`, and never inside this call. With 0, it runs behind the requests
   /// that have already arrived.
   std::function<void(std::uint64_t delay_ms, std::function<void()> work)> after;
-  /// Whether all nodes support feature level 2, which allows several instances at one address.
-  std::function<bool()> has_level_2 = [] { return true; };
-  /// The same for level 5, which orders deregistrations and lets a node wait for its peers.
-  std::function<bool()> has_level_5 = [] { return true; };
+  /// Whether the instance group has a feature, and so all nodes support it.
+  std::function<bool(codec::feature)> supports = [](codec::feature) { return true; };
 };
 
 class shared_instances final : public ephemeral_display,
@@ -52,8 +51,7 @@ class shared_instances final : public ephemeral_display,
 
   shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o);
 
-  /// Whether the instance group has feature level 5.
-  [[nodiscard]] bool has_level_5() const { return options_.has_level_5(); }
+  [[nodiscard]] bool supports(codec::feature wanted) const { return options_.supports(wanted); }
 
   // ---- requests that depend on other nodes' instances. nacos/behaviour#order-of-requests.
   // Callbacks run on any thread, possibly inside the call. Below level 5 nothing waits.

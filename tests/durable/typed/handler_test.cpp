@@ -1,3 +1,4 @@
+#include "codec/feature.hpp"
 #include "tests/durable/typed/samples.hpp"
 
 namespace typed_tests::handlers {
@@ -9,15 +10,15 @@ class recording_backend final : public context_backend {
  public:
   std::vector<std::string> actions;
   std::map<std::string, std::string> rows;
-  bool is_at_level_3 = true;
+  troupe::codec::group_level level = troupe::codec::group_level::level_3;
 
   const std::string& key() const override { return key_; }
   std::int64_t now_ms() const override { return 1000; }
   const std::string& caller() const override { return key_; }
   std::uint32_t version() const override { return 2; }
-  bool has_level_3() const override { return is_at_level_3; }
-  bool has_level_4() const override { return false; }
-  bool has_level_5() const override { return false; }
+  bool supports(troupe::codec::feature wanted) const override {
+    return troupe::codec::supports(level, wanted);
+  }
   void add_dead_letter(std::string_view, std::string) override {}
   void add_dead_message(std::string_view, std::string_view, std::string) override {}
   std::uint64_t random() override { return 4; }
@@ -185,7 +186,7 @@ TEST_CASE_METHOD(fixture, "a timer too far away for milliseconds does not fire a
   CHECK(due_times() ==
         std::vector<std::string>{"timer a 253402300799999", "timer b 253402300799999",
                                  "timer c 253402300799999", "timer d 0", "timer e 86400000"});
-  backend.is_at_level_3 = false;  // as on the older replicas
+  backend.level = troupe::codec::group_level::level_2;  // as on the older replicas
   CHECK(due_times() == std::vector<std::string>{"timer a 0", "timer b 0", "timer c 999",
                                                 "timer d 6000", "timer e 86400000"});
 }

@@ -84,7 +84,7 @@ TEST_CASE("a sync request has the documented bytes") {
 
 TEST_CASE("a sync request of level 5 has the documented bytes") {
   auto q = question();
-  q.is_level_5 = q.is_immediate = true;
+  q.is_ordered = q.is_immediate = true;
   q.has.clear();
   q.visits = {{{{"n", "g", "s"}, "a"}, true, 5}};
   CHECK(hex(encode(q)) == "990102030107cd03e8909196a16ea167a173a161c305c3");

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 
 namespace copies_world {
@@ -72,8 +73,10 @@ void world::start(std::size_t n) {
   s.copies.grace_ms = grace_ms_;
   s.wall_ms = [this, n] { return epoch_ms + now_ms_ + nodes_[n].ahead_ms; };
   s.steady_us = [this] { return now_ms_ * 1'000; };
-  s.has_level_2 = [this] { return has_level_2_; };
-  s.has_level_5 = [this] { return has_level_5_; };
+  s.supports = [this](troupe::codec::feature wanted) {
+    return troupe::codec::level_of(wanted) == troupe::codec::group_level::level_5 ? has_level_5_
+                                                                                  : has_level_2_;
+  };
   s.others = [this, n] {
     std::vector<raft::node_id> all;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {

@@ -2,6 +2,7 @@
 #include <atomic>
 #include <string>
 
+#include "codec/feature.hpp"
 #include "nacos/state/naming/naming_service_messages.hpp"
 #include "nacos/state/naming/naming_settings_messages.hpp"
 #include "nacos/state/naming/naming_switch_messages.hpp"
@@ -80,7 +81,9 @@ TEST_CASE("from level 5 a persistent registration catches up only if local state
   o.wall_ms = o.steady_us = [] { return std::uint64_t{1'000'000}; };
   o.others = [] { return std::vector<raft::node_id>(); };
   o.after = [](std::uint64_t, const std::function<void()>& work) { work(); };
-  o.has_level_5 = [has_level_5] { return has_level_5; };
+  o.supports = [has_level_5](codec::feature wanted) {
+    return has_level_5 || codec::level_of(wanted) < codec::group_level::level_5;
+  };
   http::naming_services services;
   services.shared =
       std::make_shared<naming::shared_instances>(std::make_shared<naming::catalogue>(), o);
@@ -205,7 +208,9 @@ TEST_CASE("from level 5 a slow peer turns a 4xx into 503, but stops no write") {
   o.others = [] { return std::vector{raft::node_id{2}}; };
   o.ask = [](const auto&...) {};  // the peer never responds
   o.after = [](std::uint64_t, const std::function<void()>& work) { work(); };
-  o.has_level_5 = [has_level_5] { return has_level_5; };
+  o.supports = [has_level_5](codec::feature wanted) {
+    return has_level_5 || codec::level_of(wanted) < codec::group_level::level_5;
+  };
   http::naming_services services;
   services.shared =
       std::make_shared<naming::shared_instances>(std::make_shared<naming::catalogue>(), o);
