@@ -42,6 +42,12 @@ CONNECTED = re.compile(r"(bench|examples|scripts|run|tests/(http|process))(/|$)"
 # The first of four numbers, of which Python or C++ may put in the later ones.
 ADDRESS = re.compile(r'(?:(?<=%[\dA-F]{2})|(?<![\d.]))(\d{1,3})'
                      r'(?:\.(?:\d{1,3}|\{[^}]+\})){2}\.[\d{"]')
+# The table of features and the enum itself are the only places with level numbers.
+LEVEL_TABLES = ("codec/feature.hpp", "codec/group_level.")
+LEVEL_NUMBER = re.compile(
+    r"\b(?:group|feature)_level(?:::(?:level_[1-9]|second|third)|[({][1-9])|\bhas_level_\d"
+    r"|\b(?:\w+_)?level(?:_|_max|_min)?(?:\(\))?\)? (?:[<>]=?|[=!]=) [1-9]"
+    r"|\b[1-9]U? (?:[<>]=?|[=!]=) (?:[\w()]+(?:\.|->))*level_?\b")
 DRAWERS = {"util", "utils", "common", "helper", "helpers", "manager", "impl", "misc"}
 
 Broken = collections.namedtuple("Broken", "rule path line what")
@@ -171,6 +177,17 @@ def addresses(file):
                 yield Broken("address", file.path, number, f"{found[0]}… is no loopback address")
 
 
+def level_numbers(file: File) -> Iterator[Broken]:
+    """Code asks for a named feature, and never compares level numbers."""
+    if file.suffix not in CPP or file.folder == "tests" or file.path.startswith(LEVEL_TABLES):
+        return
+    for number, line in enumerate(file.lines, 1):
+        found = LEVEL_NUMBER.search(line.partition("//")[0])
+        if found:
+            yield Broken("level", file.path, number,
+                         f"has {found[0]}; ask for a feature of codec/feature.hpp")
+
+
 def parts_of_include(path: str, included: str) -> tuple[str, str]:
     """The two entries of the deepest common folder: a subfolder ends with a slash, and a module's
     header and source count as one."""
@@ -200,7 +217,8 @@ def cycles(all_files: list[File]) -> Iterator[Broken]:
             reached.update(edges[chain[-1]])
 
 
-RULES = (arrow, public_only, purity, lines, ending, name, opening, test_names, addresses)
+RULES = (arrow, public_only, purity, lines, ending, name, opening, test_names, addresses,
+         level_numbers)
 
 
 def exceptions():

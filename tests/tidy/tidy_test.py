@@ -50,6 +50,14 @@ class RulesTest(unittest.TestCase):
             ("address", "tests/nacos/a.table", "PUT /beat?beat=%7B%22ip%22%3A%2210.0.1.2%22%7D\n"),
             ("address", "tests/process/a.py", 'register(f"10.{a}.{b}.{c}", 80)\n'),
             ("address", "tests/http/a.cpp", 'auto ip = "10.0.0." + std::to_string(i);\n'),
+            ("level", "node/a.cpp", "f(codec::group_level::level_4);\n"),
+            ("level", "node/a.cpp", "f(codec::group_level::second);\n"),
+            ("level", "node/a.cpp", "f(feature_level::third);\n"),
+            ("level", "node/a.cpp", "f(codec::group_level{3});\n"),
+            ("level", "durable/a.cpp", "if (mode.has_level_5) f();\n"),
+            ("level", "cluster/a.cpp", "return node->level >= 4;\n"),
+            ("level", "cluster/a.cpp", "return entry.level() == 1;\n"),
+            ("level", "cluster/a.cpp", "return 2 < node->level;\n"),
         ]
         for rule, path, text in cases:
             with self.subTest(rule=rule, path=path, text=text[:40]):
@@ -67,6 +75,10 @@ class RulesTest(unittest.TestCase):
             ("tests/http/a.cpp", 'f("127.0.0.1", "0.0.0.0", "2.5.1", "1.2.3 of 4.5");\n'),
             ("tests/processors/a.cpp", 'f("10.0.0.1");\n'),
             ("bench/all", "#!/bin/sh\nserve 127.1.2.3\n"),
+            ("node/a.cpp", "f(codec::group_level::level_0, level != 0);  // level >= 4\n"),
+            ("node/a.cpp", "f(&pair::second, record_flag::level_5);\n"),
+            ("codec/group_level.cpp", "f(group_level::level_5);\n"),
+            ("tests/a.cpp", "f(codec::group_level::level_4);\n"),
         ]
         for path, text in cases:
             with self.subTest(path=path, text=text[:40]):
