@@ -71,7 +71,13 @@ time_point simulated_cluster::now() const {
 
 void simulated_cluster::fail(const std::string& what) {
   if (failure_.empty()) failure_ = "seed " + std::to_string(seed_) + ": " + what;
+  if (has_diverged_) throw replica_divergence(failure_);
   throw testing::failure(failure_);
+}
+
+void simulated_cluster::fail_as_diverged(const std::string& what) {
+  if (failure_.empty()) has_diverged_ = true;
+  fail(what);
 }
 
 bool simulated_cluster::run_until(const std::function<bool()>& is_done, duration timeout) {
@@ -79,7 +85,7 @@ bool simulated_cluster::run_until(const std::function<bool()>& is_done, duration
   const auto end = events_->now() + std::min<duration>(timeout, std::chrono::years{100});
   for (bool has_run = true;;) {
     // A callback's exceptions are ignored, so a failure may not have reached the test yet.
-    if (!failure_.empty()) throw testing::failure(failure_);
+    if (!failure_.empty()) fail(failure_);
     if (is_done()) return true;
     if (!has_run) return false;
     is_in_event_ = true;

@@ -20,8 +20,15 @@
 #include "durable/testing/shard_layout.hpp"
 #include "durable/testing/simulated_member.hpp"
 #include "durable/testing/simulation_hooks.hpp"
+#include "troupe/test_cluster.hpp"
 
 namespace troupe::durable {
+
+/// Two runs of the same entry have given different results.
+class replica_divergence : public testing::failure {
+ public:
+  using testing::failure::failure;
+};
 
 struct simulated_node {
   simulated_program program;  ///< change it only while the node is down
@@ -69,6 +76,8 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
 
   /// Throws testing::failure, as does every later run_until().
   [[noreturn]] void fail(const std::string& what);
+  /// Like fail(), but throws replica_divergence unless the simulation has failed before.
+  [[noreturn]] void fail_as_diverged(const std::string& what);
   /// `snapshot` travels with the message if that is an install_snapshot.
   void send(std::uint32_t shard, raft::message m, const checkpoint_ptr& snapshot);
   /// For a client on node `from`, or for the test.
@@ -137,6 +146,7 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   bool is_unreliable_ = false;
   bool is_in_event_ = false;
   std::string failure_;
+  bool has_diverged_ = false;  ///< `failure_` reports a divergence
 };
 
 }  // namespace troupe::durable

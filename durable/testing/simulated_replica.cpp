@@ -136,7 +136,7 @@ void simulated_replica::fail_as_diverged(const std::string& difference, const co
             " is active; the newer one must test version() before it changes what a handler does";
   }
   auto* const hooks = cluster_.hooks();
-  cluster_.fail(hooks == nullptr ? text : text + hooks->diverged(first, own));
+  cluster_.fail_as_diverged(hooks == nullptr ? text : text + hooks->diverged(first, own));
 }
 
 void simulated_replica::commit(persistence::state_write& write, const raft::entry& last) {

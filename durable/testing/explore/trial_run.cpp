@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "durable/encoding/json.hpp"
+#include "durable/testing/simulated_cluster.hpp"
 #include "durable/workflow/replay.hpp"
 
 namespace troupe::durable::explorer {
@@ -25,7 +26,7 @@ struct cancellation_logging {
 finding finding_of(const testing::failure& thrown) {
   std::string text = thrown.what();
   if (text.starts_with("seed ")) text.erase(0, text.find(": ") + 2);
-  const bool diverges = text.find(" differ between node ") != std::string::npos;
+  const bool diverges = dynamic_cast<const replica_divergence*>(&thrown) != nullptr;
   return {diverges ? "makes the replicas diverge" : "fails the simulation", std::move(text)};
 }
 
