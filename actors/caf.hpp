@@ -7,6 +7,9 @@
 #include <type_traits>
 #include <utility>
 
+static_assert(CAF_VERSION / 100 == 17,
+              "troupe: use CAF 0.17; the include path has another version of CAF");
+
 #include "actors/envelope.hpp"
 
 namespace troupe::actors {

@@ -279,6 +279,8 @@ if(Python3_FOUND)
                      durable/typed/compile_errors_test.py ${CMAKE_CXX_COMPILER})
   troupe_python_test("durable_compiler: the error for a mistake in a workflow says what to change"
                      durable/workflow/compile_errors_test.py ${CMAKE_CXX_COMPILER})
+  troupe_python_test("durable_compiler: the error for a mistake with CAF says what to change"
+                     node/compile_errors_test.py ${CMAKE_CXX_COMPILER})
   troupe_python_test("durable_compiler: a declaration that would lose data gives a warning"
                      durable/typed/compile_warnings_test.py ${CMAKE_CXX_COMPILER})
 

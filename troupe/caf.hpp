@@ -64,8 +64,19 @@ using groups::processor_maker;
 /// Like node::add(), with the same waiting and errors, for a group whose processor is an actor.
 error add_actor_processor(node& on, std::string name, processor_maker maker);
 
+/// Internal: compiles only for a signature of CAF 0.17.
+template <class Signature>
+struct checked_caf_signature : std::true_type {
+  static_assert(sizeof(Signature*) == 0,
+                "troupe: write the signature as caf::replies_to<In...>::with<Out...> or "
+                "caf::reacts_to<In...>. Troupe uses CAF 0.17, and caf::result<Out>(In) is CAF 1.x");
+};
+template <class In, class Out>
+struct checked_caf_signature<caf::typed_mpi<In, Out>> : std::true_type {};
+
 /// The type of an actor for add_actor(), which also accepts the given messages of its own.
 template <class... Signatures>
+  requires(checked_caf_signature<Signatures>::value && ...)
 using processor_actor =
     actors::processor_actor::extend<caf::reacts_to<groups::commit_again>, Signatures...>;
 
@@ -83,6 +94,9 @@ class replica {
   typename caf::typed_actor<Signatures...>::behavior_type behavior(
       caf::typed_event_based_actor<Signatures...>* self, std::shared_ptr<processor> served,
       Handlers... handlers) const {
+    static_assert((std::is_same_v<Signatures, caf::reacts_to<groups::commit_again>> || ...),
+                  "troupe: declare the actor's type as troupe::processor_actor<...>, not "
+                  "caf::typed_actor<...>");
     const auto own = std::make_shared<groups::actor_replica>(
         std::move(served), *data_, [self](std::chrono::milliseconds pause) {
           self->delayed_send(caf::typed_actor<Signatures...>(self), pause, groups::commit_again{});
@@ -110,13 +124,21 @@ class replica {
 /// runs, so create the processor inside it.
 template <class Actor, class Make>
 error add_actor(node& on, std::string name, Make make) {
-  return add_actor_processor(
-      on, std::move(name),
-      [make](caf::actor_system& system, const std::shared_ptr<persistence::group_state>& data) {
-        return actors::processor_actor(
-            system.spawn([make, data](typename Actor::pointer self) ->
-                         typename Actor::behavior_type { return make(self, replica(data)); }));
-      });
+  constexpr bool is_callable =
+      requires(const Make& f, typename Actor::pointer self) { f(self, replica(nullptr)); };
+  static_assert(is_callable,
+                "troupe: give add_actor a processor_actor<...> and a function with the parameters "
+                "(Actor::pointer, troupe::replica)");
+  processor_maker maker;
+  if constexpr (is_callable) {
+    maker = [make](caf::actor_system& system,
+                   const std::shared_ptr<persistence::group_state>& data) {
+      return actors::processor_actor(
+          system.spawn([make, data](typename Actor::pointer self) ->
+                       typename Actor::behavior_type { return make(self, replica(data)); }));
+    };
+  }
+  return add_actor_processor(on, std::move(name), std::move(maker));
 }
 
 /// Like group::propose().
@@ -319,3 +341,22 @@ requires requires {
   typename T::troupe_self;
 }
 struct caf::allowed_unsafe_message_type<std::map<std::string, T>> : std::true_type {};
+
+/// \cond
+// CAF rejects such a message too, but with a thousand lines of errors.
+template <class... Ts>
+  requires((std::is_class_v<Ts> && !caf::is_serializable_or_whitelisted<Ts>::value) || ...)
+class caf::mailbox_element_vals<Ts...> : public caf::mailbox_element {
+  static_assert(sizeof...(Ts) == 0,
+                "troupe: add CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type) after the message's struct, "
+                "outside any namespace");
+
+ public:
+  template <class... Arguments>
+  explicit mailbox_element_vals(Arguments&&...);
+  caf::type_erased_tuple& content() override;
+  const caf::type_erased_tuple& content() const override;
+  caf::message move_content_to_message() override;
+  caf::message copy_content_to_message() const override;
+};
+/// \endcond
