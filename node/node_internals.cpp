@@ -28,6 +28,7 @@
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe {
 
@@ -171,10 +172,17 @@ std::shared_ptr<const groups::node_facts> node::internals::make_facts() const {
 }
 
 std::optional<start_failure> node::internals::check() {
+  using persistence::worded;
   if (!options.members.contains(options.id)) {
-    return start_failure{"members", "node " + to_string(options.id) +
-                                        " is not among the members; add it as " +
-                                        to_string(options.id) + "=host:port"};
+    if (options.id.is_none()) {
+      return start_failure{
+          "members", "node_options::id is not set; give this node's key in node_options::members"};
+    }
+    return start_failure{
+        "members",
+        "node " + to_string(options.id) +
+            worded(" is not among the members; add it as " + to_string(options.id) + "=host:port",
+                   " is not in node_options::members; add it with its host:port")};
   }
   for (const auto& [id, address] : options.members) {
     if (!split_address(address)) {
@@ -190,7 +198,10 @@ std::optional<start_failure> node::internals::check() {
       options.election_timeout < options.heartbeat * 2) {
     return start_failure{
         "election-timeout-ms",
-        "must be at least twice heartbeat-ms (" + std::to_string(options.heartbeat.count()) + ")"};
+        worded("must be at least twice heartbeat-ms (",
+               "node_options::election_timeout must be at least twice node_options::heartbeat (") +
+            std::to_string(options.heartbeat.count()) +
+            worded(")", " ms), which must be positive")};
   }
   if (options.election_priority < 1 || options.election_priority > 4) {
     return start_failure{"election-priority", std::to_string(options.election_priority) +
@@ -204,6 +215,10 @@ std::optional<start_failure> node::internals::check() {
   }
   if (options.disk_stall_max.count() < 0) {
     return start_failure{"disk-stall-max-ms", "must not be negative; 0 means never"};
+  }
+  if (options.data_directory.empty()) {
+    return start_failure{"data-dir", worded("the path", "node_options::data_directory") +
+                                         " is empty; give the directory for this node's data"};
   }
   return std::nullopt;
 }

@@ -14,6 +14,7 @@
 #include "persistence/condemned_state.hpp"
 #include "persistence/copied_directory.hpp"
 #include "persistence/remedy.hpp"
+#include "persistence/wording.hpp"
 #include "persistence/write_probe.hpp"
 
 namespace troupe {
@@ -47,7 +48,8 @@ std::optional<start_failure> node::internals::open_stores() {
   foundings_path = directory_->foundings_path();
   snapshots_path = directory_->snapshots_path();
   if (options.level_max < directory_->level()) {
-    actors::log_warning("level-max = {} has no effect: the data is at feature level {} already",
+    actors::log_warning("{} = {} has no effect: the data is at feature level {} already",
+                        persistence::worded("level-max", "node_options::level_max"),
                         static_cast<std::uint32_t>(options.level_max),
                         static_cast<std::uint32_t>(directory_->level()));
     options.level_max = directory_->level();
@@ -107,9 +109,10 @@ std::optional<start_failure> node::internals::look_for_copy() {
   if (directory_->level() < codec::group_level::level_1) {
     actors::log_warning(
         "{} is a copy from before feature level 1 and is used unchecked. An old copy can undo "
-        "acknowledged writes on all nodes: use troupectl member replace for one node, "
-        "troupectl restore for a cluster",
-        path);
+        "acknowledged writes on all nodes{}",
+        path,
+        persistence::worded(
+            ": use troupectl member replace for one node, troupectl restore for a cluster", ""));
     const auto noted = persistence::note_copied_logs(path, {});
     return noted.ok() ? std::nullopt : std::optional(from_status(path, noted));
   }

@@ -8,6 +8,7 @@
 #include "actors/logging.hpp"
 #include "codec/unnamed_group.hpp"
 #include "persistence/replica_record.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -28,15 +29,15 @@ raft::log_index last_command_in(const persistence::log_store& log, raft::group_i
 group_problem unregistered_problem(const std::string& name, raft::group_id group) {
   std::string message = "this node stores the group, but no processor is registered for it";
   if (name == codec::unnamed_group(group)) message += " (an older release did not record its name)";
-  message += ". Register the processor again, or delete the data with troupectl group remove ";
-  return {problem_kind::unregistered, message + name};
+  message += ". Register the processor again, or delete the data with ";
+  message += persistence::worded("troupectl group remove " + name, "node::remove_group()");
+  return {problem_kind::unregistered, message};
 }
 
 group_problem unregistered_shard_problem(const std::string& app) {
   return {problem_kind::unregistered,
-          "this node stores the shard, but its app is not registered. Register the app again, or "
-          "delete the data with troupectl app remove " +
-              app};
+          "this node stores the shard, but its app is not registered. Register the app again" +
+              persistence::worded(", or delete the data with troupectl app remove " + app, "")};
 }
 
 error stopping_error() {

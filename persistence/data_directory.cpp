@@ -20,6 +20,7 @@
 #include "codec/cluster_name.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::persistence {
 namespace {
@@ -129,6 +130,10 @@ status create_directories(const std::string& path) {
   return exists ? sync_directory(parent_of(path)) : system_failure("create data directory", path);
 }
 
+std::string another_directory() {
+  return "give another " + worded("--data-dir", "node_options::data_directory");
+}
+
 raft::expected<open_file, status> lock(const std::string& directory) {
   const std::string path = directory + "/lock";
   open_file file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640));
@@ -141,30 +146,32 @@ raft::expected<open_file, status> lock(const std::string& directory) {
   }
   const bool held = errno == EWOULDBLOCK;
   auto failed = system_failure("lock", path);
-  return unexpected(held ? status(status_code::locked, "another trouped uses " + directory +
-                                                           "; stop it or give another --data-dir")
-                         : failed);
+  return unexpected(
+      held ? status(status_code::locked, worded("another trouped uses ", "another node uses ") +
+                                             directory + "; stop it or " + another_directory())
+           : failed);
 }
 
 status check(const identity& found, const data_identity& wanted, const std::string& path) {
   const std::string found_name(codec::without_variant(found.cluster));
   if (found.cluster != wanted.cluster && found_name == codec::without_variant(wanted.cluster)) {
-    return {status_code::mismatch, path + " belongs to cluster '" + found.cluster +
-                                       "', but this program runs cluster '" + wanted.cluster +
-                                       "'; start the program that created it, or give another "
-                                       "--data-dir"};
+    return {status_code::mismatch,
+            path + " belongs to cluster '" + found.cluster + "', but this program runs cluster '" +
+                wanted.cluster + "'; start the program that created it, or " + another_directory()};
   }
   if (found.cluster != wanted.cluster) {
     return {status_code::mismatch, path + " belongs to cluster '" + found.cluster +
                                        "', but this node was started for '" + wanted.cluster +
-                                       "'; start it with --cluster " + found_name +
-                                       " or give another --data-dir"};
+                                       "'; start it with " +
+                                       worded("--cluster ", "node_options::cluster = ") +
+                                       found_name + " or " + another_directory()};
   }
   if (found.node != wanted.node.value()) {
     return {status_code::mismatch, path + " belongs to node " + std::to_string(found.node) +
                                        ", but this node was started as " + to_string(wanted.node) +
-                                       "; start it with --node-id " + std::to_string(found.node) +
-                                       " or give another --data-dir"};
+                                       "; start it with " +
+                                       worded("--node-id ", "node_options::id = ") +
+                                       std::to_string(found.node) + " or " + another_directory()};
   }
   return {};
 }
@@ -210,7 +217,7 @@ raft::expected<identity, status> read_identity(const std::string& directory,
                                  ", this program reads versions " +
                                  std::to_string(data_format_version) + " to " +
                                  std::to_string(format_of(codec::newest_group_level)) +
-                                 "; use the program that wrote it or give another --data-dir"));
+                                 "; use the program that wrote it or " + another_directory()));
   }
   const auto found = decode(*text);
   if (!found) {
@@ -227,7 +234,8 @@ status check_wanted(const data_identity& wanted) {
   if (printable && !wanted.node.is_none()) {
     return {};
   }
-  return {status_code::mismatch, printable ? "node id 0 is reserved; give another --node-id"
+  return {status_code::mismatch, printable ? "node id 0 is reserved; give another " +
+                                                 worded("--node-id", "node_options::id")
                                            : "a cluster name must not contain line breaks"};
 }
 

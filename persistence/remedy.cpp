@@ -1,15 +1,22 @@
 // remedy: see the header.
 #include "persistence/remedy.hpp"
 
-#include <string_view>
+#include <string>
+
+#include "persistence/wording.hpp"
 
 namespace troupe::persistence {
 namespace {
 
-std::string_view remedy_for(status_code code) {
+std::string remedy_for(status_code code) {
   switch (code) {
     case status_code::corrupt:
       // A node that cannot read its data cannot know whether any other node has it.
+      if (!server_wording::is_on()) {
+        return "keep this directory, which may be the only copy. If the other nodes have all data, "
+               "remove this node with node::change_members() and add it again with an empty "
+               "directory";
+      }
       return "keep this directory, which may be the only copy. If the cluster has other nodes, "
              "troupectl doctor checks whether they have all data, see \"Replace a disk\" in "
              "docs/how-to/change-membership.md. If not, restore a backup into a new directory, see "
@@ -30,7 +37,7 @@ std::string_view remedy_for(status_code code) {
 
 std::string with_remedy(const status& failure) {
   const auto remedy = remedy_for(failure.code());
-  return remedy.empty() ? failure.message() : failure.message() + "; " + std::string(remedy);
+  return remedy.empty() ? failure.message() : failure.message() + "; " + remedy;
 }
 
 }  // namespace troupe::persistence

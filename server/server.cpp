@@ -34,6 +34,7 @@
 #include "node/worker_apps.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "persistence/memory_share.hpp"
+#include "persistence/wording.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration.hpp"
 #include "processors/kv/key_value.hpp"
@@ -394,6 +395,7 @@ server& server::versions(std::string group, std::uint32_t lowest, std::uint32_t 
 }
 
 int server::run(int argc, const char* const* argv) const {
+  const persistence::server_wording wording;
   apps::program program{program_.name, program_.version, program_.description};
   if (program.name.empty()) {
     program.name = argc > 0 ? std::filesystem::path(argv[0]).filename().string() : "server";

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "persistence/wording.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 
 namespace troupe::persistence::data_directory_test {
@@ -80,6 +81,7 @@ TEST_CASE("directory: snapshots that were on their way are gone at the next star
 }
 
 TEST_CASE("directory: a second opener is refused as locked, and told what to do") {
+  const server_wording as_trouped;
   const scratch_directory scratch;
   const auto first = data_directory::open(scratch.path(), wanted);
   REQUIRE(first);

@@ -6,6 +6,7 @@
 #include "cluster/founding/founding_messages.hpp"
 #include "persistence/group_foundings.hpp"
 #include "persistence/memory_state.hpp"
+#include "persistence/wording.hpp"
 
 namespace founder_test {
 
@@ -184,6 +185,7 @@ TEST_CASE("a node that lost its count of removals is not in conflict with the sa
 }
 
 TEST_CASE("the log suggests --begin-incomplete only if every obstacle is an unreachable node") {
+  const persistence::server_wording as_trouped;
   const auto suggests = [](obstacle second) {
     const auto text =
         groups::why_no_new_cluster({{node_id{1}, obstacle::unreachable}, {node_id{2}, second}}, {});

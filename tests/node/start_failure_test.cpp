@@ -1,0 +1,62 @@
+// What node::open() reports to a program that is not a server.
+#include <catch2/catch.hpp>
+
+#include "tests/persistence/scratch_directory.hpp"
+#include "troupe/node.hpp"
+
+namespace start_failure_test {
+
+using namespace troupe;
+using Catch::Contains;
+
+namespace {
+
+struct single_node {
+  single_node() {
+    options.id = raft::node_id{1};
+    options.members[options.id] = "127.0.0.1:0";
+    options.data_directory = scratch.path();
+  }
+
+  void check_failure(const std::string& setting, const std::string& option) const {
+    const auto opened = node::open(options);
+    REQUIRE_FALSE(opened);
+    CHECK(opened.error().setting == setting);
+    CHECK_THAT(opened.error().message,
+               Contains("node_options::" + option) && !Contains(" --") && !Contains("trouped "));
+  }
+
+  persistence::scratch_directory scratch;
+  node_options options;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(single_node, "a required option that is not set is rejected by name") {
+  SECTION("data_directory") {
+    options.data_directory.clear();
+    check_failure("data-dir", "data_directory is empty");
+  }
+  SECTION("id") {
+    options.id = {};
+    check_failure("members", "id is not set");
+  }
+  SECTION("members") {
+    options.members.clear();
+    check_failure("members", "members");
+  }
+}
+
+TEST_CASE_METHOD(single_node, "a directory in use is reported with the option to change") {
+  const auto first = node::open(options);
+  REQUIRE(first);
+  check_failure("data-dir", "data_directory");
+}
+
+TEST_CASE_METHOD(single_node, "another cluster's directory is reported with the option to change") {
+  REQUIRE(node::open(options));
+  options.cluster = "other";
+  check_failure("data-dir", "cluster = troupe");
+}
+
+}  // namespace start_failure_test
