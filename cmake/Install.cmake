@@ -55,13 +55,16 @@ install(FILES ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
   cmake/FindCAF.cmake
   cmake/Msgpack.cmake
+  cmake/Replication.cmake
   DESTINATION ${troupe_package_dir})
 
 # Relative to the .pc file, so that `cmake --install --prefix` and a relocated tree work.
 file(RELATIVE_PATH troupe_prefix_from_pc
   /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
-configure_file(cmake/troupe.pc.in ${PROJECT_BINARY_DIR}/troupe.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/troupe.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+foreach(package troupe troupe-replication)
+  configure_file(cmake/${package}.pc.in ${PROJECT_BINARY_DIR}/${package}.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/${package}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endforeach()
 
 # Separate components, because each needs further packages: server_core is a server without
 # Nacos, and server adds the Nacos module.

@@ -1,10 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
 project(counter LANGUAGES CXX)
-find_package(troupe 0.1 REQUIRED)
+find_package(troupe 0.4 REQUIRED)
 add_executable(counter main.cpp)
-target_link_libraries(counter PRIVATE troupe::troupe)
+target_link_libraries(counter PRIVATE troupe::replication)
 
 enable_testing()
 add_executable(counter_test counter_test.cpp)
-target_link_libraries(counter_test PRIVATE troupe::troupe)
+target_link_libraries(counter_test PRIVATE troupe::replication)
 add_test(NAME counter COMMAND counter_test)

@@ -2,7 +2,7 @@
 #include "counter.hpp"
 
 #include <iostream>
-#include <troupe/testing.hpp>
+#include <troupe/test_replica.hpp>
 
 namespace {
 

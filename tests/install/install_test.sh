@@ -41,7 +41,7 @@ build_with_pkg_config() {
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
   # shellcheck disable=SC2046
   g++ -std=c++20 -O1 "$WORK/counter/main.cpp" -o "$WORK/counter_pc" \
-    $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe)
+    $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe-replication)
 }
 
 # link_server_with_pkg_config PACKAGE SOURCE
@@ -153,6 +153,14 @@ embed() {
     ninja -C "$WORK/embedding" -t commands -s own_cluster | grep libtroupe_grpc.a
 }
 
+embed_only_processors() {
+  cmake -S "$ROOT/tests/install/only_processors" -B "$WORK/only_processors" -G Ninja \
+    -DTROUPE_SOURCE="$ROOT" &&
+    ninja -C "$WORK/only_processors" -t commands all >"$WORK/commands" &&
+    grep -q troupe_node.dir "$WORK/commands" &&
+    ! grep -E 'troupe_(durable|testing|backup|processors|nacos_state)\.' "$WORK/commands"
+}
+
 # Likewise for the shop as a template, from this repository's last commit.
 embed_from_git() {
   cmake -S "$WORK/shop" -B "$WORK/shop_from_git" -G Ninja -DTROUPE_GIT="file://$ROOT" \
@@ -207,6 +215,7 @@ for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
 done
 check "own_cluster of f076c61 still has Nacos" server_test f076c61/bin/own_cluster ReleasedTest
 check "an embedding project gets the same headers and libraries" embed
+check "a project with only processors compiles only the libraries it links" embed_only_processors
 if [ -e .git ] && git rev-parse HEAD >/dev/null 2>&1; then
   check "the shop can fetch Troupe from a git URL" embed_from_git
 else
