@@ -175,7 +175,7 @@ std::size_t field_reader::map(std::string_view field, std::size_t pairs_max) {
 }
 
 void field_reader::finish() {
-  if (in_.left() != 0) fail("payload", "has more fields than it should");
+  if (in_.left() != 0) fail(std::string(extra_fields_text));
 }
 
 void field_reader::fail(std::string what) {

@@ -39,6 +39,10 @@ namespace as {
 struct plain;
 }  // namespace as
 
+/// How a reader rejects a payload of a later release. Its sender matches this text, because earlier
+/// releases have no code for it.
+inline constexpr std::string_view extra_fields_text = "payload: has more fields than it should";
+
 class field_writer {
  public:
   explicit field_writer(std::size_t reserved_bytes = 0) { out_.reserve(reserved_bytes); }

@@ -10,7 +10,7 @@ namespace {
 
 /// RocksDB has no codes for these: the system's own words stand in its text.
 bool names_shortage(const std::string& text) {
-  return text.find("Too many open files") != std::string::npos ||
+  return text.find(no_descriptors_text) != std::string::npos ||
          text.find("Cannot allocate memory") != std::string::npos;
 }
 

@@ -178,7 +178,7 @@ reply accounts::put_user(const auth::user_command& c, raft::log_index index,
 reply accounts::first_administrator(const auth::user_command& c, raft::log_index index,
                                     persistence::state_batch& batch) {
   if (!users_with(batch, auth::admin_role).empty()) {
-    return reply::refused("have admin user cannot use it");
+    return reply::refused(std::string(auth::administrator_exists_text));
   }
   // No limit here: rather one user too many than a cluster that nobody may administer.
   write_user(c.user, {c.hash, index}, batch);

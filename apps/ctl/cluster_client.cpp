@@ -11,6 +11,8 @@
 #include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/node_response.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/status_texts.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "http/wire/client_call.hpp"
 
 namespace troupe::apps {
@@ -97,8 +99,7 @@ raft::expected<http_answer, failure> attempt(const std::string& endpoint,
 
 /// Nacos paths answer in plain text.
 bool is_retriable_text(const http_answer& answer) {
-  return answer.status == 503 ||
-         answer.body.find("did not find the Leader node") != std::string::npos;
+  return answer.status == 503 || answer.body.find(http::no_leader_node_mark) != std::string::npos;
 }
 
 /// Long enough not to press nodes that hold an election.
@@ -118,7 +119,7 @@ std::string text_in(const nlohmann::json& object, const char* name) {
 
 /// "kv, strings and 5 more", of the reasons why a node is not ready.
 std::string leaderless_groups(const nlohmann::json& reasons) {
-  constexpr std::string_view without = ": no leader";
+  constexpr std::string_view without = codec::no_leader_mark;
   constexpr std::size_t named_max = 3;
   std::string groups;
   std::size_t count = 0;

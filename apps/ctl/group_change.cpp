@@ -6,6 +6,7 @@
 #include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/group_problems.hpp"
 #include "codec/same_address.hpp"
+#include "codec/status_texts.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -119,7 +120,7 @@ std::optional<failure> rejection_of(const session& s, std::uint64_t id) {
     for (const std::string line : shown.at("conflicts")) {
       if (!line.starts_with(who)) continue;
       // The new node's own advice is addressed to the cluster, and must not be passed on.
-      if (line.find(" this node: ") == std::string::npos) {
+      if (line.find(codec::rejected_by_peer_mark) == std::string::npos) {
         return failure{exit_refused, (who + "is rejected by the cluster: ").append(line)};
       }
       found = failure{exit_refused, who + "rejects the cluster's nodes; its log has the reason"};

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "codec/bounded_json.hpp"
+#include "http/dialect/nacos_texts.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -17,9 +18,9 @@ constexpr std::array result_members{
 
 /// A Nacos route's 503 makes troupectl repeat a write, and a gateway in Java uses the same formats
 /// for its own. So it also needs one of a node's reasons.
-constexpr std::array unavailable_reasons{"now, please try again later!",
-                                         "too many passwords are waiting", "this node cannot",
-                                         "this node may be behind", "did not find the Leader node"};
+constexpr std::array unavailable_reasons{http::not_up_mark, http::password_queue_mark,
+                                         http::cannot_check_mark, http::may_be_behind_mark,
+                                         http::no_leader_node_mark};
 
 bool has_members(const nlohmann::json& body, std::initializer_list<const char*> names) {
   return std::ranges::all_of(names, [&](const char* name) { return body.contains(name); });
@@ -44,7 +45,7 @@ bool is_node_error(std::string_view path, const http_answer& answer) {
   }
   if (!uses_nacos_formats(path)) return false;
   if (answer.status == 503) {
-    return std::ranges::any_of(unavailable_reasons, [&](const char* reason) {
+    return std::ranges::any_of(unavailable_reasons, [&](std::string_view reason) {
       return answer.body.find(reason) != std::string::npos;
     });
   }

@@ -5,6 +5,7 @@
 
 #include "cluster/health/checks.hpp"
 #include "codec/group_name.hpp"
+#include "codec/status_texts.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::health {
@@ -75,12 +76,13 @@ bool cannot_write(const node_report& node) {
 }
 
 bool is_removed(const node_report& node) {
-  return std::ranges::any_of(
-      node.not_ready, [](const std::string& reason) { return reason.ends_with(": removed"); });
+  return std::ranges::any_of(node.not_ready, [](const std::string& reason) {
+    return reason.ends_with(codec::removed_mark);
+  });
 }
 
 bool waits_to_be_added(const node_report& node) {
-  return mentions(node.not_ready, ": waits to be added");
+  return mentions(node.not_ready, codec::waits_to_be_added_mark);
 }
 
 bool is_fenced(const node_report& node) {

@@ -4,6 +4,7 @@
 
 #include "cluster/health/checks.hpp"
 #include "codec/group_name.hpp"
+#include "codec/status_texts.hpp"
 
 namespace troupe::health {
 namespace {
@@ -189,7 +190,7 @@ remedy remedy_for_no_leader(const node_report& node, const std::vector<std::stri
     fix.offer("start " + node_names(absent) + " with their existing data", action::start_node,
               absent);
   }
-  if (mentions(reasons, "(a copy): no leader")) {
+  if (mentions(reasons, codec::copy_without_leader_mark)) {
     return fix.say(
         ". To go back to earlier data, restore a backup on new nodes; to continue with the copy "
         "and "
@@ -229,8 +230,8 @@ remedy remedy_for_unready(const node_report& node, const std::vector<std::string
     fix.say("; or, to add it again, ").offer(restart_empty, {action::restart_empty, node.id});
     return admit(fix, ", then: ", cluster, node.id, address);
   }
-  if (mentions(reasons, ": no leader")) return remedy_for_no_leader(node, reasons, cluster);
-  if (mentions(reasons, ": waits for node")) {
+  if (mentions(reasons, codec::no_leader_mark)) return remedy_for_no_leader(node, reasons, cluster);
+  if (mentions(reasons, codec::waits_for_node_mark)) {
     return remedy(
         "start the missing nodes, with the same node ids in --members: systemctl start troupe");
   }
@@ -240,7 +241,7 @@ remedy remedy_for_unready(const node_report& node, const std::vector<std::string
 /// Every leadership transfer leaves its group without a leader for a moment, and nodes start such
 /// transfers by themselves.
 bool is_election(const node_report& node, const std::string& reason) {
-  if (!reason.ends_with(": no leader")) return false;
+  if (!reason.ends_with(codec::no_leader_mark)) return false;
   const auto group = subject_of(reason);
   if (group == codec::directory_group_name) return node.has_directory_leader;
   const auto* replica = lookup(node.replicas, group);

@@ -11,6 +11,7 @@
 namespace troupe::durable {
 namespace {
 
+/// Matched by its text: a code or reason of its own would change what clients receive.
 constexpr const char* late_turn_text =
     "the call has timed out behind your other calls; send fewer at once";
 

@@ -14,6 +14,7 @@
 #include "cluster/placement/wording.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
+#include "codec/status_texts.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/app_replica.hpp"
@@ -532,7 +533,8 @@ void app_on_node::survey(std::function<void(std::vector<shard_report>)> done) {
   reports known{{}, local_effects({}).overdue};
   for (std::uint32_t shard = 0; shard < groups_.size(); ++shard) {
     known.by_shard.push_back(
-        {.shard = shard, .problem = "no replica of " + groups_[shard] + " responds"});
+        {.shard = shard,
+         .problem = "no replica of " + groups_[shard] + std::string(codec::no_response_end)});
   }
   for (auto& one : here.shards) keep_better(known.by_shard, std::move(one));
   const actors::gather<reports> all(

@@ -6,6 +6,7 @@
 
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
+#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -66,7 +67,8 @@ void entry_run::begin_writing() {
 
 void entry_run::adopt(const schema& stored) {
   const auto& status = w_.record.status;
-  if (!w_.supports(codec::feature::type_options) || status.options_version == status.schema_version) {
+  if (!w_.supports(codec::feature::type_options) ||
+      status.options_version == status.schema_version) {
     return;
   }
   for (auto& message : adopt_options(w_, stored)) work_.send(std::move(message));
@@ -192,7 +194,7 @@ reply entry_run::operator()(const declare_command& declare) {
 }
 
 reply entry_run::operator()(const turn_done_command& done) {
-  if (!w_.mode.has_workers) return reply::refused("the app has no workers");
+  if (!w_.mode.has_workers) return reply::refused(std::string(no_workers_text));
   auto sent = decode_turns<finished_turns>(done.turns);
   if (!sent) return failed_reply(std::move(sent).error());
   begin_writing();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/status_texts.hpp"
 #include "groups/peers/fence.hpp"
 #include "groups/peers/peer_table.hpp"
 
@@ -103,7 +104,8 @@ std::uint32_t peer_table::rejected_by(raft::node_id peer, const codec::hello_rep
   }
   if (response.code != error_code::overloaded) {
     note({peer, address_of(peer), true, reason,
-          "node " + to_string(peer) + " rejects this node: " + response.message});
+          "node " + to_string(peer) + " rejects" + std::string(codec::rejected_by_peer_mark) +
+              response.message});
   }
   // A cluster at level 0 has no cluster ID.
   const bool has_data = reason != rejection_reason::other || !response.lineage.is_none();

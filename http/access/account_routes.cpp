@@ -10,12 +10,14 @@
 #include "http/access/split_token.hpp"
 #include "http/dialect/nacos_page.hpp"
 #include "http/dialect/nacos_result.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/dialect/naming_text.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "node/worker_apps.hpp"
 #include "processors/configuration.hpp"
+#include "processors/configuration/account_messages.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
 #include "troupe/node.hpp"
@@ -100,7 +102,7 @@ std::optional<response> check_actor_action(std::string_view resource, std::strin
 
 /// Below level 4, the group rejects a narrow action in the words of earlier releases.
 response narrow_write_failed(const error& e) {
-  if (e.message.find("is not r, w or rw") == std::string::npos) return write_failed(e);
+  if (e.message.find(auth::invalid_action_text) == std::string::npos) return write_failed(e);
   return caused_by(400,
                    "action: needs feature level 4. Upgrade every node, then run troupectl "
                    "finish-upgrade");
@@ -265,7 +267,7 @@ void account_api::propose_user(const exchange_ptr& call, std::string_view verb,
         self->propose(call, auth::user_command{verb, user, *hash}, done);
       });
   if (!taken)
-    call->respond(caused_by(503, "too many passwords are waiting to be hashed; try again"));
+    call->respond(caused_by(503, std::string(password_queue_mark) + " to be hashed; try again"));
 }
 
 void account_api::add_user(const exchange_ptr& call, const naming_parameters& p) {
@@ -343,7 +345,7 @@ void account_api::remove_user(const exchange_ptr& call, const naming_parameters&
 void account_api::add_administrator(const exchange_ptr& call, const naming_parameters& p) {
   // As above. A node that does not know yet asks the log in vain.
   if (accounts_->has_administrator()) {
-    return call->respond(rest_result(409, "have admin user cannot use it", nullptr));
+    return call->respond(rest_result(409, auth::administrator_exists_text, nullptr));
   }
   auto password = std::string(p.as_sent("password").value_or(""));
   if (password.empty()) password = random_password();

@@ -8,6 +8,7 @@
 #include "http/access/access_rules.hpp"
 #include "http/access/service_token.hpp"
 #include "http/access/split_token.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "processors/configuration/account_messages.hpp"
 
 namespace troupe::http {
@@ -121,8 +122,9 @@ denial not_for_end_users() {
 
 denial accounts_not_current() {
   return {503,
-          "this node cannot check the credentials yet, because it is joining, catching up or "
-          "without a leader; try again, or use another node",
+          std::string(cannot_check_mark) +
+              " check the credentials yet, because it is joining, catching up or "
+              "without a leader; try again, or use another node",
           true};
 }
 
@@ -289,7 +291,8 @@ void authenticator::compare(const asked& what, bool is_known, const std::string&
         answer(what, is_right ? user_or_denial(who) : deny_by_accounts(unknown_user()));
       });
   if (!taken) {
-    answer(what, later("too many passwords are waiting to be checked; try again, or use a token"));
+    answer(what,
+           later(std::string(password_queue_mark) + " to be checked; try again, or use a token"));
   }
 }
 

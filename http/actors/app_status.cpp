@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "codec/group_name.hpp"
+#include "codec/status_texts.hpp"
 #include "durable/host/worker_host.hpp"
 
 namespace troupe::http {
@@ -78,7 +79,8 @@ std::string group_of_shard(const durable::hosted_app& app, const durable::shard_
 void require_leader(const durable::hosted_app& app, const durable::shard_report& shard,
                     std::string& problem) {
   if (shard.is_leading || !problem.empty()) return;
-  problem = "unknown: no leader of " + group_of_shard(app, shard) + " responds";
+  problem =
+      "unknown: no leader of " + group_of_shard(app, shard) + std::string(codec::no_response_end);
 }
 
 nlohmann::ordered_json describe_shard(const durable::hosted_app& app,

@@ -7,6 +7,7 @@
 #include <limits>
 #include <new>
 
+#include "durable/reply_texts.hpp"
 #include "http/wire/error_answer.hpp"
 
 namespace troupe::http {
@@ -63,8 +64,8 @@ response no_lane_response(std::string_view why) {
 
 bool is_lane_limit(const error& why) {
   // The text is a reply of apply, so it is the same in all releases.
-  return why.code == error_code::overloaded && why.message.starts_with("the group has its limit") &&
-         why.message.find(" recent callers;") != std::string::npos;
+  return why.code == error_code::overloaded && why.message.starts_with(durable::lane_limit_start) &&
+         why.message.find(durable::lane_limit_mark) != std::string::npos;
 }
 
 }  // namespace troupe::http

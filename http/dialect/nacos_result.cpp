@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/invariant.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "http/wire/json_answer.hpp"
 
 namespace troupe::http {
@@ -103,7 +104,7 @@ response result_failed(const error& why, std::string_view raft_group) {
 
 std::string failure_text(const error& why, std::string_view raft_group) {
   if (why.code == error_code::no_leader || why.code == error_code::not_leader) {
-    return "The Raft Group [" + std::string(raft_group) + "] did not find the Leader node";
+    return "The Raft Group [" + std::string(raft_group) + "] " + std::string(no_leader_node_mark);
   }
   return why.message.empty() ? std::string(name_of(why.code)) : why.message;
 }

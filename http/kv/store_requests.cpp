@@ -25,7 +25,8 @@ std::shared_ptr<durable::hosted_store> store_of(cluster_view& view) {
 }
 
 response store_missing() {
-  return answer_of(kv::explained({error_code::refused, "kv: has only plain operations", {}}));
+  return answer_of(kv::explained(
+      {error_code::refused, std::string(kv::plain_store_start) + "has only plain operations", {}}));
 }
 
 template <class T>

@@ -5,6 +5,7 @@
 
 #include "actors/system_clock.hpp"
 #include "codec/feature.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -77,7 +78,7 @@ void config_centre::when_current(const caller& by, std::function<void()> then) {
     });
     if (is_behind || !self->table_->is_loaded()) {
       return by.refuse(
-          {503, nacos_code::server_error, "server is STARTINGnow, please try again later!"});
+          {503, nacos_code::server_error, "server is STARTING" + std::string(not_up_mark)});
     }
     self->is_current_ = true;
     by.call->post(then);

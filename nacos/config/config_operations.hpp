@@ -5,6 +5,7 @@
 #include <functional>
 #include <string_view>
 
+#include "http/dialect/nacos_texts.hpp"
 #include "nacos/config/config_centre.hpp"
 #include "nacos/config/config_requests.hpp"
 
@@ -12,6 +13,8 @@ namespace troupe::http {
 
 constexpr std::string_view config_not_found = "config data not exist";
 constexpr std::string_view config_digest_differs = "Cas publish fail, server md5 may have changed.";
+static_assert(config_not_found.ends_with(missing_item_mark));
+static_assert(config_digest_differs.find(digest_differs_mark) != std::string_view::npos);
 
 /// `then` receives false if the stored digest is not the expected one. A missing configuration is
 /// created whatever digest is expected, because clients expect "0" for their first publication.

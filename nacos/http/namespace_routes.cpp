@@ -12,6 +12,7 @@
 #include "nacos/http/nacos_extension.hpp"
 #include "nacos/http/namespace_table.hpp"
 #include "nacos/operations/catch_up.hpp"
+#include "nacos/state/namespaces.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -77,10 +78,10 @@ response failed_v1(const error& e) {
 
 response told_v2(const wanted& w, const std::string& fault) {
   if (fault.empty()) return result_ok(true);
-  if (fault == "namespaceId [" + w.id + "] already exist") {
+  if (fault == processors::namespace_exists_text(w.id)) {
     return result_error(400, nacos_code::namespace_already_exist, fault);
   }
-  if (fault == "namespaceId [" + w.id + "] not exist") {
+  if (fault == processors::namespace_missing_text(w.id)) {
     return result_error(404, nacos_code::namespace_not_exist, fault);
   }
   return result_error(400, nacos_code::illegal_namespace, fault);

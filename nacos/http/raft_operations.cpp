@@ -5,6 +5,7 @@
 
 #include "groups/address.hpp"
 #include "http/admin/change_check.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -223,7 +224,7 @@ class operation_run : public std::enable_shared_from_this<operation_run> {
     return [self = shared_from_this(), name = g.name](const error& e) {
       if (e.code == error_code::ok) return self->next();
       if (e.code == error_code::no_leader) {
-        return self->done_("The Raft Group [" + name + "] did not find the Leader node");
+        return self->done_("The Raft Group [" + name + "] " + std::string(no_leader_node_mark));
       }
       self->done_(name + ": " + (e.message.empty() ? std::string(name_of(e.code)) : e.message));
     };

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "codec/invariant.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "http/wire/long_answer.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
 #include "nacos/state/locks/locks.hpp"
@@ -140,7 +141,7 @@ void catch_up::require(const caller& by, request_step then) const {
 
 refusal not_caught_up(std::string_view reason) {
   return {503, nacos_code::server_error,
-          "this node may be behind: " + std::string(reason) + "; try another node"};
+          std::string(may_be_behind_mark) + ": " + std::string(reason) + "; try another node"};
 }
 
 caller intercepted(const caller& by, std::function<void(response)> intercept) {

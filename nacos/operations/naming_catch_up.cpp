@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "nacos/state/naming/naming_service_messages.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -76,7 +78,8 @@ void naming_catch_up::before_first_ephemeral(const caller& by, const naming::ser
 
 refusal instance_group_failure(const error& why) {
   // Nacos reports these rules as unchecked exceptions, whose text carries the code.
-  const bool is_rule = why.code == error_code::refused && why.message.starts_with("errCode: 400,");
+  const bool is_rule = why.code == error_code::refused &&
+                       why.message.starts_with(processors::naming::broken_rule_start);
   return is_rule ? invalid(why.message, nacos_code::server_error)
                  : failure_of(why, instances_group);
 }

@@ -4,6 +4,7 @@
 
 #include "codec/feature.hpp"
 #include "nacos/operations/instance_ids.hpp"
+#include "nacos/state/naming/naming_service_messages.hpp"
 
 namespace troupe::http {
 
@@ -234,7 +235,8 @@ void naming_operations::propose(const caller& by, std::string_view verb, const r
 }
 
 std::string mixing_text(const naming::service_key& s, bool is_persistent) {
-  return "errCode: 400, errMsg: Current service " + s.grouped() +
+  return std::string(processors::naming::broken_rule_start) + " errMsg: Current service " +
+         s.grouped() +
          (is_persistent ? " is persistent service, can't register ephemeral instance. "
                         : " is ephemeral service, can't register persistent instance. ");
 }

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "http/dialect/nacos_texts.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/error_answer.hpp"
 #include "nacos/state/persistent_instances.hpp"
@@ -48,7 +49,7 @@ std::optional<response> closed_by(const processors::naming::switches& s, bool is
   const bool is_open =
       status == "UP" || (status == "READ_ONLY" && reads) || (status == "WRITE_ONLY" && !reads);
   if (is_open) return std::nullopt;
-  return plain_text(503, "server is " + status + "now, please try again later!");
+  return plain_text(503, "server is " + status + std::string(not_up_mark));
 }
 
 std::string_view group_shown_by(const request& r) {

@@ -17,6 +17,14 @@ reply answer_write(bool changed) {
 
 }  // namespace
 
+std::string namespace_exists_text(std::string_view id) {
+  return "namespaceId [" + std::string(id) + "] already exist";
+}
+
+std::string namespace_missing_text(std::string_view id) {
+  return "namespaceId [" + std::string(id) + "] not exist";
+}
+
 bool namespaces::understands(std::string_view verb) const {
   return verb.substr(0, spaces::verb_prefix.size()) == spaces::verb_prefix;
 }
@@ -32,9 +40,8 @@ reply namespaces::apply(const command& entry, persistence::state_batch& batch) {
 
 reply namespaces::put(const spaces::command& c, persistence::state_batch& batch) {
   const auto stored = stored_namespaces.get(batch, c.id);
-  const auto named = "namespaceId [" + std::string(c.id) + "] ";
-  if (c.verb == spaces::verb_add && stored) return reply::refused(named + "already exist");
-  if (c.verb == spaces::verb_update && !stored) return reply::refused(named + "not exist");
+  if (c.verb == spaces::verb_add && stored) return reply::refused(namespace_exists_text(c.id));
+  if (c.verb == spaces::verb_update && !stored) return reply::refused(namespace_missing_text(c.id));
   if (!stored && stored_namespaces.count(batch) >= spaces::namespaces_max) {
     return operation_failed("Namespace", "there are " + std::to_string(spaces::namespaces_max) +
                                              " namespaces, which is the limit");

@@ -35,4 +35,8 @@ class namespaces final : public configuration_part {
   untold_news<spaces::namespace_observer> news_;
 };
 
+// A reply has only `refused`, so the routes match these texts, which are Nacos's own.
+std::string namespace_exists_text(std::string_view id);
+std::string namespace_missing_text(std::string_view id);
+
 }  // namespace troupe::processors

@@ -62,8 +62,7 @@ class waiting_files final : public rocksdb::FileSystemWrapper {
     for (;; std::this_thread::sleep_for(pause)) {
       auto outcome = open();
       const auto text = outcome.ToString();
-      // RocksDB keeps only the text of errno. That of ENFILE starts like that of EMFILE.
-      if (text.find("Too many open files") == std::string::npos) return outcome;
+      if (text.find(no_descriptors_text) == std::string::npos) return outcome;
       if (!may_wait_()) return rocksdb::IOStatus::IOError(descriptor_wait_ended, text);
     }
   }

@@ -40,7 +40,7 @@ class repeated_compactions final : public rocksdb::EventListener {
  public:
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction &&
-        error->ToString().find("Too many open files") != std::string::npos) {
+        error->ToString().find(no_descriptors_text) != std::string::npos) {
       *error = rocksdb::Status::OK();
     }
   }

@@ -124,4 +124,8 @@ raft::expected<list_users, codec::decode_error> decode_query(std::string_view by
 raft::expected<users_reply, codec::decode_error> decode_users_reply(std::string_view bytes);
 raft::expected<user_record, codec::decode_error> decode_record(std::string_view bytes);
 
+// Rejections that are matched by their text, because a reply of any release has only `refused`.
+inline constexpr std::string_view invalid_action_text = "action: is not r, w or rw";
+inline constexpr std::string_view administrator_exists_text = "have admin user cannot use it";
+
 }  // namespace troupe::processors::auth

@@ -3,6 +3,7 @@
 #include <typeinfo>
 #include <utility>
 
+#include "processors/kv/messages.hpp"
 #include "processors/kv/records.hpp"
 #include "processors/kv/store.hpp"
 
@@ -28,7 +29,7 @@ bool holds(const kv::condition& c, raft::log_index present) {
 }
 
 reply unreadable_record() {
-  return reply::refused("kv: a stored record has an unknown form");
+  return reply::refused(std::string(kv::plain_store_start) + "a stored record has an unknown form");
 }
 
 reply answer(const kv::get& q, const persistence::state_view& view) {
@@ -57,7 +58,7 @@ reply answer(const kv::list& q, const persistence::state_view& view) {
 
 reply key_value::apply(const command& entry, persistence::state_batch& batch) {
   const auto decoded = kv::decode_command(entry.data.view());
-  if (!decoded) return reply::refused("kv: " + decoded.error().what);
+  if (!decoded) return reply::refused(std::string(kv::plain_store_start) + decoded.error().what);
   const auto& [key, condition] =
       std::visit([](const auto& c) { return std::pair(c.key, c.condition); }, *decoded);
   const auto where = state_key(key);
@@ -93,7 +94,7 @@ reply key_value::query(std::string_view request, const persistence::state_view& 
     return rejected;
   }
   const auto decoded = kv::decode_query(request);
-  if (!decoded) return reply::refused("kv: " + decoded.error().what);
+  if (!decoded) return reply::refused(std::string(kv::plain_store_start) + decoded.error().what);
   return std::visit([&](const auto& q) { return answer(q, view); }, *decoded);
 }
 

@@ -159,7 +159,7 @@ bool is_erase(std::string_view bytes) {
 }
 
 error explained(error failure) {
-  if (failure.code == error_code::refused && failure.message.starts_with("kv: ")) {
+  if (failure.code == error_code::refused && failure.message.starts_with(plain_store_start)) {
     failure.message =
         "this request needs feature level 2, and processors::key_value itself rather than a "
         "subclass on every node (" +

@@ -8,6 +8,7 @@
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "http/wire/text_forms.hpp"
+#include "processors/configuration/account_messages.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::apps {
@@ -79,7 +80,8 @@ outcome user_first_admin(session& s, const account_arguments&) {
       send_to_nacos(s, form("POST", std::string(users_path) + "/admin",
                             password ? parameters{{"password", *password}} : parameters{}));
   if (!made) {
-    if (made.error().message.find("have admin user") == std::string::npos) {
+    if (made.error().message.find(processors::auth::administrator_exists_text) ==
+        std::string::npos) {
       return raft::unexpected<failure>(made.error());
     }
     return raft::unexpected<failure>(

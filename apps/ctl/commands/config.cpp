@@ -8,6 +8,7 @@
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "codec/bounded_json.hpp"
+#include "http/dialect/nacos_texts.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -76,7 +77,7 @@ outcome config_put(session& s, const config_arguments& arguments) {
   if (done) return report(s, {{"published", true}}, "published");
   auto failed = done.error();
   // Nacos reports this with a status that would otherwise mean "outcome unknown".
-  if (failed.message.find("md5 may have changed") != std::string::npos) {
+  if (failed.message.find(http::digest_differs_mark) != std::string::npos) {
     failed = {exit_refused,
               "the current content does not match --if-match; check it with "
               "\"troupectl config get\""};

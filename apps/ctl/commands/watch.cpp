@@ -8,6 +8,7 @@
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/outage.hpp"
 #include "apps/ctl/shown_text.hpp"
+#include "http/dialect/nacos_texts.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
@@ -44,8 +45,8 @@ std::string time_now() {
 /// A missing item is not an error: it may be created later.
 state_or_failure null_if_absent(const failure& failed) {
   const bool is_absent = failed.code == "not_found" ||
-                         failed.message.find("not exist") != std::string::npos ||
-                         failed.message.find("is not found") != std::string::npos;
+                         failed.message.find(http::missing_item_mark) != std::string::npos ||
+                         failed.message.find(http::missing_service_mark) != std::string::npos;
   if (is_absent) return json(nullptr);
   return raft::unexpected<failure>(failed);
 }

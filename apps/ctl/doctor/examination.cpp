@@ -10,6 +10,7 @@
 #include "apps/ctl/actor_values.hpp"
 #include "cluster/health/cluster_picture.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/status_texts.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -119,7 +120,9 @@ json groups_at_several_looks(const std::function<json()>& look) {
 /// Every leadership transfer leaves its group without a leader for a moment, and nodes start such
 /// transfers by themselves. So a group counts as leaderless only if every look shows it so.
 std::vector<std::string> reasons_at_several_looks(const std::function<json()>& look) {
-  const auto is_leaderless = [](const std::string& why) { return why.ends_with(": no leader"); };
+  const auto is_leaderless = [](const std::string& why) {
+    return why.ends_with(codec::no_leader_mark);
+  };
   const auto read = [&look] { return look().value("reasons", std::vector<std::string>{}); };
   auto reasons = read();
   for (int looks = 1; looks < looks_max && std::ranges::any_of(reasons, is_leaderless); ++looks) {
@@ -255,7 +258,7 @@ health::app_report app_in(const json& app, const std::function<json(const char*)
   if (out.shards.empty()) out.shards[cell(app.at("name"))] = shard_in(app);
   if (!out.problem.empty()) {
     // A shard that does not respond is no problem of this node.
-    if (out.problem.ends_with(" responds")) out.problem.clear();
+    if (out.problem.ends_with(codec::no_response_end)) out.problem.clear();
     return out;
   }
   // The lists are for the whole app, and the rules take the worst of its shards.

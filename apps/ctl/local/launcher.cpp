@@ -12,6 +12,8 @@
 #include <filesystem>
 #include <iostream>
 
+#include "codec/status_texts.hpp"
+
 namespace troupe::apps::local {
 namespace {
 
@@ -176,7 +178,9 @@ readiness readiness_of(const session& s, const node_status& node) {
   const auto health =
       s.client.ask(node.endpoint, {"GET", "/health/ready", {}, {}}, std::chrono::seconds(1));
   if (health && health->status == 200) return {};
-  if (health && health->body.find(": removed\"") != std::string::npos) return {{}, true};
+  if (health && health->body.find(std::string(codec::removed_mark) + '"') != std::string::npos) {
+    return {{}, true};
+  }
   return {node.name() + ": " + (health ? health->body : health.error().message) + "; see " +
           node.log};
 }

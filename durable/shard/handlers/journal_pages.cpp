@@ -7,6 +7,7 @@
 #include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/handler_run.hpp"
 #include "durable/shard/types/stored_run.hpp"
 #include "durable/trace_link.hpp"
@@ -60,7 +61,8 @@ constexpr std::size_t journal_page_records_max = 16'384;
 
 error journal_replaced() {
   return {error_code::refused,
-          "from: the run's journal has been replaced since the first page; read it again",
+          "from: the run's journal " + std::string(journal_replaced_mark) +
+              " since the first page; read it again",
           {}};
 }
 
@@ -230,9 +232,8 @@ raft::expected<journal_page, error> decode_journal_page(std::string_view bytes) 
 }
 
 error explain_journal_error(error failure) {
-  if (failure.message != "payload: has more fields than it should" &&
-      failure.message != "the app has no workers" &&
-      failure.message != "header: is not that of an actor query") {
+  if (failure.message != codec::extra_fields_text && failure.message != no_workers_text &&
+      failure.message != unknown_query_text) {
     return failure;
   }
   return {error_code::refused,

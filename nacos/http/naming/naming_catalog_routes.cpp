@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "http/dialect/nacos_texts.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
@@ -144,8 +145,9 @@ void list_instances(const exchange_ptr& call, const naming_parameters& p, const 
   if (!page) return call->respond(page.error());
   const auto s = all->find(*name);
   if (!s && (says.is_v1() || says.is_v3())) {
-    return call->respond(says.refused(nacos_code::server_error,
-                                      "service " + name->grouped() + " is not found!", 404));
+    return call->respond(says.refused(
+        nacos_code::server_error,
+        "service " + name->grouped() + ' ' + std::string(missing_service_mark) + '!', 404));
   }
   const auto cluster = p.find("clusterName");
   const bool healthy_only = p.flag("healthyOnly").value_or(false);
@@ -176,7 +178,8 @@ void show_service(const exchange_ptr& call, const naming_parameters& p, const ca
   if (!name) return call->respond(name.error());
   const auto s = all->find(*name);
   if (!s) {
-    return call->respond(plain_text(404, "service " + name->grouped() + " is not found!"));
+    return call->respond(plain_text(
+        404, "service " + name->grouped() + ' ' + std::string(missing_service_mark) + '!'));
   }
   const auto settings = s->settings ? *s->settings : processors::naming::service_settings{};
   json clusters = json::array();

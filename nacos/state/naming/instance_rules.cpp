@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "nacos/state/naming/naming_service_messages.hpp"
 #include "nacos/state/naming/service_standing.hpp"
 
 namespace troupe::processors {
@@ -12,7 +13,8 @@ namespace {
 
 /// nacos/behaviour#kinds: a service is either ephemeral or persistent, texts as Nacos has them.
 reply mixed(const naming::service& s, bool persistent) {
-  return reply::refused("errCode: 400, errMsg: Current service " + naming::grouped_name(s) +
+  return reply::refused(std::string(naming::broken_rule_start) + " errMsg: Current service " +
+                        naming::grouped_name(s) +
                         (persistent
                              ? " is persistent service, can't register ephemeral instance. "
                              : " is ephemeral service, can't register persistent instance. "));

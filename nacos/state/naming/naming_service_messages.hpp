@@ -70,4 +70,8 @@ std::string service_exists_text(const service& s);
 std::string service_not_found_text(const service& s);
 std::string service_not_empty_text(const service& s);
 
+/// Starts the rejection of an instance of the wrong kind. A reply has only `refused`, so the routes
+/// match this text, which is Nacos's own.
+inline constexpr std::string_view broken_rule_start = "errCode: 400,";
+
 }  // namespace troupe::processors::naming
