@@ -10,8 +10,6 @@
 #include "actors/applying/late_apply.hpp"
 #include "actors/links/backoff.hpp"
 #include "actors/logging.hpp"
-#include "persistence/group_agreement.hpp"
-#include "persistence/group_foundings.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
 
@@ -44,7 +42,7 @@ struct caller_state {
   clock::time_point handed_over;          ///< when `applying` was
   std::deque<waiting_at> proposals;       ///< ascending by index
   std::multimap<raft::log_index, waiting_query> queries;
-  /// Those that a shard's processor has, which may hang in one; see resume().
+  /// The queries that the processor has, if an operator may abandon it; see resume().
   std::vector<std::weak_ptr<promise>> asked;
   alarm next_sweep;  ///< also for entries that are applied late
   late_apply late;
@@ -55,11 +53,6 @@ struct caller_state {
 };
 
 using self_pointer = fsm_caller_actor::stateful_pointer<caller_state>;
-
-/// No business of the processor's: what such an entry says is kept beside the processor's data.
-bool is_of_host(const raft::entry& e) {
-  return !is_command(e) && e.type != raft::entry_type::no_op;
-}
 
 void answer_applied(caller_state& state, const raft::entry& e, reply r) {
   while (!state.proposals.empty() && state.proposals.front().index <= e.index) {
@@ -107,7 +100,7 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   static const auto lost = std::make_shared<const error>(
       error{error_code::no_leader, "the processor exited before it replied to the query", {}});
   for (auto& query : queries) query.done->if_dropped(lost);
-  if (!state.options.skipped_prefix.empty()) {
+  if (state.options.mark_skipped) {
     // So the list stays within twice the queries that are pending.
     if (state.asked.size() + queries.size() > state.asked.capacity()) {
       std::erase_if(state.asked, [](const auto& one) { return one.expired(); });
@@ -221,16 +214,13 @@ apply_batch take_batch(caller_state& state) {
   const bool is_one = state.queued.front()->index <= state.one_by_one_to;
   const auto entries_max = is_one ? 1 : state.options.batch_entries_max;
   batch.commands.reserve(std::min(entries_max, state.queued.size()));
-  while (!state.queued.empty() && !is_of_host(*state.queued.front()) &&
+  while (!state.queued.empty() && !is_own_entry(*state.queued.front()) &&
          state.applying.size() < entries_max &&
          (state.applying.empty() || state.gate->is_ordinary(*state.queued.front())) &&
          (bytes == 0 || bytes < state.options.batch_bytes_max)) {
     const auto& e = state.queued.front();
     bytes += e->size_bytes();
-    if (is_command(*e)) {
-      batch.commands.push_back({e->index, e->term, e->data, e->type == raft::entry_type::session,
-                                state.gate->version(), state.gate->level()});
-    }
+    if (is_command(*e)) batch.commands.push_back(state.gate->command_of(*e));
     batch.last = e->index;
     batch.last_term = e->term;
     state.applying.push_back(std::move(state.queued.front()));
@@ -239,75 +229,24 @@ apply_batch take_batch(caller_state& state) {
   return batch;
 }
 
-void tell_member(const caller_state& state, const raft::entry& e) {
-  if (e.peers) {
-    send(state.options.member, reconfigured{*e.peers, e.data});
-  } else if (e.type == raft::entry_type::level) {
-    // A halted replica has not stored it.
-    auto agreed = persistence::agreement_of(*state.data->own_view());
-    if (const auto said = codec::decode_agreement(e.data.view())) {
-      agreed.level = std::max(agreed.level, said->level);
-    }
-    send(state.options.member, level_agreed{agreed});
-  } else if (e.type == raft::entry_type::founding) {
-    send(state.options.member, level_agreed{persistence::agreement_of(*state.data->own_view())});
-  }
-}
-
-void log_skip(const caller_state& state, const raft::entry& e) {
-  log_warning("group {}: skipping entry {} of term {}, at an operator's request",
-              state.options.group, to_string(e.index), to_string(e.term));
-}
-
 /// For a processor that sees skipped commands. The skip is recorded in the same batch.
 apply_batch take_skipped(caller_state& state) {
   const auto e = state.queued.front();
-  auto prefix = state.options.skipped_prefix;
-  std::string actors;
-  if (const auto spared = state.gate->actors_to_set_aside(*e); spared.empty()) {
-    log_skip(state, *e);
-  } else {
-    prefix += state.options.skipped_prefix;
-    for (const auto& actor : spared) {
-      log_warning("group {}: pausing actor {} at entry {} of term {}, at an operator's request",
-                  state.options.group, actor, to_string(e->index), to_string(e->term));
-      actors += actor + ' ';
-    }
-    prefix += actors + '\n';
-    actors.insert(0, 1, ' ');
-  }
+  const auto set_aside = state.gate->skip_with_next_batch(*e);
   state.one_by_one_to = std::max(state.one_by_one_to, e->index);
-  state.data->record_skip_with(e->index, std::move(actors));
   auto batch = take_batch(state);
-  batch.commands.front().data = raft::bytes(prefix + std::string(e->data.view()));
+  batch.commands.front().data = state.options.mark_skipped(e->data, set_aside);
   return batch;
 }
 
-/// Changes the group's own records. `e` is a command only if it is to be skipped.
-reply apply_own(const caller_state& state, persistence::state_batch& own, const raft::entry& e) {
-  if (is_command(e)) {
-    log_skip(state, e);
-    record_skip(own, e.index);
-    return reply::refused("an operator skipped this command");
-  }
-  if (e.type == raft::entry_type::control) return apply_control(own, e);
-  if (e.type == raft::entry_type::level) {
-    if (const auto said = codec::decode_agreement(e.data.view())) persistence::agree(own, *said);
-  } else if (e.type == raft::entry_type::founding) {
-    persistence::record_foundings(own, e.data.view());
-  } else if (e.peers && !e.data.empty()) {
-    own.put(address_book_key, e.data.view());
-  }
-  return reply::ok();
-}
-
-/// Such an entry is a batch of its own.
-void apply_for_host(self_pointer self) {
+/// For one of Troupe's own entries, or a skipped command. Each is a batch by itself.
+void apply_without_processor(self_pointer self) {
   auto& state = self->state;
   const auto& e = *state.applying.front();
   auto write = state.options.data->begin();
   apply_done done;
-  done.replies.push_back(apply_own(state, write->own(), e));
+  done.replies.push_back(is_command(e) ? state.gate->skip(write->own(), e)
+                                       : apply_own_entry(write->own(), e));
   done.status = write->commit({e.index, e.term, e.peers});
   done.applied = e.index;
   done.takes_it_again = true;
@@ -317,7 +256,7 @@ void apply_for_host(self_pointer self) {
   if (done.status.ok()) {
     if (is_comparison(e)) state.options.at_comparison();
     state.gate->reload();
-    tell_member(state, e);
+    report_own_entry(state.options.member, *state.data, e);
   }
   batch_applied(self, done);
 }
@@ -330,7 +269,7 @@ void pass_over_queued(self_pointer self) {
   unknown.code = error_code::outcome_unknown;
   send_urgent(state.options.member, applied{state.queued.back()->index, {}});
   for (const auto& e : std::exchange(state.queued, {})) {
-    tell_member(state, *e);
+    report_own_entry(state.options.member, *state.data, *e);
     if (e->peers) state.data->update([&](replica_facts& f) { f.members = *e->peers; });
     answer_applied(state, *e, e->peers || skipped_by(*e) ? reply::ok() : unknown);
   }
@@ -348,10 +287,10 @@ void apply_next(self_pointer self) {
   const auto decided = state.gate->decide(*state.queued.front());
   if (decided == apply_gate::decision::halt) return pass_over_queued(self);
   const bool is_skipped = decided == apply_gate::decision::skip;
-  if ((is_skipped && state.options.skipped_prefix.empty()) || is_of_host(*state.queued.front())) {
+  if ((is_skipped && !state.options.mark_skipped) || is_own_entry(*state.queued.front())) {
     state.applying.push_back(std::move(state.queued.front()));
     state.queued.pop_front();
-    return apply_for_host(self);
+    return apply_without_processor(self);
   }
   // No timeout: a slow processor is waited for, one that dies takes this actor with it.
   state.data->monitor().set_awaited(true);

@@ -23,16 +23,15 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "actors/apply_hold.hpp"
+#include "actors/applying/own_entries.hpp"
 #include "actors/fatal.hpp"
 #include "actors/messages.hpp"
 
 namespace troupe::actors {
-
-/// Where the newest address book stands among the group's own records.
-inline constexpr std::string_view address_book_key = "book";
 
 struct fsm_caller_options {
   member_actor member;
@@ -44,9 +43,9 @@ struct fsm_caller_options {
   std::uint64_t batch_bytes_max = 1U << 20U;
   std::string group = {};  ///< its name, for the log
   std::shared_ptr<apply_hold> hold = std::make_shared<apply_hold>();
-  /// If not empty, the processor gets a skipped command with this before it, to clean up after it.
-  /// To set actors aside it is doubled, and followed by each actor and a space, then a newline.
-  std::string skipped_prefix = {};
+  /// If set, the processor gets what this returns in place of a skipped command, to clean up after
+  /// it. See groups::request_gate::mark_skipped.
+  std::function<raft::bytes(const raft::bytes&, const std::set<std::string>&)> mark_skipped = {};
   /// Whether nothing but queries needs these entries on this replica now. A busy follower then
   /// collects entries (applying/late_apply.hpp) until a query comes.
   std::function<bool(const raft::entries&)> may_apply_late = {};

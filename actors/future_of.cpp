@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <condition_variable>
+#include <cstdint>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -26,7 +27,7 @@ class future_watch final : public boost::asio::io_context::service {
     const std::lock_guard lock(guard_);
     watched_.push_back(std::move(fail));
     if (watched_.size() > 1) return;
-    due_ = std::chrono::steady_clock::now() + blocked_max;
+    ++round_;
     boost::asio::post(get_io_context(), [this] {
       const std::lock_guard relock(guard_);
       watched_.clear();
@@ -35,8 +36,10 @@ class future_watch final : public boost::asio::io_context::service {
   }
 
  private:
-  /// Well below the default election timeout, and well above a busy node's delay of a handler.
-  static constexpr std::chrono::milliseconds blocked_max{250};
+  /// Together well below the default election timeout, and well above a busy node's delay of a
+  /// handler. Waits are counted, so that a pause of the whole process counts as only one.
+  static constexpr int waits_max = 5;
+  static constexpr std::chrono::milliseconds wait{50};
 
   void run(const std::stop_token& stop) {
     persistence::name_this_thread("future_watch");
@@ -46,17 +49,19 @@ class future_watch final : public boost::asio::io_context::service {
                     {}};
     std::unique_lock lock(guard_);
     while (added_.wait(lock, stop, [this] { return !watched_.empty(); })) {
-      const auto due = due_;
-      if (added_.wait_until(lock, stop, due, [&] { return due_ != due; })) continue;
+      const auto has_run = [this, round = round_] { return round_ != round || watched_.empty(); };
+      int waits = 0;
+      while (waits < waits_max && !added_.wait_for(lock, stop, wait, has_run)) ++waits;
+      if (waits < waits_max) continue;
       for (const auto& fail : std::exchange(watched_, {})) fail(why);
     }
   }
 
   void shutdown() override { thread_ = {}; }
 
-  std::mutex guard_;  ///< guards due_ and watched_
+  std::mutex guard_;  ///< guards round_ and watched_
   std::condition_variable_any added_;
-  std::chrono::steady_clock::time_point due_;
+  std::uint64_t round_ = 0;  ///< counts the posted handlers
   std::vector<std::function<void(const error&)>> watched_;
   std::jthread thread_;
 };

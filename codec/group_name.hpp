@@ -18,6 +18,7 @@ bool is_valid_group_name(std::string_view name);
 
 /// The directory's group. No user's group can have this name.
 inline constexpr std::string_view directory_group_name = "cluster:directory";
+inline constexpr raft::group_id directory_group{1};
 
 /// The group of one shard: `APP:SHARD`, or `APP` if the app has only one.
 std::string shard_group_name(std::string_view app, std::uint32_t shard, std::uint32_t shard_count);

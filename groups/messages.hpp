@@ -182,6 +182,9 @@ struct group_spec {
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
 };
 
+/// Fails with invalid_argument for a name that a program may not give a group.
+error check_name(const group_spec& spec);
+
 struct add_group {
   group_spec spec;
 };

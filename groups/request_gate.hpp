@@ -4,6 +4,8 @@
 // All functions are thread-safe, and only stop() blocks.
 #pragma once
 
+#include <chrono>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,8 +51,27 @@ class request_gate {
   /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
   [[nodiscard]] virtual bool allows_sessions() const { return false; }
 
-  /// See actors::fsm_caller_options::skipped_prefix.
-  [[nodiscard]] virtual std::string skipped_prefix() const { return {}; }
+  /// Whether the gate may complete this command later than the entry that holds it is applied.
+  [[nodiscard]] virtual bool may_hold_reply(const raft::bytes& /*command*/) const { return false; }
+  /// The leader is about to append such a command. Returns the completion to call instead of
+  /// `done`, which the gate must call by the deadline.
+  [[nodiscard]] virtual completion hold_reply(std::chrono::steady_clock::time_point /*deadline*/,
+                                              completion done) {
+    return done;
+  }
+  /// Whether held replies wait for such a request. They keep their places among the group's pending
+  /// requests, so it may exceed that limit by as much again.
+  [[nodiscard]] virtual bool releases_replies(std::string_view /*request*/) const { return false; }
+
+  /// If true, a command that an operator skips still reaches the processor, so that it can clean up
+  /// after it. It arrives as mark_skipped() returns it.
+  [[nodiscard]] virtual bool sees_skipped_commands() const { return false; }
+  /// `set_aside` names the parts of the command that must not run; if it is empty, none may. The
+  /// result must be the same on every node.
+  [[nodiscard]] virtual raft::bytes mark_skipped(const raft::bytes& command,
+                                                 const std::set<std::string>& /*set_aside*/) const {
+    return command;
+  }
   /// See persistence::declare_cluster_keys(). Empty if the group has no such keys.
   [[nodiscard]] virtual std::string cluster_key_prefix() const { return {}; }
   /// See actors::fsm_caller_options::may_apply_late.

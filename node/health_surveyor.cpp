@@ -10,6 +10,7 @@
 #include "cluster/health/report_format.hpp"
 #include "cluster/health/sources.hpp"
 #include "cluster/planning/node_reports.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/ask_all.hpp"
@@ -281,7 +282,7 @@ void health_surveyor::watch_followers(health::survey seen,
                                       std::function<void(const health::survey&)> done) {
   // From level 4 on, every node reports on its own disk.
   const bool may_have_older_nodes =
-      node_->inside().facts->nodes->agreed() < codec::group_level::level_4;
+      !supports(node_->inside().facts->nodes->agreed(), codec::feature::worker_details);
   if (!may_have_older_nodes || health::find_stalled(seen, seen.nodes).empty()) return done(seen);
   const auto self = shared_from_this();
   const auto first = std::make_shared<health::survey>(std::move(seen));

@@ -10,6 +10,7 @@
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
+#include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -115,7 +116,7 @@ void serve_levels(node::internals& on, std::function<error()> start_directory) {
     }
     if (level_step{request.front()} == level_step::adopt) {
       announce_level(on, level);
-      if (level >= codec::group_level::level_2 && lacks_directory->exchange(false)) {
+      if (supports(level, codec::feature::placement) && lacks_directory->exchange(false)) {
         actors::spawn_blocking(on.system(), [start] { start(); });
       }
     }

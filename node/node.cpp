@@ -11,6 +11,7 @@
 #include "cluster/directory/directory_keeper.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "groups/gated_processor.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -73,7 +74,7 @@ error start_directory(node::internals& node) {
          .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
          .gate = groups::make_directory_gate(node.cluster)});
   };
-  const bool waits_for_level = node.facts->level_max < codec::group_level::third;
+  const bool waits_for_level = !supports(node.facts->level_max, codec::feature::placement);
   groups::serve_levels(node, waits_for_level ? start : nullptr);
   return waits_for_level ? error{} : start();
 }

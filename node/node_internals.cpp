@@ -16,7 +16,7 @@
 #include "actors/own_thread.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/directory_follower.hpp"
+#include "cluster/directory/directory_placement.hpp"
 #include "cluster/founding/address_finder.hpp"
 #include "cluster/founding/cluster_keeper.hpp"
 #include "cluster/planning/node_reports.hpp"
@@ -28,6 +28,7 @@
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
+#include "node/cluster_actors.hpp"
 #include "persistence/wording.hpp"
 
 namespace troupe {
@@ -103,8 +104,8 @@ std::optional<start_failure> node::internals::start() {
   facts = make_facts();
   backend = std::make_shared<groups::local_backend>(facts, groups);
   cluster = groups::make_cluster_directory(backend);
-  prepare_directory = groups::prepare_directory;
   apps = std::make_shared<groups::app_table>();
+  placement = groups::make_directory_placement(*this);
   backend->route_to_shards(*this);
   others = std::make_shared<groups::neighbours>(facts, links);
   groups::serve_peer_reports(*others, *this);
@@ -132,6 +133,7 @@ std::optional<start_failure> node::internals::start() {
   start_io();
   start_content_checker();
   if (auto failed = listen()) return failed;
+  groups::add_cluster_actors(*this);
   start_registry();
   start_replica_keeper();
   start_disk_keeper();
@@ -250,7 +252,7 @@ void node::internals::start_content_checker() {
 void node::internals::start_registry() {
   std::unique_lock lock(guard_);
   if (stopping_) return;
-  auto fresh = groups::spawn_registry(*system_, *this);
+  auto fresh = groups::spawn_registry(*system_, *this, *this);
   registry_ = fresh;
   roles->add("registry", fresh);
   lock.unlock();
@@ -283,12 +285,7 @@ std::optional<groups::registry_actor> node::internals::registry() {
 }
 
 error node::internals::add(groups::group_spec spec) {
-  if (spec.name != codec::directory_group_name && !codec::is_valid_group_name(spec.name)) {
-    return {error_code::invalid_argument,
-            "group name '" + spec.name + "' must be a letter, then letters, digits, '_' or '-', " +
-                "at most " + std::to_string(codec::group_name_bytes_max) + " bytes",
-            {}};
-  }
+  if (auto why = check_name(spec); why.code != error_code::ok) return why;
   std::unique_lock turn(adding_);
   if (const auto app = apps->find(spec.name)) {
     if (app->registration != 0) {
@@ -417,6 +414,7 @@ void node::internals::stop() {
   }
   links->clear();
   keeper->set(std::nullopt);
+  peer_table_keeper.set(std::nullopt);
   intake->set(std::nullopt);
   router->set(std::nullopt);
   snapshotter->set(std::nullopt);

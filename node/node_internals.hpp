@@ -14,6 +14,7 @@
 #include "actors/links/peer_link.hpp"
 #include "actors/links/peer_listener.hpp"
 #include "actors/loop_actor.hpp"
+#include "cluster/cluster_parts.hpp"
 #include "groups/address.hpp"
 #include "groups/registry/registry.hpp"
 #include "groups/requests/inbound_service.hpp"
@@ -37,7 +38,8 @@ class replica_keeper;
 }  // namespace groups
 
 /// What the registry gets, and the sockets and threads around it.
-class node::internals : public groups::registry_options,
+class node::internals : public groups::cluster_parts,
+                        public groups::registry_options,
                         public std::enable_shared_from_this<node::internals> {
  public:
   /// As node::open(). `simulator` may be null, and must outlive the node.
@@ -67,6 +69,10 @@ class node::internals : public groups::registry_options,
 
   node_options options;
   std::uint64_t incarnation = 0;
+  std::string roster_path;
+  std::string lineage_path;
+  std::string foundings_path;
+  actors::published<groups::roster_keeper_actor> peer_table_keeper;
   std::mutex calls_guard;             ///< of the next three, which node's functions use
   std::set<std::string> dispensable;  ///< the groups that readiness ignores
   bool is_stop_called = false;

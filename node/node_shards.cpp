@@ -8,6 +8,7 @@
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
+#include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe {
@@ -142,7 +143,7 @@ void node::internals::start_replica_keeper() {
              app->registration == shard.registration;
     }
     persistence::status raise_level() override {
-      return node_.raise_level(codec::group_level::level_2);
+      return node_.raise_level(level_of(codec::feature::shards));
     }
     bool start(raft::group_id id, const persistence::replica_record& shard) override {
       if (node_.groups->find(shard.name())) return false;

@@ -8,6 +8,7 @@
 #include "cluster/founding/roster_keeper.hpp"
 #include "cluster/planning/shard_replicas.hpp"
 #include "codec/cluster_name.hpp"
+#include "codec/feature.hpp"
 #include "codec/limits.hpp"
 #include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
@@ -43,6 +44,7 @@ std::optional<start_failure> node::internals::open_stores() {
   if (!directory) return from_status(path, directory.error());
   directory_ = std::move(*directory);
   incarnation = directory_->incarnation();
+  data_path = path;
   roster_path = directory_->roster_path();
   lineage_path = directory_->lineage_path();
   foundings_path = directory_->foundings_path();
@@ -56,7 +58,7 @@ std::optional<start_failure> node::internals::open_stores() {
   }
   raise_level = [this](codec::group_level level) {
     auto raised = directory_->raise_level(level);
-    if (raised.ok() && level >= codec::group_level::level_1) log->salt_segments();
+    if (raised.ok() && supports(level, codec::feature::salted_segments)) log->salt_segments();
     // The level may arrive in a log entry or a snapshot before, or instead of, the request.
     if (raised.ok() && level > options.level_max) groups::adopt_level(*this, level);
     return raised;
@@ -65,7 +67,7 @@ std::optional<start_failure> node::internals::open_stores() {
   persistence::log_store_options log_options;
   log_options.path = directory_->log_path();
   if (simulator_ != nullptr) log_options.env = &simulator_->log_files();
-  log_options.salts_segments = directory_->level() >= codec::group_level::level_1;
+  log_options.salts_segments = supports(directory_->level(), codec::feature::salted_segments);
   auto opened_log = persistence::log_store::open(log_options);
   if (!opened_log) return from_status(log_options.path, opened_log.error());
   log = std::move(*opened_log);
@@ -89,7 +91,7 @@ void node::internals::start_disk_keeper() {
 std::optional<start_failure> node::internals::look_for_copy() {
   const auto& path = options.data_directory;
   auto in_doubt = log->groups_with_history();
-  if (!in_doubt.empty() && options.level_max >= codec::group_level::level_2) {
+  if (!in_doubt.empty() && supports(options.level_max, codec::feature::shards)) {
     in_doubt.insert(groups::unknown_shards);
   }
   auto found = persistence::find_copied_logs(path, in_doubt);
@@ -106,7 +108,7 @@ std::optional<start_failure> node::internals::look_for_copy() {
     }
     return start_failure{"data-dir", path + ": " + groups::refusal_of_copy(found->origin)};
   }
-  if (directory_->level() < codec::group_level::level_1) {
+  if (!supports(directory_->level(), codec::feature::copy_checks)) {
     actors::log_warning(
         "{} is a copy from before feature level 1 and is used unchecked. An old copy can undo "
         "acknowledged writes on all nodes{}",

@@ -10,17 +10,18 @@
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
-#include "groups/requests/level_check.hpp"
+#include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {
 
-error check_level_3(const node_facts& facts, const neighbours& others) {
-  constexpr auto needed = codec::group_level::level_3;
+error check_worker_level(const node_facts& facts, const neighbours& others) {
+  constexpr auto needed = level_of(codec::feature::worker_apps);
   if (facts.nodes->agreed() >= needed) return {};
   const bool knows_all = std::ranges::all_of(others.others(), &neighbours::other::is_connected);
   if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
@@ -60,7 +61,7 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
     if (is_used_by_program(parts_, wanted_.name)) {
       return refusal("the server's program uses this name. Rename the app");
     }
-    const auto why = check_level_3(*parts_.facts, *others_);
+    const auto why = check_worker_level(*parts_.facts, *others_);
     return why.code == error_code::refused ? refusal(why.message) : why;
   }
 
@@ -137,7 +138,7 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
     });
   }
 
-  const node_parts parts_;
+  const cluster_parts parts_;
   const std::shared_ptr<const neighbours> others_;
   const std::weak_ptr<replica_keeper> keeper_;
   const worker_app_request wanted_;
@@ -148,7 +149,7 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
 }  // namespace
 
 error check_level_for_workers(node& on) {
-  return check_level_3(*on.inside().facts, *on.inside().others);
+  return check_worker_level(*on.inside().facts, *on.inside().others);
 }
 
 void register_worker_app(node& on, worker_app_request wanted,

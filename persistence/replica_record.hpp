@@ -6,8 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "cluster/placement/replica_rule.hpp"
 #include "codec/group_name.hpp"
+#include "codec/tombstone.hpp"
+#include "raft/configuration.hpp"
 
 namespace troupe::persistence {
 
@@ -16,10 +17,10 @@ struct replica_record {
   std::uint32_t shard = 0;
   std::uint32_t shard_count = 1;
   /// None once the replica's state is erased.
-  std::optional<placement::generation> created;
+  std::optional<codec::generation> created;
   raft::configuration initial;  ///< empty: the replica waits to be added
-  std::optional<placement::tombstone> tombstone;
-  std::uint64_t registration = 0;  ///< see placement::app_record
+  std::optional<codec::tombstone> tombstone;
+  std::uint64_t registration = 0;  ///< tells apps of the same name apart; 0 unless workers run it
 
   [[nodiscard]] std::string name() const {
     return codec::shard_group_name(app, shard, shard_count);

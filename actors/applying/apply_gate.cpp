@@ -65,10 +65,32 @@ apply_gate::decision apply_gate::decide(const raft::entry& next) {
   return halt(replica_state::suspended, next);
 }
 
-std::set<std::string> apply_gate::actors_to_set_aside(const raft::entry& e) const {
+void apply_gate::log_skip(const raft::entry& e) const {
+  log_warning("group {}: skipping entry {} of term {}, at an operator's request",
+              state_->monitor().name(), to_string(e.index), to_string(e.term));
+}
+
+reply apply_gate::skip(persistence::state_batch& own, const raft::entry& e) const {
+  log_skip(e);
+  record_skip(own, e.index);
+  return reply::refused("an operator skipped this command");
+}
+
+std::set<std::string> apply_gate::skip_with_next_batch(const raft::entry& e) {
   auto facts = state_->monitor().facts();
   const entry_id id{e.index, e.term};
-  return facts.to_skip.contains(id) ? std::set<std::string>{} : std::move(facts.to_set_aside[id]);
+  std::set<std::string> set_aside;
+  if (!facts.to_skip.contains(id)) set_aside = std::move(facts.to_set_aside[id]);
+  if (set_aside.empty()) log_skip(e);
+  // Each name has a space on both sides, which is what comes_too_late() looks for.
+  std::string recorded = set_aside.empty() ? "" : " ";
+  for (const auto& actor : set_aside) {
+    log_warning("group {}: pausing actor {} at entry {} of term {}, at an operator's request",
+                state_->monitor().name(), actor, to_string(e.index), to_string(e.term));
+    recorded += actor + ' ';
+  }
+  state_->record_skip_with(e.index, std::move(recorded));
+  return set_aside;
 }
 
 bool apply_gate::has_lost_processor() {

@@ -35,20 +35,26 @@ class apply_gate {
   /// `next` is the entry after the last applied one.
   decision decide(const raft::entry& next);
 
-  /// For an entry that is skipped: the actors to set aside, or none if it is skipped as a whole.
-  [[nodiscard]] std::set<std::string> actors_to_set_aside(const raft::entry& e) const;
+  /// What the processor gets for an entry that is a command.
+  [[nodiscard]] command command_of(const raft::entry& e) const {
+    return {e.index, e.term, e.data, e.type == raft::entry_type::session, version_, level_};
+  }
+  /// Records the skip of a command that the processor does not see.
+  reply skip(persistence::state_batch& own, const raft::entry& e) const;
+  /// For a skipped command that the processor does see: has the batch that applies it record the
+  /// skip. Returns the actors to set aside, or none if it is skipped as a whole.
+  [[nodiscard]] std::set<std::string> skip_with_next_batch(const raft::entry& e);
 
   /// Whether a handler was abandoned since the last call. Nothing is applied after that.
   bool has_lost_processor();
   /// The entry at which the replica is suspended can now be passed: it should start again.
   [[nodiscard]] bool may_resume() const;
-  [[nodiscard]] std::uint32_t version() const { return version_; }
-  [[nodiscard]] codec::group_level level() const { return level_; }
 
  private:
   [[nodiscard]] bool is_marked(const raft::entry& e) const {
     return decided_.contains({e.index, e.term}) || crashed_.contains({e.index, e.term});
   }
+  void log_skip(const raft::entry& e) const;
   decision halt(codec::replica_state why, const raft::entry& at);
   [[nodiscard]] bool comes_too_late(const raft::entry& e) const;
 

@@ -15,16 +15,11 @@
 #include "cluster/placement/directory/commands.hpp"
 #include "cluster/placement/directory/records.hpp"
 #include "cluster/placement/directory/rejection.hpp"
+#include "groups/group_placement.hpp"
 #include "troupe/group.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::groups {
-
-/// Where to send a request for a group.
-struct group_route {
-  raft::group_id id;
-  placement::node_list nodes;  ///< those that are or may be voters; those that are up come first
-};
 
 /// What one or more applied entries have changed.
 struct directory_change {

@@ -5,6 +5,7 @@
 
 #include "actors/gather.hpp"
 #include "cluster/directory/following_rules.hpp"
+#include "codec/feature.hpp"
 #include "groups/peers/next_book.hpp"
 #include "raft/rescue.hpp"
 
@@ -85,15 +86,14 @@ placement::node_list nodes_to_follow(const peer_table& nodes) {
 
 }  // namespace
 
-bool prepare_directory(const node_parts& node, raft::group_id group,
+bool prepare_directory(const node_facts& facts, const local_groups& groups,
+                       const cluster_directory& cluster, raft::group_id group,
                        const raft::configuration& from, const raft::configuration& to) {
   const auto& before = followed_voters(from);
   const auto& after = followed_voters(to);
-  if (before == after || !node.cluster) return true;
-  if (node.cluster->mode() != placement::placement_mode::disabled) return true;
-  const auto& facts = *node.facts;
+  if (before == after || cluster.mode() != placement::placement_mode::disabled) return true;
   if (!facts.nodes->founding_of(placement::directory_group).is_founded) return true;
-  const auto reference = reference_of(*facts.nodes, *node.groups, *node.cluster);
+  const auto reference = reference_of(*facts.nodes, groups, cluster);
   if (!reference || reference->id() != group) return true;
 
   const auto validity = facts.tick * facts.election_timeout_ticks * announcement_timeouts;
@@ -103,7 +103,7 @@ bool prepare_directory(const node_parts& node, raft::group_id group,
   return may_change_voters(before, after, of_directory, unreachable_members(facts, all));
 }
 
-directory_follower::directory_follower(const node_parts& node,
+directory_follower::directory_follower(const cluster_parts& node,
                                        std::shared_ptr<local_backend> backend,
                                        std::shared_ptr<neighbours> others)
     : facts_(node.facts),
@@ -150,7 +150,7 @@ bool directory_follower::can_follow() const {
   if (!nodes.founding_of(placement::directory_group).is_founded) {
     // It is about to be founded, perhaps with the members from before a change.
     const auto oldest = groups_->find(nodes.oldest_group());
-    return oldest && oldest->level() >= codec::group_level::level_2 &&
+    return oldest && supports(oldest->level(), codec::feature::placement) &&
            nodes.founding_waits_for().empty();
   }
   const auto peers = nodes.configuration_of(placement::directory_group);

@@ -13,21 +13,23 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/cluster_parts.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 
-/// See node_parts::prepare_directory. After it returns false, the directory keeper changes the
+/// See group_placement::prepare_change. After it returns false, the directory keeper changes the
 /// directory's voters for as long as the leader keeps asking, and undoes that if it gives up.
-[[nodiscard]] bool prepare_directory(const node_parts& node, raft::group_id group,
+[[nodiscard]] bool prepare_directory(const node_facts& facts, const local_groups& groups,
+                                     const cluster_directory& cluster, raft::group_id group,
                                      const raft::configuration& from,
                                      const raft::configuration& to);
 
 class directory_follower : public std::enable_shared_from_this<directory_follower> {
  public:
-  directory_follower(const node_parts& node, std::shared_ptr<local_backend> backend,
+  directory_follower(const cluster_parts& node, std::shared_ptr<local_backend> backend,
                      std::shared_ptr<neighbours> others);
 
   /// Starts responding to other nodes.

@@ -23,7 +23,8 @@ node_source source_of(const placement::directory& state) {
 
 }  // namespace
 
-directory_keeper::directory_keeper(const node_parts& node, std::shared_ptr<local_backend> backend,
+directory_keeper::directory_keeper(const cluster_parts& node,
+                                   std::shared_ptr<local_backend> backend,
                                    std::shared_ptr<neighbours> others,
                                    std::function<bool()> is_adding)
     : facts_(node.facts),

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "actors/loop_actor.hpp"
+#include "cluster/cluster_parts.hpp"
 #include "cluster/directory/directory_follower.hpp"
 
 namespace troupe::groups {
@@ -33,7 +34,7 @@ struct directory_events {
 class directory_keeper {
  public:
   /// `is_adding` says whether the program may still add groups or apps.
-  directory_keeper(const node_parts& node, std::shared_ptr<local_backend> backend,
+  directory_keeper(const cluster_parts& node, std::shared_ptr<local_backend> backend,
                    std::shared_ptr<neighbours> others, std::function<bool()> is_adding);
   ~directory_keeper();
   directory_keeper(const directory_keeper&) = delete;

@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/directory/cluster_directory.hpp"
-#include "codec/configuration_context.hpp"
-
 namespace troupe::groups {
 namespace {
 
@@ -18,39 +15,28 @@ bool is_reconciled(const placement::directory& state, const placement::group_rec
 
 }  // namespace
 
-reconciler::reconciler(const node_parts& node, const group_spec& spec)
-    : node_(node),
+reconciler::reconciler(std::shared_ptr<const node_facts> facts,
+                       std::shared_ptr<cluster_directory> cluster, const group_spec& spec)
+    : facts_(std::move(facts)),
+      cluster_(std::move(cluster)),
       spec_(spec),
-      pauses_({node.facts->tick, node.facts->heartbeat_ticks * node.facts->tick}) {}
+      pauses_({facts_->tick, facts_->heartbeat()}) {}
 
 std::optional<placement::group_record> reconciler::desired() const {
   std::optional<placement::group_record> found;
-  if (!node_.cluster) return found;
-  node_.cluster->read([&](const placement::directory& state) {
+  cluster_->read([&](const placement::directory& state) {
     const auto* group = placement::lookup(state.groups, spec_.id);
     if (group != nullptr && is_reconciled(state, *group)) found = *group;
   });
   return found;
 }
 
-void reconciler::committed(const raft::entries& entries) {
-  for (const auto& e : entries) {
-    if (e->type == raft::entry_type::configuration) committed(e->data);
-  }
-}
-
-void reconciler::committed(const raft::bytes& context) {
-  if (const auto carried = codec::decode_context(context.view())) {
-    recorded_ = std::max(recorded_, {carried->generation_term, carried->generation_index});
-  }
-}
-
-/// One report is in flight at a time. decide() repeats it until the directory has it.
+/// One report is in flight at a time. next_step() repeats it until the directory has it.
 void reconciler::report_converged(const placement::report_converged& report) {
   if (reporting_.first == report.reached && !reporting_.second.expired()) return;
   auto in_flight = std::make_shared<bool>();
   reporting_ = {report.reached, in_flight};
-  node_.cluster->propose(
+  cluster_->propose(
       report, std::nullopt,
       [in_flight = std::move(in_flight)](const directory_result&) mutable { in_flight.reset(); });
 }
@@ -58,7 +44,7 @@ void reconciler::report_converged(const placement::report_converged& report) {
 /// Once placement is enabled, the next step of the reconciler would undo such a change.
 error reconciler::objection_to(const codec::membership_request& wanted,
                                const raft::core& core) const {
-  if (!node_.cluster || node_.cluster->mode() == placement::placement_mode::disabled) return {};
+  if (cluster_->mode() == placement::placement_mode::disabled) return {};
   const bool is_left_alone = !desired();
   const bool is_allowed = std::ranges::all_of(wanted.changes, [&](const codec::wanted_change& c) {
     const bool keeps_members = c.kind != raft::change_kind::remove && core.peers().contains(c.id);
@@ -82,18 +68,14 @@ error reconciler::objection_to(const codec::membership_request& wanted,
           {}};
 }
 
-void reconciler::rest_until(clock::time_point time) {
-  next_look_ = time;
-  round_.reset();
-}
-
 placement::leader_view reconciler::view_of(const raft::core& core,
-                                           const raft::core_status& status) const {
+                                           codec::generation recorded) const {
+  const auto status = core.status();
   placement::leader_view view;
   view.peers = status.peers;
-  // Once the entry is applied, committed() has been called for it.
+  // Once the entry is applied, `recorded` includes it.
   view.is_committed = status.peers_applied && !core.refuse_change({});
-  view.recorded = recorded_;
+  view.recorded = recorded;
   view.configured = {.term = status.soft.term, .index = status.commit};
   if (!round_) return view;
   for (const auto& p : status.progress) {
@@ -105,72 +87,71 @@ placement::leader_view reconciler::view_of(const raft::core& core,
   return view;
 }
 
-reconciler::action reconciler::decide(raft::core& core, const placement::group_record& group,
-                                      clock::time_point now) {
+reconciler::step reconciler::next_step(raft::core& core, codec::generation recorded,
+                                       clock::time_point now) {
   using placement::step_kind;
-  const auto& facts = *node_.facts;
-  const auto election_timeout = facts.election_timeout_ticks * facts.tick;
-  if (round_ && now >= round_->ends) round_.reset();
-  const auto view = view_of(core, core.status());
-  auto step = placement::reconcile(group, view);
+  const auto group = desired();
+  if (!group || (round_ && now >= round_->ends)) round_.reset();
+  if (!group) return {};
+  const auto view = view_of(core, recorded);
+  auto wanted = placement::reconcile(*group, view);
   const auto look_again = [&](bool has_acted) {
     if (has_acted) pauses_.reset();
-    next_look_ = now + pauses_.next();
+    return now + pauses_.next();
   };
 
-  switch (step.kind) {
+  switch (wanted.kind) {
     case step_kind::done:
     case step_kind::wait_for_directory:
-      rest();
+      round_.reset();
       return {};
     case step_kind::wait_for_commit:
-      look_again(false);
-      return {};
+      return {.next_at = look_again(false)};
     case step_kind::add_learner:
-      if (facts.nodes->contains(step.change.changes.front().id)) break;
-      look_again(false);  // its address is not known yet
-      return {};
+      if (facts_->nodes->contains(wanted.change.changes.front().id)) break;
+      return {.next_at = look_again(false)};  // its address is not known yet
     case step_kind::wait_for_catch_up:
-    case step_kind::wait_for_majority:
-      look_again(!round_);
-      if (!round_) round_ = {core.poll_members(), core.commit(), now + election_timeout};
-      return {};
+    case step_kind::wait_for_majority: {
+      const bool is_new = !round_;
+      if (is_new) round_ = {core.poll_members(), core.commit(), now + facts_->election_timeout()};
+      return {.next_at = look_again(is_new)};
+    }
     case step_kind::report_converged:
-      next_look_ = now + election_timeout;
-      report_converged({group.id, group.generation, view.configured});
-      return {};
+      report_converged({group->id, group->generation, view.configured});
+      return {.next_at = now + facts_->election_timeout()};
     default:
       break;
   }
-  const bool leaves = step.kind == step_kind::change_voters && !group.desired.is_voter(facts.self);
-  auto next = leaves ? prepare_leaving(group, view, std::move(step.change), now)
-                     : action(std::move(step.change));
-  const bool acts = !std::holds_alternative<std::monostate>(next);
-  look_again(acts);
+  const bool leaves =
+      wanted.kind == step_kind::change_voters && !group->desired.is_voter(facts_->self);
+  auto next = leaves ? prepare_leaving(*group, view, std::move(wanted.change), now)
+                     : step{.change = std::move(wanted.change)};
+  const bool acts = next.change || !next.transfer_to.is_none();
+  next.generation = group->generation;
+  next.next_at = look_again(acts);
   if (acts) round_.reset();
   return next;
 }
 
 /// A leader never removes itself. So it learns the outcome of every write that it accepted, and a
 /// replica that could apply the whole log remains after each change.
-reconciler::action reconciler::prepare_leaving(const placement::group_record& group,
-                                               const placement::leader_view& view,
-                                               raft::configuration_change change,
-                                               clock::time_point now) {
-  const auto& facts = *node_.facts;
+reconciler::step reconciler::prepare_leaving(const placement::group_record& group,
+                                             const placement::leader_view& view,
+                                             raft::configuration_change change,
+                                             clock::time_point now) {
   auto successors = view.caught_up;
   std::erase_if(successors, [&](raft::node_id id) {
     return !view.peers.is_voter(id) || !group.desired.is_voter(id);
   });
   if (successors.empty()) {
-    std::erase_if(change.changes, [&](const auto& c) { return c.id == facts.self; });
-    return change.changes.empty() ? action{} : std::move(change);
+    std::erase_if(change.changes, [&](const auto& c) { return c.id == facts_->self; });
+    return change.changes.empty() ? step{} : step{.change = std::move(change)};
   }
   if (now < next_hand_over_) return {};
   // A successor with a full disk or a faulty processor hands the leadership back.
-  next_hand_over_ = now + 2 * facts.election_timeout_ticks * facts.tick;
+  next_hand_over_ = now + 2 * facts_->election_timeout();
   // The groups of a draining node do not all go to the same successor.
-  return hand_over{successors[(group.id.value() + hand_overs_++) % successors.size()]};
+  return {.transfer_to = successors[(group.id.value() + hand_overs_++) % successors.size()]};
 }
 
 }  // namespace troupe::groups

@@ -50,7 +50,7 @@ struct peer_exchange {
 
 class keeper {
  public:
-  keeper(const caf::actor_clock& time, node_parts node, std::string path,
+  keeper(const caf::actor_clock& time, cluster_parts node, std::string path,
          codec::founding_state stored)
       : clock_(time),
         node_(std::move(node)),
@@ -423,7 +423,7 @@ class keeper {
   }
 
   const caf::actor_clock& clock_;
-  node_parts node_;
+  cluster_parts node_;
   std::string path_;
   clock::time_point started_ = clock_.now();
   codec::founding_state stored_;  ///< in the file
@@ -477,7 +477,7 @@ void act_now(cluster_keeper_self self) {
 }
 
 cluster_keeper_actor::behavior_type make_cluster_keeper(cluster_keeper_self self,
-                                                        const node_parts& node,
+                                                        const cluster_parts& node,
                                                         const std::string& path) {
   auto stored = read_foundings(path);
   if (!stored) {
@@ -514,7 +514,7 @@ cluster_keeper_actor::behavior_type make_cluster_keeper(cluster_keeper_self self
 
 }  // namespace
 
-cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, node_parts node,
+cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, cluster_parts node,
                                           std::string path) {
   return actors::spawn_blocking(system, make_cluster_keeper, std::move(node), std::move(path));
 }

@@ -17,13 +17,13 @@
 
 #include <string>
 
+#include "cluster/cluster_parts.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/neighbours.hpp"
-#include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
-cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, node_parts node,
+cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, cluster_parts node,
                                           std::string path);
 
 /// Must be called before the node listens: a node without this part is treated as an older release.

@@ -7,19 +7,13 @@
 #include <optional>
 
 #include "cluster/placement/directory/records.hpp"
+#include "codec/tombstone.hpp"
 #include "raft/configuration.hpp"
 #include "raft/output.hpp"
 
 namespace troupe::placement {
 
-/// What remains of a deleted replica. Without it, a later replica could vote twice in one term, or
-/// help a stale voter to win with a log that lacks committed entries.
-struct tombstone {
-  generation order;
-  raft::hard_state hard;
-  raft::log_position converged;
-  friend bool operator==(const tombstone&, const tombstone&) = default;
-};
+using codec::tombstone;
 
 /// What a node durably holds of one group.
 struct stored_replica {

@@ -12,9 +12,9 @@
 
 #include <memory>
 
+#include "cluster/cluster_parts.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/local_groups.hpp"
-#include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 

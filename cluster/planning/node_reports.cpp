@@ -127,7 +127,7 @@ placement::cluster_reports merge_reports(report_messages messages) {
 
 }  // namespace
 
-void serve_reports(neighbours& others, const node_parts& node, caf::actor_system& system,
+void serve_reports(neighbours& others, const cluster_parts& node, caf::actor_system& system,
                    std::string data_directory) {
   const auto sources = std::make_shared<report_sources>();
   sources->facts = node.facts;

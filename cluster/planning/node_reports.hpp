@@ -5,9 +5,9 @@
 #include <functional>
 #include <string>
 
+#include "cluster/cluster_parts.hpp"
 #include "cluster/placement/planner/reports.hpp"
 #include "groups/tables/neighbours.hpp"
-#include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
@@ -18,7 +18,7 @@ void collect_reports(const node_parts& node, const neighbours& others,
 
 /// From now on the node responds to collect_reports(). Each report is prepared on a thread of its
 /// own; with 32 in progress, a request fails with `overloaded`. It wakes no idle group.
-void serve_reports(neighbours& others, const node_parts& node, caf::actor_system& system,
+void serve_reports(neighbours& others, const cluster_parts& node, caf::actor_system& system,
                    std::string data_directory);
 
 }  // namespace troupe::groups

@@ -38,7 +38,8 @@ struct planner_events {
 
 class planner {
  public:
-  planner(const actors::loop_actor& loop, node_parts node, std::shared_ptr<const neighbours> others)
+  planner(const actors::loop_actor& loop, cluster_parts node,
+          std::shared_ptr<const neighbours> others)
       : node_(std::move(node)), others_(std::move(others)), inbox_(loop) {
     subscription_ = node_.cluster->subscribe([inbox = inbox_](const directory_change& change) {
       const bool concerns_apps = change.has_nodes_or_apps ||
@@ -262,7 +263,7 @@ class planner {
     }
   }
 
-  node_parts node_;
+  cluster_parts node_;
   std::shared_ptr<const neighbours> others_;
   actors::inbox<planner_events> inbox_;
   std::shared_ptr<void> subscription_;
@@ -278,7 +279,7 @@ class planner {
 
 }  // namespace
 
-void start_planner(actors::loop_actor& loop, caf::actor_system& system, node_parts node,
+void start_planner(actors::loop_actor& loop, caf::actor_system& system, cluster_parts node,
                    std::shared_ptr<const neighbours> others) {
   const auto work = std::make_shared<planner>(loop, std::move(node), std::move(others));
   loop.start(system, [work](clock::time_point now) { return work->step(now); });

@@ -12,13 +12,13 @@
 #include <memory>
 
 #include "actors/loop_actor.hpp"
+#include "cluster/cluster_parts.hpp"
 #include "groups/tables/neighbours.hpp"
-#include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
 /// The planner runs in `loop`, and keeps `node` until that is stopped.
-void start_planner(actors::loop_actor& loop, caf::actor_system& system, node_parts node,
+void start_planner(actors::loop_actor& loop, caf::actor_system& system, cluster_parts node,
                    std::shared_ptr<const neighbours> others);
 
 }  // namespace troupe::groups

@@ -4,9 +4,10 @@
 
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
-#include "groups/requests/level_check.hpp"
+#include "codec/feature.hpp"
 #include "groups/requests/shard_names.hpp"
 
 namespace troupe::groups {
@@ -47,8 +48,8 @@ bool can_be_created(const placement::directory& state, const node_facts& facts,
 
 /// Whether the directory has a quorum or is about to: all nodes are connected and support it, or
 /// there is no other group that would keep a new node unready until they are.
-bool expects_directory(const node_parts& node, const std::vector<group_entry_ptr>& local) {
-  constexpr auto needed = codec::group_level::level_2;
+bool expects_directory(const cluster_parts& node, const std::vector<group_entry_ptr>& local) {
+  constexpr auto needed = level_of(codec::feature::placement);
   const auto& facts = *node.facts;
   if (reachable_level(facts) >= needed) return true;
   return facts.level_max >= needed && std::ranges::all_of(local, [](const auto& entry) {
@@ -56,7 +57,7 @@ bool expects_directory(const node_parts& node, const std::vector<group_entry_ptr
          });
 }
 
-void list_missing_apps(const node_parts& node, const placement::directory& state,
+void list_missing_apps(const cluster_parts& node, const placement::directory& state,
                        bool is_directory_expected, std::vector<std::string>& missing) {
   for (const auto& [name, app] : state.apps) {
     if (!app.has_workers()) continue;
@@ -82,7 +83,7 @@ void list_missing_apps(const node_parts& node, const placement::directory& state
   }
 }
 
-void list_missing_shards(const node_parts& node, const placement::directory& state,
+void list_missing_shards(const cluster_parts& node, const placement::directory& state,
                          std::vector<std::string>& missing) {
   for (const auto& [id, group] : state.groups) {
     if (!group.is_shard() || !is_settled_voter(group, node.facts->self)) continue;
@@ -97,13 +98,13 @@ void list_missing_shards(const node_parts& node, const placement::directory& sta
 
 }  // namespace
 
-bool is_used_by_program(const node_parts& node, const std::string& name) {
+bool is_used_by_program(const cluster_parts& node, const std::string& name) {
   if (const auto app = node.apps->find(name)) return app->registration == 0;
   const auto group = node.groups->find(name);
   return group && !group->is_shard() && !group->is_stand_in();
 }
 
-readiness_scope scope_of_readiness(const node_parts& node,
+readiness_scope scope_of_readiness(const cluster_parts& node,
                                    const std::vector<unaccounted_replica>& unaccounted) {
   readiness_scope scope;
   node.cluster->read([&](const placement::directory& state) {

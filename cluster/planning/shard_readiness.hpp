@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/tables/node_parts.hpp"
+#include "cluster/cluster_parts.hpp"
 
 namespace troupe::groups {
 
@@ -15,9 +15,9 @@ struct readiness_scope {
 };
 
 /// Whether this node's program has added an app or a group with this name.
-bool is_used_by_program(const node_parts& node, const std::string& name);
+bool is_used_by_program(const cluster_parts& node, const std::string& name);
 
-readiness_scope scope_of_readiness(const node_parts& node,
+readiness_scope scope_of_readiness(const cluster_parts& node,
                                    const std::vector<unaccounted_replica>& unaccounted);
 
 /// Whether this is a shard that only lacks a leader, and has had time to find one. Other nodes

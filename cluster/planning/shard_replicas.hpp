@@ -1,7 +1,7 @@
-// shard_replicas: carries out cluster/placement/replica_rule.hpp for the shards of this node: creates,
-// starts, stops and deletes their replicas. Each step covers all given shards with one sync, and
-// after a crash the next call continues from what is on disk. Independent of threads, of the
-// network and of how a replica runs. Blocks; not thread-safe.
+// shard_replicas: carries out cluster/placement/replica_rule.hpp for the shards of this node:
+// creates, starts, stops and deletes their replicas. Each step covers all given shards with one
+// sync, and after a crash the next call continues from what is on disk. Independent of threads, of
+// the network and of how a replica runs. Blocks; not thread-safe.
 #pragma once
 
 #include <cstdint>

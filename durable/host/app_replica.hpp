@@ -11,12 +11,11 @@
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/shard_gate.hpp"
 #include "durable/shard/shard.hpp"
-#include "groups/reply_gate.hpp"
 
 namespace troupe::durable {
 
 /// Create it with std::make_shared.
-class app_replica final : public shard_gate, public groups::reply_gate {
+class app_replica final : public shard_gate {
  public:
   /// Returns whether it has taken the completion.
   using list_handler = std::function<bool(const actors_query&, const query_options&, completion&)>;
@@ -37,7 +36,11 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   void add_counters_to(app_counters& total) const;
 
   // request_gate
-  [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
+  [[nodiscard]] bool sees_skipped_commands() const override { return true; }
+  [[nodiscard]] raft::bytes mark_skipped(const raft::bytes& command,
+                                         const std::set<std::string>& set_aside) const override {
+    return raft::bytes(marked_as_skipped(command.view(), set_aside));
+  }
   [[nodiscard]] bool may_apply_late(const raft::entries& committed) const override;
   [[nodiscard]] std::string cluster_key_prefix() const override;
   [[nodiscard]] bool is_unused() const override;
@@ -48,8 +51,6 @@ class app_replica final : public shard_gate, public groups::reply_gate {
                          completion& done) override;
   void agreed(const codec::agreement& on) override;
   void stop() override;
-
-  // reply_gate
   [[nodiscard]] bool may_hold_reply(const raft::bytes& command) const override;
   [[nodiscard]] completion hold_reply(std::chrono::steady_clock::time_point deadline,
                                       completion done) override;

@@ -10,6 +10,7 @@
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
 #include "codec/feature.hpp"
@@ -24,7 +25,6 @@
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/turns.hpp"
 #include "groups/processing/processor_host.hpp"
-#include "groups/requests/level_check.hpp"
 #include "node/node_internals.hpp"
 #include "troupe/app.hpp"
 
@@ -503,7 +503,7 @@ std::string app_on_node::problem() const {
            " shards, but this program has " + std::to_string(app_->shard_count) +
            "; allow that count with shards() or shards_max()";
   }
-  auto why = groups::below_level_2(*node_.facts, "app '" + app_->name + "'");
+  auto why = groups::check_placement_level(*node_.facts, "app '" + app_->name + "'");
   return why.code == error_code::refused ? std::move(why.message) : obstacle;
 }
 

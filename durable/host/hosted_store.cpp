@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <atomic>
 
+#include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/shard_gate.hpp"
 #include "groups/processing/processor_host.hpp"
-#include "groups/requests/level_check.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::durable {

@@ -6,11 +6,11 @@
 #include "actors/contained.hpp"
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "groups/requests/level_check.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -172,7 +172,7 @@ bool shard_gate::finishes_deletion(std::string_view command) const {
 error shard_gate::check_level(const codec::agreement& agreement) const {
   return codec::supports(agreement.level, codec::feature::shards)
              ? error{}
-             : groups::below_level_2(*node_.facts, feature_);
+             : groups::check_placement_level(*node_.facts, feature_);
 }
 
 clock_reading shard_gate::read_clock() {

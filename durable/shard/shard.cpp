@@ -184,7 +184,7 @@ struct marked_entry {
   std::vector<actor_address> set_aside{};
 };
 
-/// See actors::fsm_caller_options::skipped_prefix.
+/// The inverse of marked_as_skipped().
 marked_entry read_marks(const command& entry) {
   auto data = entry.data.view();
   if (!data.starts_with(skipped_mark)) return {data};
@@ -459,6 +459,14 @@ error shard::conflict_with(const schema& declared, const shard_place& place) con
 shard_status shard::reported(shard_status status) const {
   if (status.schema_version == 0) status.place = place_;
   return status;
+}
+
+std::string marked_as_skipped(std::string_view command, const std::set<std::string>& set_aside) {
+  std::string marked(set_aside.empty() ? 1 : 2, skipped_mark);
+  for (const auto& actor : set_aside) marked += actor + ' ';
+  if (!set_aside.empty()) marked += '\n';
+  marked += command;
+  return marked;
 }
 
 }  // namespace troupe::durable

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -95,5 +96,10 @@ class shard : public processor {
   mutable std::mutex mutex_;
   std::shared_ptr<const checked_schema> committed_;  ///< written under mutex_
 };
+
+/// What a shard gets in place of a command that an operator has skipped: skipped_mark, and then the
+/// command. To set actors aside instead, the mark is doubled, and followed by each actor with a
+/// space after it, and a newline.
+std::string marked_as_skipped(std::string_view command, const std::set<std::string>& set_aside);
 
 }  // namespace troupe::durable

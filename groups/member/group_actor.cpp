@@ -1,5 +1,8 @@
 #include "groups/member/group_actor.hpp"
 
+#include <optional>
+#include <utility>
+
 #include "actors/logging.hpp"
 #include "groups/member/member.hpp"
 #include "persistence/remedy.hpp"
@@ -8,47 +11,84 @@
 namespace troupe::groups {
 namespace {
 
-// The state wraps member so that CAF can default-construct it and name the actor.
 struct group_state {
   static inline const char* name = "group";
   group_state() = default;
-  std::optional<groups::member> member;
-  bool is_loading = false;  ///< false until the founding says how the replica starts
-  bool flush_sent = false;
-  bool waits_for_data = false;  ///< until another node has sent its own
+  std::optional<groups::member> member;  ///< optional only because CAF default-constructs a state
+  bool has_begun_loading = false;
+  bool needs_snapshot = false;  ///< the stored state is unusable; see await_snapshot()
+  bool is_flush_pending = false;
 };
 
 using self_pointer = group_actor::stateful_pointer<group_state>;
 
-/// Acts behind everything that the mailbox holds now, so that one output covers it all.
+/// The registry starts a replica that exits for this reason again at once, and logs no failure.
+void restart(self_pointer self) {
+  self->quit(caf::exit_reason::user_shutdown);
+}
+
+// ---- batching ----------------------------------------------------------------------------------
+
+/// The flush arrives behind every message that is in the mailbox now, so one covers them all. An
+/// idle group flushes after each message, and a busy one forms large batches without any timer.
 void flush_later(self_pointer self) {
-  if (self->state.flush_sent || !self->state.member->serving()) return;
-  self->state.flush_sent = true;
+  auto& state = self->state;
+  if (state.is_flush_pending || !state.member->serving()) return;
+  state.is_flush_pending = true;
   actors::send(group_actor(self), actors::flush{});
 }
 
 void flush_now(self_pointer self) {
-  auto& state = self->state;
-  state.flush_sent = false;
-  if (!state.member->serving()) return;
+  auto& member = *self->state.member;
+  self->state.is_flush_pending = false;
+  if (!member.serving()) return;
   const auto now = self->clock().now();
-  state.member->advance(now);
-  state.member->flush(now);
-  if (!state.member->serving()) return;  // it has begun to install a snapshot, and has no core
-  if (state.member->is_outdated_by_founding()) self->quit(caf::exit_reason::user_shutdown);
+  member.advance(now);
+  member.flush(now);
+  if (member.serving() && member.agreement().is_outdated()) restart(self);
 }
 
-role_host host_of(self_pointer self) {
-  return {&self->system(), group_actor(self),
-          [self](const caf::actor& role) { self->link_to(role); },
-          [self](const caf::actor& role) { self->unlink_from(role); }};
+/// Gives the replica an input. One that is not serving drops it, which Raft treats as a lost
+/// message.
+template <class Input>
+void step(self_pointer self, const Input& input) {
+  auto& member = *self->state.member;
+  if (!member.serving()) return;
+  input(member);
+  flush_later(self);
 }
 
-/// Its log is whole, so nothing that it promised is forgotten. But it begins behind what the state
-/// holds. Until another node's state is here it neither votes nor takes entries: the replica watch
-/// asks for one.
-void wait_for_data(self_pointer self, const services& node, const group_spec& spec,
-                   const persistence::status& why) {
+/// For an input that may wake a quiesced group, whose timers have been stopped. The core must count
+/// the time that has passed before the input. Afterwards it would look like a silent leader.
+template <class Input>
+void advance_and_step(self_pointer self, const Input& input) {
+  step(self, [&](member& m) {
+    const auto now = self->clock().now();
+    m.advance(now);
+    input(m, now);
+  });
+}
+
+void take_requests(self_pointer self, request_batch& batch) {
+  auto& member = *self->state.member;
+  if (batch.open) batch.proposals = batch.open->take();
+  if (!member.serving()) {
+    for (auto& r : batch.proposals) member.postpone(std::move(r));
+    for (auto& r : batch.queries) member.postpone(std::move(r));
+    return;
+  }
+  for (auto& r : batch.proposals) member.propose(std::move(r));
+  for (auto& r : batch.queries) member.query(std::move(r));
+  flush_later(self);
+}
+
+// ---- loading -----------------------------------------------------------------------------------
+
+/// The state was lost or corrupt, and the log no longer has the entries to rebuild it. The log is
+/// intact, so the replica has forgotten no vote or acknowledgement. It stays out of Raft until the
+/// replica watch has made another node send a snapshot.
+void await_snapshot(self_pointer self, const services& node, const group_spec& spec,
+                    const persistence::status& why) {
   const auto entry = node.groups->find(spec.id);
   if (!entry || node.facts->nodes->addresses().size() < 2) {
     return node.fatal("a group cannot be loaded: " +
@@ -58,163 +98,152 @@ void wait_for_data(self_pointer self, const services& node, const group_spec& sp
   entry->set_lacks_data(true);
   entry->set_takes_part(false);
   node.monitors->add_changed(spec.id);
-  self->state.waits_for_data = true;
+  self->state.needs_snapshot = true;
 }
 
-void take_data(self_pointer self, const services& node, const group_spec& spec,
-               const actors::peer_messages& arrived) {
+void install_awaited(self_pointer self, const services& node, const group_spec& spec,
+                     const actors::peer_messages& arrived) {
   for (const auto& m : arrived.messages) {
     const auto* snapshot = std::get_if<raft::install_snapshot>(&m.body);
     if (snapshot == nullptr) continue;
     if (const auto entry = node.groups->find(spec.id)) entry->copied(snapshot->point.index);
-    // The member starts again when it is installed.
-    self->state.waits_for_data = false;
+    self->state.needs_snapshot = false;
     return actors::send(node.snapshotter, actors::install_job{spec.id, snapshot->point,
                                                               snapshot->source, group_actor(self)});
   }
 }
 
-void begin(self_pointer self, actors::loaded_member& loaded, const services& node,
-           const group_spec& spec, const replica_start& start) {
+void finish_loading(self_pointer self, actors::loaded_member& loaded, const services& node,
+                    const group_spec& spec) {
   if (loaded.status.code() == persistence::status_code::absent) {
-    return wait_for_data(self, node, spec, loaded.status);
+    return await_snapshot(self, node, spec, loaded.status);
   }
-  // The registry lets some time pass before the next attempt.
+  // Memory or file descriptors may come back, so the registry tries again.
   if (persistence::is_shortage(loaded.status.code())) {
     return self->quit(caf::make_error(caf::sec::runtime_error, loaded.status.message()));
   }
   if (!loaded.status.ok()) {
     return node.fatal("a group cannot be loaded: " + persistence::with_remedy(loaded.status));
   }
-  self->state.member->begin(std::move(loaded), start, self->clock().now());
+  self->state.member->begin(std::move(loaded), self->clock().now());
   flush_later(self);
 }
 
+/// The log writer does the loading, because it takes its jobs in order. So the replica reads every
+/// write that its predecessor had sent before it exited.
 void load(self_pointer self, const services& node, const group_spec& spec) {
-  const auto start = node.facts->nodes->founding_of(spec.id).start;
-  if (!start) return;
-  self->state.is_loading = true;
-  self->request(node.log_writer, caf::infinite, actors::load_job{spec.id, start->initial})
-      .then([=](actors::loaded_member& loaded) { begin(self, loaded, node, spec, *start); },
+  auto initial = self->state.member->agreement().initial_members();
+  if (!initial) return;
+  self->state.has_begun_loading = true;
+  self->request(node.log_writer, caf::infinite, actors::load_job{spec.id, *std::move(initial)})
+      .then([=](actors::loaded_member& loaded) { finish_loading(self, loaded, node, spec); },
             [=](const caf::error& why) { self->quit(why); });
 }
 
-/// Gives an input to the member. While the stores are read inputs are dropped: peers repeat theirs.
-template <class Input>
-void step(self_pointer self, Input&& input) {
-  auto& member = *self->state.member;
-  if (!member.serving()) return;
-  input(member);
-  flush_later(self);
-}
+// ---- messages ----------------------------------------------------------------------------------
 
-/// For inputs that may wake a silent group: the time that it slept must not count as the silence of
-/// a leader, nor of followers.
-template <class Input>
-void step_at_present(self_pointer self, Input&& input) {
-  step(self, [&](auto& m) {
-    const auto now = self->clock().now();
-    m.advance(now);
-    input(m, now);
-  });
-}
-
-void take(self_pointer self, request_batch& together) {
+void take_rescue(self_pointer self, raft::node_id node, const rescue_request& r) {
   auto& member = *self->state.member;
-  if (together.open) together.proposals = together.open->take();
-  if (!member.serving()) {
-    for (auto& r : together.proposals) member.refuse_while_loading(std::move(r));
-    for (auto& r : together.queries) member.refuse_while_loading(std::move(r));
-    return;
+  flush_now(self);  // so that the log writer has every entry that the core has
+  if (!self->state.has_begun_loading) {
+    r.view->self = node;
+    r.view->quorum = quorum_state::outside;
+    if (r.plan.empty()) return r.done->answer(response{});
   }
-  for (auto& r : together.proposals) member.propose(std::move(r));
-  for (auto& r : together.queries) member.query(std::move(r));
-  flush_later(self);
+  if (!member.serving()) return r.done->fail(error_code::no_leader, member.not_ready());
+  if (member.rescue(r, self->clock().now())) restart(self);
 }
 
-group_actor::behavior_type make_group(self_pointer self, services node, group_spec spec) {
-  self->state.member.emplace(node, spec, host_of(self));
+group_actor::behavior_type make_group(self_pointer self, const services& node,
+                                      const group_spec& spec) {
+  auto* const replica = &self->state.member.emplace(
+      node, spec,
+      role_host{&self->system(), group_actor(self),
+                [self](const caf::actor& child) { self->link_to(child); },
+                [self](const caf::actor& child) { self->unlink_from(child); }});
   load(self, node, spec);
-  const auto member = [self]() -> groups::member& { return *self->state.member; };
-  // CAF tries them one after the other: what comes most often stands first.
+  // CAF tries the handlers in order, so those of a write come first.
   return {
-      [=](request_batch& together) { take(self, together); },
+      [=](request_batch& batch) { take_requests(self, batch); },
       [=](actors::flush) { flush_now(self); },
       [=](actors::peer_messages& arrived) {
-        if (self->state.waits_for_data) return take_data(self, node, spec, arrived);
-        step_at_present(self, [&](auto& m, auto) { m.arrived(arrived); });
+        if (self->state.needs_snapshot) return install_awaited(self, node, spec, arrived);
+        advance_and_step(self, [&](member& m, auto) { m.receive(arrived); });
       },
-      [=](const actors::log_stable& s) { step(self, [&](auto& m) { m.stable(s.sequence); }); },
-      [=](const actors::applied& a) {
-        if (!member().serving()) return;
-        member().applied(a, self->clock().now());
-        if (member().has_output()) flush_later(self);
+      [=](const actors::log_stable& s) { step(self, [&](member& m) { m.stable(s.sequence); }); },
+      [=](const actors::applied& batch) {
+        if (!replica->serving()) return;
+        replica->applied(batch, self->clock().now());
+        if (replica->has_output()) flush_later(self);
       },
+
+      // Single requests, as the forwarder returns them after a pause.
       [=](query_request& r) {
-        if (!member().serving()) return member().refuse_while_loading(std::move(r));
-        step(self, [&](auto& m) { m.query(std::move(r)); });
-      },
-      [=](actors::fetched& f) { step(self, [&](auto& m) { m.fetched(f); }); },
-      [=](const actors::reconfigured& now) { step(self, [&](auto& m) { m.reconfigured(now); }); },
-      [=](const actors::level_agreed& a) { step(self, [&](auto& m) { m.agreed(a.on); }); },
-      [=](const actors::exported& e) { step(self, [&](auto& m) { m.exported(e); }); },
-      [=](const actors::snapshot_sent& s) { step(self, [&](auto& m) { m.snapshot_sent(s); }); },
-      [=](const actors::installed& i) {
-        member().installed(i.status);
-        // Whether the state is the snapshot's or still the old one: both are begun from afresh.
-        self->quit(caf::exit_reason::user_shutdown);
-      },
-      [=](const actors::log_compacted& c) { step(self, [&](auto& m) { m.compacted(c); }); },
-      [=](actors::due) {
-        if (!self->state.is_loading) return load(self, node, spec);
-        if (member().is_outdated_by_fence()) return self->quit(caf::exit_reason::user_shutdown);
-        step(self, [](auto& m) { m.woken(); });
-      },
-      [=](const actors::peer_lost& p) {
-        step_at_present(self, [&](auto& m, auto now) { m.peer_lost(p.peer, now); });
-      },
-      [=](const actors::peer_gone& p) {
-        step_at_present(self, [&](auto& m, auto now) { m.peer_gone(p.peer, now); });
+        if (!replica->serving()) return replica->postpone(std::move(r));
+        step(self, [&](member& m) { m.query(std::move(r)); });
       },
       [=](propose_request& r) {
-        if (!member().serving()) return member().refuse_while_loading(std::move(r));
-        step(self, [&](auto& m) { m.propose(std::move(r)); });
+        if (!replica->serving()) return replica->postpone(std::move(r));
+        step(self, [&](member& m) { m.propose(std::move(r)); });
       },
-      [=](transfer_request& r) {
-        if (!member().serving()) return member().refuse_while_loading(std::move(r));
-        step_at_present(self, [&](auto& m, auto) { m.transfer(std::move(r)); });
+
+      // Time and failures.
+      [=](actors::due) {
+        if (!self->state.has_begun_loading) return load(self, node, spec);
+        if (replica->membership().is_outdated()) return restart(self);
+        step(self, [](member& m) { m.woken(); });
       },
-      [=](change_request& r) {
-        if (!member().serving()) return member().refuse_while_loading(std::move(r));
-        step_at_present(self, [&](auto& m, auto) { m.change(std::move(r)); });
+      [=](const actors::peer_lost& p) {
+        advance_and_step(self, [&](member& m, auto now) { m.peer_lost(p.peer, now); });
+      },
+      [=](const actors::peer_gone& p) {
+        advance_and_step(self, [&](member& m, auto now) { m.peer_gone(p.peer, now); });
+      },
+
+      // Old entries and snapshots.
+      [=](actors::fetched& f) { step(self, [&](member& m) { m.fetched(f); }); },
+      [=](const actors::exported& e) { step(self, [&](member& m) { m.snapshots().exported(e); }); },
+      [=](const actors::snapshot_sent& s) {
+        step(self, [&](member& m) { m.snapshots().sent(s); });
+      },
+      [=](const actors::installed& i) {
+        replica->snapshots().installed(i.status);
+        restart(self);  // on the new state, or after a failure on the old one
+      },
+      [=](const actors::log_compacted& c) {
+        step(self, [&](member& m) { m.snapshots().compacted(c); });
       },
       [=](const snapshot_request& r) {
-        if (!member().serving()) {
+        if (!replica->serving()) {
           return (*r.done)({error_code::no_leader, "the group is being loaded", {}});
         }
-        step(self, [&](auto& m) { m.snapshot(r); });
+        step(self, [&](member& m) { m.snapshots().compact(r); });
       },
-      [=](const found_groups& groups) { step(self, [&](auto& m) { m.found(groups); }); },
+
+      // Administration. No write depends on these.
       [=](const status_request& r) {
-        (*r.done)(member().status(self->clock().now()), member().not_ready());
+        auto not_ready = replica->not_ready();
+        (*r.done)(replica->status(self->clock().now()), std::move(not_ready));
+      },
+      [=](transfer_request& r) {
+        if (!replica->serving()) return replica->changes().postpone(std::move(r));
+        advance_and_step(self, [&](member& m, auto) { m.changes().transfer(std::move(r)); });
+      },
+      [=](change_request& r) {
+        if (!replica->serving()) return replica->changes().postpone(std::move(r));
+        advance_and_step(self, [&](member& m, auto) { m.changes().change(std::move(r)); });
+      },
+      [=](const actors::reconfigured& entry) {
+        step(self, [&](member& m) { m.changes().applied(entry); });
       },
       [=](control_request& r) {
-        step_at_present(self, [&](auto& m, auto) {
-          if (m.control(std::move(r))) self->quit(caf::exit_reason::user_shutdown);
+        advance_and_step(self, [&](member& m, auto) {
+          if (m.control().carry_out(std::move(r))) restart(self);
         });
       },
-      [=](const rescue_request& r) {
-        flush_now(self);  // the log writer has all that the core has
-        if (!self->state.is_loading) {
-          r.view->self = node.facts->self;
-          r.view->quorum = quorum_state::outside;
-          if (r.plan.empty()) return r.done->answer(response{});
-        }
-        if (!member().serving()) {
-          return r.done->fail(error_code::no_leader, member().not_ready());
-        }
-        if (member().rescue(r, self->clock().now())) self->quit(caf::exit_reason::user_shutdown);
-      },
+      [=](const rescue_request& r) { take_rescue(self, node.facts->self, r); },
+      [=](const actors::level_agreed& a) { step(self, [&](member& m) { m.agreed(a.on); }); },
+      [=](const found_groups& g) { step(self, [&](member& m) { m.agreement().propose(g); }); },
   };
 }
 

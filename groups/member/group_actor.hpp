@@ -1,28 +1,30 @@
-// group_actor: one member of one group: owns the core, is its only door in and out, and interprets
-// each of its outputs once. Decides nothing about consensus itself.
+// group_actor: the actor of one replica. It loads the replica from disk, and then passes each
+// message to the part of the replica (member.hpp) that handles it. It decides nothing about
+// consensus itself.
 //
-//   states   waiting for its founding -> loading (stores are being read) -> serving
-//   accepts  from other nodes   peer_messages, peer_lost, peer_gone
-//            from callers       propose_request, query_request, request_batch, transfer_request,
-//                               change_request, snapshot_request, status_request, rescue_request,
-//                               control_request
-//            from the keeper    found_groups; due when its founding has changed
-//            from the directory due when its record has changed
-//            from its roles     applied, reconfigured, due
-//            from the log       log_stable, fetched
-//            about snapshots    exported, snapshot_sent, installed, log_compacted
-//            from itself        flush: act on everything that came before
+//   states   waiting for its initial members -> loading -> serving -> installing a snapshot
+//   accepts  from callers        request_batch, propose_request, query_request, transfer_request,
+//                                change_request, snapshot_request, status_request, rescue_request,
+//                                control_request
+//            from other nodes    peer_messages, peer_lost, peer_gone
+//            from the log        log_stable, fetched
+//            from the FSM caller applied, reconfigured, level_agreed
+//            about snapshots     exported, snapshot_sent, installed, log_compacted
+//            from the cluster    found_groups
+//            due                 from the election timer, and from whatever has changed a table
+//                                that the replica reads
+//            flush               from itself: act on all the messages that came before
 //   sends    load_job and append_job to the log writer; fetch_job to the log reader; replicate and
-//            fetch to replicators; outbound to peer links; expect_applied, committed,
-//            serve_queries, leadership to the FSM caller; arm to the election timer; export_job,
-//            install_job, compact_job to the snapshotter; group_settled to the registry;
-//            leader_changed, and what it cannot take now, to the forwarder; report_converged to the
-//            directory
+//            fetch to replicators; outbound to peer links; expect_applied, committed, serve_queries
+//            and leadership to the FSM caller; arm to the election timer; export_job, install_job
+//            and compact_job to the snapshotter; group_settled to the registry; leader_changed, and
+//            the requests that it cannot take now, to the forwarder
 //   blocks   no
-//   bound    callers: node_facts.requests_max (admission, before the mailbox); peers: their
-//            in-flight windows; proposals: the core's uncommitted_bytes_max, beyond it "overloaded"
-//   fails    when one of its roles ends it ends too, and the registry starts the whole member again
-//            from disk; callers that waited hear "outcome unknown"
+//   limit    callers: node_facts::requests_max, checked before the mailbox; peers: their windows of
+//            appends in flight; proposals: the core's uncommitted_bytes_max. A request beyond a
+//            limit fails with overloaded
+//   exits    with any of its child actors, and after installing a snapshot. The registry then
+//            restarts the replica from disk. Writes that were in the log fail with outcome_unknown
 #pragma once
 
 #include "groups/messages.hpp"

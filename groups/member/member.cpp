@@ -1,22 +1,17 @@
 #include "groups/member/member.hpp"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 #include "actors/applying/monitored_state.hpp"
 #include "actors/fsm_caller.hpp"
 #include "actors/io_scheduler.hpp"
-#include "actors/logging.hpp"
-#include "actors/recent_events.hpp"
 #include "actors/replicator.hpp"
 #include "actors/system_clock.hpp"
-#include "codec/checksum.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/member/prepared_state.hpp"
+#include "groups/member/command_checks.hpp"
 #include "groups/replicas/problems.hpp"
-#include "groups/reply_gate.hpp"
-#include "persistence/database/cluster_records.hpp"
-#include "persistence/group_agreement.hpp"
-#include "raft/term_runs.hpp"
 
 namespace troupe::groups {
 
@@ -24,295 +19,315 @@ using actors::send;
 
 namespace {
 
-raft::core_options options_for(const services& node, const group_spec& spec,
-                               codec::group_level level, const replica_start& start) {
-  const auto& facts = *node.facts;
-  auto o = facts.core;
-  o.self = facts.self;
-  o.election_timeout_ticks = facts.election_timeout_ticks;
-  o.heartbeat_ticks = facts.heartbeat_ticks;
-  o.election_priority = spec.is_stand_in ? 1 : facts.election_priority;
-  o.quiesce_after_ticks = facts.quiesce_after_ticks;
-  o.commit_notice_ticks = spec.followers_may_lag ? 1 : 0;
-  o.reads = facts.reads;
-  // A state that was lost has taken the group's level along. Once any group has agreed on one, all
-  // nodes know the question.
-  o.asks_what_is_committed = std::max(level, facts.nodes->agreed()) >= codec::group_level::second;
-  o.first_election_needs_all = start.first_election_needs_all;
-  o.may_have_lost_all = start.may_have_lost_all;
-  o.origin = facts.nodes->origin_of(spec.id);
-  o.seed = facts.seed ^ (spec.id.value() * 0x9e3779b97f4a7c15ULL) ^ facts.self.value();
-  return o;
-}
-
-/// Differs from what any other cluster draws, as births are random.
-std::uint64_t draw_lineage(const node_facts& facts, raft::group_id group, raft::term term) {
-  const auto drawn = codec::checksum64(to_string(raft::node_id{facts.birth}) + "/" +
-                                       to_string(group) + "/" + to_string(term));
-  return std::max<std::uint64_t>(drawn, 1);
-}
-
-/// The disk's reserve is for the commands that free space.
-bool may_use_reserve(const services& node, const group_spec& spec, const raft::bytes& command,
-                     bool in_session, bool is_leader) {
-  if (!spec.gate || !node.room->can_delete()) return false;
-  if (!in_session) {
-    // Leaders stop first, or a deletion would wait behind an entry that no follower takes.
-    const auto space = node.room->space();
-    const auto kept_bytes = actors::disk_room::reserve_of(space) / (is_leader ? 2 : 4);
-    return spec.gate->frees_space(command.view()) ||
-           (space.free_bytes >= kept_bytes && spec.gate->finishes_deletion(command.view()));
-  }
-  const auto inner = codec::decode_session(command);
-  return inner && spec.gate->frees_space(inner->command.view());
-}
-
-bool needs_free_space(const services& node, const group_spec& spec, const raft::message& m) {
-  const auto* append = std::get_if<raft::append_request>(&m.body);
-  return append != nullptr && std::ranges::any_of(append->entries, [&](const auto& e) {
-           const bool in_session = e->type == raft::entry_type::session;
-           return (in_session || e->type == raft::entry_type::data) &&
-                  !may_use_reserve(node, spec, e->data, in_session, false);
-         });
+raft::core_options core_options_of(const node_facts& facts, const group_spec& spec) {
+  auto options = facts.core;
+  options.self = facts.self;
+  options.election_timeout_ticks = facts.election_timeout_ticks;
+  options.heartbeat_ticks = facts.heartbeat_ticks;
+  options.election_priority = spec.is_stand_in ? 1 : facts.election_priority;
+  options.quiesce_after_ticks = facts.quiesce_after_ticks;
+  options.commit_notice_ticks = spec.followers_may_lag ? 1 : 0;
+  options.reads = facts.reads;
+  // Every replica draws other election timeouts, or their votes would split again and again.
+  options.seed = facts.seed ^ (spec.id.value() * 0x9e3779b97f4a7c15ULL) ^ facts.self.value();
+  return options;
 }
 
 }  // namespace
 
-/// From now on the role and this member end together.
-void member::keep(const char* role, const caf::actor& who) {
-  host_.link(who);
-  node_.roles->add(role, who);
-}
+// ---- starting and stopping ---------------------------------------------------------------------
 
-/// The role ends, and this member goes on.
-void member::release(const caf::actor& role) {
-  host_.unlink(role);
-  actors::stop(role);
-}
+void member::begin(actors::loaded_member loaded, clock::time_point now) {
+  const auto& facts = replica_.facts();
+  const auto& spec = replica_.spec;
+  const auto compacted_to = loaded.state->snapshot.index;
+  replica_.applied = loaded.state->applied;
+  replica_.entry = replica_.node.groups->find(spec.id);
+  changes_.loaded(*loaded.data);
+  agreement_.loaded(loaded);
+  snapshots_.loaded(loaded.log_bytes);
+  rescue_.loaded(*loaded.state);
 
-void member::begin(actors::loaded_member loaded, replica_start start, clock::time_point now) {
-  auto& system = *host_.system;
-  applied_ = loaded.state->applied;
-  const auto base = loaded.state->snapshot.index;
-  entry_ = node_.groups->find(spec_.id);
-  follow_book(*loaded.data);
-  agreed(persistence::agreement_of(*loaded.data->own_view()));
-  founding_.begin(std::move(start), loaded);
-  compaction_.loaded(loaded.log_bytes, node_.logs);
-  last_term_ = raft::term_runs(*loaded.state).last_term();
-  core_.emplace(options_for(node_, spec_, level_.level(), founding_.start()),
-                std::move(*loaded.state));
-  founding_.report(core_);
-  if (spec_.gate) {
-    spec_.gate->configured(core_->peers());
-    if (auto prefix = spec_.gate->cluster_key_prefix(); !prefix.empty()) {
-      persistence::declare_cluster_keys(spec_.id, std::move(prefix));
-    }
+  replica_.core.emplace(agreement_.applied_to(core_options_of(facts, spec)),
+                        std::move(*loaded.state));
+  agreement_.report();
+  start_gate(replica_);
+  ticks_.emplace(now, facts.tick);
+  status_.started(now);
+  start_actors(std::move(loaded.data));
+  candidacy_.stand_soon(core().peers(), now);
+  membership_.started();
+  if (const auto& entry = replica_.entry) {
+    entry->loaded_behind(compacted_to);
+    entry->set_takes_part(membership_.is_member());
+    entry->set_lacks_data(false);
   }
-  origin_ = node_.facts->nodes->origin_of(spec_.id);
-  ticks_.emplace(now, node_.facts->tick);
-  candidacy_.emplace(*node_.facts, spec_.id);
-  story_.emplace(node_.facts->self, node_.facts->election_timeout_ticks * node_.facts->tick);
-  story_->changed(core_->soft(), false, false, now);  // without a leader from now on
-  proposal_times_.emplace(node_.figures->stages);
-  const actors::member_actor self = host_.self;
-  monitor_ =
-      entry_ ? entry_->monitor() : std::make_shared<actors::apply_monitor>(spec_.name, spec_.id);
-  loaded.data = actors::monitored_state::open(std::move(loaded.data), monitor_, node_.monitors);
+  wake_by(next_deadline());
+}
+
+void member::start_actors(std::shared_ptr<persistence::group_state> data) {
+  const auto& node = replica_.node;
+  const auto& spec = replica_.spec;
+  const auto& entry = replica_.entry;
+  auto& system = *replica_.host.system;
+  const actors::member_actor self = replica_.host.self;
+
+  replica_.monitor =
+      entry ? entry->monitor() : std::make_shared<actors::apply_monitor>(spec.name, spec.id);
+  data = actors::monitored_state::open(std::move(data), replica_.monitor, node.monitors);
   {
     const actors::spawns_as kind(actors::actor_kind::user_processor);
-    processor_ = spec_.make_processor(system, loaded.data);
+    processor_ = spec.make_processor(system, data);
   }
-  actors::fsm_caller_options caller{self, *processor_, node_.ticker, loaded.data, node_.fatal};
-  caller.group = spec_.name;
-  if (spec_.gate) {
-    caller.skipped_prefix = spec_.gate->skipped_prefix();
-    caller.may_apply_late = [gate = spec_.gate](const auto& entries) {
-      return gate->may_apply_late(entries);
-    };
-  }
-  caller.at_comparison = [all = node_.monitors, id = spec_.id] { all->reached_comparison(id); };
-  if (entry_) caller.hold = entry_->hold();
-  fsm_caller_ = actors::spawn_fsm_caller(system, std::move(caller));
-  control_.emplace(processor_control::replica{node_, spec_, level_, *core_, *monitor_, *fsm_caller_,
-                                              entry_.get()});
-  timer_ = actors::spawn_election_timer(system, node_.ticker, self);
-  // An actor that loses its last reference ends on the thread that dropped it, and can no longer
+
+  actors::fsm_caller_options caller{self, processor_, node.ticker, data, node.fatal};
+  caller.group = spec.name;
+  caller.at_comparison = [all = node.monitors, id = spec.id] { all->reached_comparison(id); };
+  if (entry) caller.hold = entry->hold();
+  connect_gate(spec, caller);
+  replica_.fsm_caller = actors::spawn_fsm_caller(system, std::move(caller));
+  timer_ = actors::spawn_election_timer(system, node.ticker, self);
+
+  // An actor that loses its last reference exits on the thread that dropped it, and can no longer
   // send. So the processor is held until it has an exit message, and runs its last hook in a turn.
   caf::actor_cast<caf::abstract_actor*>(self)->attach_functor(
-      [held = *processor_](const caf::error& why) {
+      [held = processor_](const caf::error& why) {
         if (!why) actors::stop(held);  // a link does not pass on a normal exit
       });
-  keep("processor", caf::actor_cast<caf::actor>(*processor_));
-  keep("fsm_caller", caf::actor_cast<caf::actor>(*fsm_caller_));
-  keep("election_timer", caf::actor_cast<caf::actor>(*timer_));
-  candidacy_->stand_soon(core_->peers(), now);
-  fenced_by_ = node_.facts->nodes->fenced_by();
-  if (is_fenced()) membership_.set_removed();
-  if (entry_) {
-    entry_->loaded_behind(base);
-    entry_->set_takes_part(!is_fenced());
-    entry_->set_lacks_data(false);
-  }
-  rearm();
+  replica_.adopt("processor", processor_);
+  replica_.adopt("fsm_caller", replica_.fsm_caller);
+  replica_.adopt("election_timer", timer_);
 }
+
+/// A snapshot replaces the state under the core and the processor. Instead of resetting those, the
+/// replica stops serving, and restarts from disk once the snapshot is installed.
+void member::install(const raft::install_snapshot& snapshot) {
+  replica_.release(replica_.fsm_caller);
+  replica_.release(processor_);
+  stop_replicators();
+  replica_.core.reset();
+  for (auto& r : std::exchange(proposals_, {})) postpone(std::move(r));
+  postpone(std::exchange(queries_, {}));
+  postpone(reads_.take_all());
+  snapshots_.install(snapshot);
+}
+
+// ---- inputs ------------------------------------------------------------------------------------
 
 void member::advance(clock::time_point now) {
-  if (is_fenced()) return;
-  writes_.poll(*core_);
-  const bool is_stalled = candidacy_->look_at_disk(node_.writing->under_way(now));
-  const bool leads = core_->soft().role == raft::role::leader;
-  const bool cannot_write = node_.room->is_short() || node_.room->is_failing(now);
-  const bool yields = candidacy_->yields_to_full_disk(cannot_write, leads, now);
-  core_->storage_stalled(is_stalled || yields);
-  if (const auto ticks = ticks_->elapsed(now); ticks > 0) core_->tick(ticks);
-}
-
-void member::arrived(actors::peer_messages& m) {
-  if (is_fenced()) return;
-  for (auto& message : m.messages) {
-    // As if it were lost on the way: the leader sends it again until there is room.
-    if (node_.room->is_spent() && needs_free_space(node_, spec_, message)) continue;
-    if (founding_.is_foreign_election(message)) continue;
-    if (const auto* prepared = prepared_in(message)) {
-      if (may_take(message, core_->status(), level_.level())) return install(*prepared);
-      actors::log_warning("group {}: ignoring a backup's state because the group has advanced",
-                          spec_.name);
-      continue;
-    }
-    if (is_healed_by(message)) {
-      node_.states->distrust(spec_.id);
-      if (entry_->hold()->pass(std::get<raft::install_snapshot>(message.body).point.index)) {
-        actors::log_info(
-            "group {}: another node has applied the entry that is blocked on this node",
-            spec_.name);
-      }
-      return install(std::get<raft::install_snapshot>(message.body));
-    }
-    core_->step(std::move(message));
-  }
+  if (membership_.is_fenced()) return;
+  const auto& node = replica_.node;
+  writes_.poll(core());
+  const bool is_stalled = candidacy_.look_at_disk(node.writing->under_way(now));
+  const bool cannot_write = node.room->is_short() || node.room->is_failing(now);
+  const bool yields = candidacy_.yields_to_full_disk(cannot_write, replica_.leads(), now);
+  core().storage_stalled(is_stalled || yields);
+  if (const auto ticks = ticks_->elapsed(now); ticks > 0) core().tick(ticks);
 }
 
 void member::query(query_request&& r) {
-  if (r.consistency == consistency::linearizable || is_fenced() ||
-      is_out_of_service(monitor_->state())) {
-    queries_.push_back(std::move(r));
+  const bool needs_flush = r.consistency == consistency::linearizable || membership_.is_fenced() ||
+                           is_out_of_service(replica_.monitor->state());
+  if (needs_flush) return queries_.push_back(std::move(r));
+  // A local read takes whatever is applied here, so Raft has no part in it.
+  actors::serve_queries job;
+  job.queries.push_back({std::move(r.request), r.deadline, std::move(r.done)});
+  send(replica_.fsm_caller, std::move(job));
+}
+
+void member::receive(actors::peer_messages& arrived) {
+  if (membership_.is_fenced()) return;
+  for (auto& message : arrived.messages) {
+    // Raft tolerates lost messages, so dropping one is always safe. The sender repeats it.
+    if (lacks_space_for(replica_, message) || agreement_.ignores(message)) continue;
+    switch (snapshots_.examine(message)) {
+      case snapshot_transfers::handling::pass_to_core:
+        core().step(std::move(message));
+        break;
+      case snapshot_transfers::handling::install:
+        return install(std::get<raft::install_snapshot>(message.body));
+      case snapshot_transfers::handling::drop:
+        break;
+    }
+  }
+}
+
+void member::applied(const actors::applied& batch, clock::time_point now) {
+  status_.applied(batch.took, now);
+  proposal_times_.applied(batch.index, now);
+  core().applied(batch.index);
+  // A faulty replica reports entries that it has only passed over. It must keep them in its log,
+  // to apply them once it is repaired.
+  const auto& monitor = *replica_.monitor;
+  replica_.applied = is_out_of_service(monitor.state())
+                         ? std::min(batch.index, monitor.facts().applied)
+                         : batch.index;
+  snapshots_.applied(now);
+}
+
+/// The link to `peer` has dropped messages, gone down, or come up again.
+void member::peer_lost(raft::node_id peer, clock::time_point now) {
+  agreement_.look_soon();
+  // A node without a replica of this group must not end its quiescence.
+  const auto leader = core().soft().leader;
+  if (!leader.is_none() && leader != peer && !core().peers().contains(peer)) return;
+  core().unreachable(peer);
+  // A link that has come up may complete a majority, so there is no need to wait for the timeout.
+  if (leader.is_none()) candidacy_.stand_soon(core().peers(), now);
+}
+
+/// A process that exits closes its connections. That tells of a dead leader far sooner than the
+/// election timeout, and pre-vote (thesis §9.6) makes a false alarm harmless.
+void member::peer_gone(raft::node_id peer, clock::time_point now) {
+  const bool was_leader = core().soft().leader == peer;
+  if (was_leader) core().forget_leader();
+  if (core().soft().leader.is_none() && peer == last_leader_) is_last_leader_gone_ = true;
+  if (was_leader) candidacy_.stand_soon(core().peers(), now, peer);
+}
+
+void member::woken() {
+  wakes_at_ = clock::time_point::max();
+  snapshots_.compact_if_long();  // the log may be kept for a follower that is no longer there
+  changes_.look_soon();
+}
+
+void member::agreed(const codec::agreement& on) {
+  agreement_.applied(on);
+  changes_.look_soon();
+}
+
+bool member::rescue(const rescue_request& r, clock::time_point now) {
+  auto forced = rescue_.decide(r);
+  if (!forced) return false;
+  write(*std::move(forced), now);
+  r.done->answer(response{});
+  return true;
+}
+
+group_status member::status(clock::time_point now) {
+  if (serving()) writes_.poll(core());
+  return status_.describe(now);
+}
+
+// ---- flush -------------------------------------------------------------------------------------
+
+void member::flush(clock::time_point now) {
+  if (membership_.is_fenced()) {
+    reject_collected(membership_.rejection());
+    handle_output(now);  // applies what is known to be committed, so administrators can sign in
     return;
   }
-  actors::serve_queries now;
-  now.queries.push_back({std::move(r.request), r.deadline, std::move(r.done)});
-  send(*fsm_caller_, std::move(now));
+  campaign_if_due(now);
+  if (!agreement_.propose_upgrade(now)) wake_by(ticks_->after(1));
+
+  // Requests reach the core only if this replica is able to complete them.
+  membership_.update(changes_.may_move(), now);
+  if (!membership_.is_member()) reject_collected(membership_.rejection());
+  if (const auto outage = control_.update(now)) divert_collected(*outage);
+  propose_collected(now);
+  if (!queries_.empty()) postpone(reads_.start(core(), std::exchange(queries_, {})));
+
+  changes_.update(now);
+  reads_.check_catch_up(core());
+  snapshots_.send_repair();
+  status_.log_delays(now);
+
+  // A log write that becomes durable meanwhile can commit entries, which is further output.
+  do {
+    // First, because another thread may apply the entries and complete their requests at once.
+    if (!traced_.empty()) traced_.follow(core().status());
+    if (!handle_output(now)) return;
+  } while (!writes_.wait(core()));
+
+  agreement_.flushed();
+  snapshots_.flushed();
+  writes_.measure(replica_.leads(), now, replica_.node.figures->stages);
+  proposal_times_.committed(core().commit(), now);
+  wake_by(next_deadline());
+}
+
+void member::campaign_if_due(clock::time_point now) {
+  const auto& soft = core().soft();
+  if (!candidacy_.is_due(!soft.leader.is_none(), now)) return;
+  // A candidate does not start over: its votes may be on their way.
+  if (!replica_.spec.is_stand_in && soft.role != raft::role::candidate) core().campaign();
 }
 
 // ---- requests ----------------------------------------------------------------------------------
 
+/// Consecutive proposals go to the core as one batch, in the order in which they came. A batch has
+/// one entry type and one expected term, so a proposal that names a term goes alone.
 void member::propose_collected(clock::time_point now) {
-  if (node_.room->is_short() && core_->soft().role == raft::role::leader) {
-    for (auto& r : std::exchange(proposals_, {})) {
-      if (may_use_reserve(node_, spec_, r.command, r.in_session, true)) {
-        proposals_.push_back(std::move(r));
-        continue;
-      }
-      r.done->fail(error_code::disk_full, "group '" + spec_.name +
-                                              "' rejects writes: the disk of node " +
-                                              to_string(node_.facts->self) + " is full");
-    }
-  }
-  std::vector<propose_request> together;
-  together.reserve(proposals_.size());
+  reject_if_disk_is_full(replica_, proposals_);
+  std::vector<propose_request> batch;
+  batch.reserve(proposals_.size());
   for (auto& r : std::exchange(proposals_, {})) {
-    // An old leader's proposal is never stamped with a later term: it goes to the core by itself.
-    // The others go together, in the order they came.
-    const bool joins = !together.empty() && !r.expected_term && !together.back().expected_term &&
-                       together.back().in_session == r.in_session;
-    if (!joins && !together.empty()) propose_together(std::exchange(together, {}), now);
-    together.push_back(std::move(r));
+    const bool joins = batch.empty() || (!r.expected_term && !batch.back().expected_term &&
+                                         batch.back().in_session == r.in_session);
+    if (!joins) propose_together(std::exchange(batch, {}), now);
+    batch.push_back(std::move(r));
   }
-  if (!together.empty()) propose_together(std::move(together), now);
+  if (!batch.empty()) propose_together(std::move(batch), now);
 }
 
 void member::propose_together(std::vector<propose_request> batch, clock::time_point now) {
-  std::vector<raft::bytes> commands;
-  commands.reserve(batch.size());
+  // Thesis §6.3: a session's commands carry the leader's time, so that every replica expires the
+  // same sessions at the same entry.
   const bool in_session = batch.front().in_session;
   const auto steady_ms =
       static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::milliseconds{1});
-  const auto now_ms =
-      in_session ? stamps_.stamp(core_->soft().term, steady_ms, system_now_ms()) : 0;
+  const auto time_ms =
+      in_session ? session_clock_.stamp(core().soft().term, steady_ms, system_now_ms()) : 0;
+  std::vector<raft::bytes> commands;
+  commands.reserve(batch.size());
   for (const auto& r : batch) {
-    commands.push_back(in_session ? codec::stamped(r.command, now_ms) : r.command);
+    commands.push_back(in_session ? codec::stamped(r.command, time_ms) : r.command);
   }
-  if (spec_.gate && !pass_gate(batch, commands)) return;
-  const auto at = core_->propose(commands, batch.front().expected_term,
+  for (auto& r : pass_gate(replica_, batch, commands)) decline(std::move(r), raft::refusal{});
+  if (batch.empty()) return;
+
+  const auto at = core().propose(commands, batch.front().expected_term,
                                  in_session ? raft::entry_type::session : raft::entry_type::data);
   if (at) return accept(batch, *at, now);
   const auto code = at.error().code;
-  const bool too_much =
+  const bool is_too_much =
       code == raft::refusal_code::overloaded || code == raft::refusal_code::too_large;
-  if (too_much && batch.size() > 1) {
-    // The batch does not fit as a whole: what fits of it is taken.
-    const auto middle = batch.begin() + static_cast<long>(batch.size() / 2);
-    std::vector<propose_request> tail(std::make_move_iterator(middle),
-                                      std::make_move_iterator(batch.end()));
-    batch.erase(middle, batch.end());
-    propose_together(std::move(batch), now);
-    return propose_together(std::move(tail), now);
+  if (!is_too_much || batch.size() == 1) {
+    for (auto& r : batch) decline(std::move(r), at.error());
+    return;
   }
-  for (auto& r : batch) decline(std::move(r), at.error());
+  // The core takes all of a batch or nothing. Halving it finds the proposals that do fit.
+  const auto middle = batch.begin() + std::ssize(batch) / 2;
+  std::vector<propose_request> tail(std::make_move_iterator(middle),
+                                    std::make_move_iterator(batch.end()));
+  batch.erase(middle, batch.end());
+  propose_together(std::move(batch), now);
+  propose_together(std::move(tail), now);
 }
 
-/// Removes the requests that are rejected or wait in the forwarder. False: none is left.
-bool member::pass_gate(std::vector<propose_request>& batch, std::vector<raft::bytes>& commands) {
-  if (core_->soft().role != raft::role::leader) return true;
-  const bool in_session = batch.front().in_session;
-  if (in_session && spec_.gate->allows_sessions()) return true;
-  const auto why = in_session ? error{error_code::invalid_argument,
-                                      "group '" + spec_.name + "' does not support sessions",
-                                      {}}
-                              : spec_.gate->stamp(commands);
-  if (why.code == error_code::ok) {
-    auto* const holder = dynamic_cast<reply_gate*>(spec_.gate.get());
-    for (auto& r : batch) {
-      if (holder == nullptr || !holder->may_hold_reply(r.command)) continue;
-      auto answer = [promised = r.done](result outcome) { promised->answer(std::move(outcome)); };
-      r.done = std::make_shared<actors::promise>(
-          holder->hold_reply(r.deadline, std::move(answer)),
-          error{error_code::no_leader, "the member was restarted", {}});
-    }
-    return true;
-  }
-  commands.clear();
-  for (auto& r : std::exchange(batch, {})) {
-    if (!in_session && !spec_.gate->needs_stamp(r.command.view())) {
-      commands.push_back(r.command);
-      batch.push_back(std::move(r));
-    } else if (why.code == error_code::no_leader) {
-      decline(std::move(r), raft::refusal{});
-    } else {
-      r.done->fail(why.code, why.message);
-    }
-  }
-  return !batch.empty();
-}
-
+/// The core has appended the batch. Its requests move to the FSM caller, which completes each when
+/// its entry is applied. From here on a request that is lost has an unknown outcome.
 void member::accept(std::vector<propose_request>& batch, const raft::proposed& at,
                     clock::time_point now) {
-  static const auto restarted = std::make_shared<const error>(
-      error{error_code::outcome_unknown, "the member was restarted", {}});
-  taken(batch, at.last, now);
   actors::expect_applied expected{at.first, at.term, {}};
   expected.proposals.reserve(batch.size());
   auto index = at.first;
+  auto oldest = now;
   for (auto& r : batch) {
+    replica_.node.figures->stages.queue.add(now - r.came);
+    oldest = std::min(oldest, r.came);
     if (r.trace) traced_.appended(std::move(r.trace), index, at.term);
     index = next(index);
-    r.done->if_dropped(restarted);
+    r.done->if_dropped(replica_parts::lost_after_append());
     expected.proposals.push_back({r.deadline, std::move(r.done)});
   }
-  send(*fsm_caller_, std::move(expected));
+  proposal_times_.taken(at.last, batch.size(), oldest, now);
+  send(replica_.fsm_caller, std::move(expected));
 }
 
-void member::decline(propose_request&& r, const raft::refusal& why) {
+/// The proposal is not in the log. It fails, unless another node or a later leader may take it.
+void member::decline(propose_request&& r, const raft::refusal& why) const {
+  const auto& group = replica_.spec.name;
   switch (why.code) {
     case raft::refusal_code::term_mismatch:
       return r.done->fail(error_code::term_mismatch,
@@ -324,138 +339,59 @@ void member::decline(propose_request&& r, const raft::refusal& why) {
                                                      " bytes, which exceeds the group's limit");
     case raft::refusal_code::overloaded:
       return r.done->fail(error_code::overloaded,
-                          "group '" + spec_.name + "' has too much uncommitted data");
+                          "group '" + group + "' has too much uncommitted data");
     default:
       break;
   }
   if (r.may_forward) {
     const auto leader = why.code == raft::refusal_code::not_leader ? why.leader : raft::node_id{};
-    return send(node_.forwarder, forward_proposal{spec_.name, leader, std::move(r)});
+    return send(replica_.node.forwarder, forward_proposal{group, leader, std::move(r)});
   }
-  const auto address = node_.facts->address_of(why.leader);
-  if (address.empty() || why.leader == node_.facts->self) {
-    return r.done->fail(error_code::no_leader, "group '" + spec_.name + "' has no leader");
+  // It has been forwarded once already. Its sender tries again, so that requests cannot circle.
+  const auto address = replica_.facts().address_of(why.leader);
+  if (address.empty() || why.leader == replica_.facts().self) {
+    return r.done->fail(error_code::no_leader, "group '" + group + "' has no leader");
   }
-  r.done->fail(error_code::not_leader, "this node is not the leader of '" + spec_.name + "'",
-               address);
+  r.done->fail(error_code::not_leader, "this node is not the leader of '" + group + "'", address);
 }
 
-void member::refuse_while_loading(propose_request&& r) {
-  node_.facts->nodes->requested(spec_.id, host_.system->clock().now());
+void member::postpone(propose_request&& r) {
+  replica_.facts().nodes->requested(replica_.spec.id, replica_.host.system->clock().now());
   decline(std::move(r), raft::refusal{});
 }
 
-void member::refuse_while_loading(query_request&& r) {
-  send(node_.forwarder, retry_query{spec_.name, std::move(r)});
+void member::postpone(query_request&& r) const {
+  send(replica_.node.forwarder, retry_query{replica_.spec.name, std::move(r)});
 }
 
-void member::read_collected() {
-  if (!queries_.empty()) retry_queries(reads_.start(*core_, std::exchange(queries_, {})));
+void member::postpone(std::vector<query_request> queries) const {
+  for (auto& q : queries) postpone(std::move(q));
 }
 
-void member::raise_level(clock::time_point now) {
-  if (core_->soft().role != raft::role::leader || level_.level() == codec::newest_group_level)
-    return;
-  const auto term = core_->soft().term;
-  const auto& facts = *node_.facts;
-  // Once any group has a level, no node below it is admitted: nodes that are down need not be
-  // asked.
-  auto known = facts.nodes->agreed();
-  if (spec_.is_shard()) known = std::max(known, codec::group_level::third);
-  const auto wanted = level_.wanted(
-      term, now, [&] { return std::max(facts.nodes->common_level(facts.level_max), known); });
-  if (!wanted) return;
-  const codec::agreement on{*wanted, draw_lineage(facts, spec_.id, term)};
-  const std::vector<raft::bytes> entry{raft::bytes(codec::encode_agreement(on))};
-  if (core_->propose(entry, term, raft::entry_type::level)) return level_.proposed(term);
-  // As during a slow write. Nothing else would wake a group that is idle by then.
-  level_.look_soon();
-  if (const auto retry = ticks_->after(1); retry < armed_) {
-    armed_ = retry;
-    send(*timer_, actors::arm{retry});
+void member::reject_collected(const error& why) {
+  for (auto& r : std::exchange(proposals_, {})) r.done->fail(why);
+  for (auto& q : std::exchange(queries_, {})) q.done->fail(why);
+}
+
+void member::divert_collected(const processor_outage& outage) {
+  for (auto& q : std::exchange(queries_, {})) {
+    outage.is_brief ? postpone(std::move(q)) : q.done->fail(outage.why);
+  }
+  for (auto& r : std::exchange(proposals_, {})) {
+    if (outage.stops_group) {
+      r.done->fail(outage.why);
+    } else {
+      decline(std::move(r), {.leader = outage.other_leader, .term = {}, .why = {}});
+    }
   }
 }
 
-void member::agreed(const codec::agreement& on) {
-  if (on.level > level_.level()) {
-    actors::log_debug("group {}: now at feature level {}", spec_.name,
-                      static_cast<std::uint32_t>(on.level));
-  }
-  level_.agreed(on.level);
-  if (entry_) entry_->agreed(level_.level());
-  if (spec_.gate) spec_.gate->agreed(on);
-  // Not every node has a shard, so its lineage cannot identify the cluster.
-  const auto lineage = spec_.is_shard() ? codec::lineage{} : codec::lineage{spec_.id, on.lineage};
-  if (node_.facts->nodes->agreed(on.level, lineage)) send(node_.registry, nodes_changed{});
-  reconciler_.look_soon();
-  founding_.report(core_);
-}
+// ---- the core's output -------------------------------------------------------------------------
 
-void member::clear_copy() {
-  if (core_->is_copy()) return;
-  origin_ = raft::log_origin::own;
-  node_.facts->nodes->clear_copied(spec_.id);
-  send(node_.registry, nodes_changed{});
-}
-
-// ---- effects -----------------------------------------------------------------------------------
-
-void member::peer_lost(raft::node_id peer, clock::time_point now) {
-  level_.look_soon();
-  // A node that this group is not on must not end its quiescence.
-  const auto leader = core_->soft().leader;
-  if (!leader.is_none() && leader != peer && !core_->peers().contains(peer)) return;
-  core_->unreachable(peer);
-  // Also said when a link comes up. A group that has no leader need not wait for its timeout then.
-  if (leader.is_none()) candidacy_->stand_soon(core_->peers(), now);
-}
-
-/// A leader whose process has ended closes its connections: there is no need to wait for its
-/// silence.
-void member::peer_gone(raft::node_id peer, clock::time_point now) {
-  const bool has_led = core_->soft().leader == peer;
-  if (has_led) core_->forget_leader();
-  if (core_->soft().leader.is_none()) last_leader_.lost(peer);
-  if (has_led) candidacy_->stand_soon(core_->peers(), now, peer);
-}
-
-void member::flush(clock::time_point now) {
-  if (is_fenced()) {
-    refuse_collected();
-    carry_out(now);  // applies what is known to be committed, so that administrators can sign in
-    return;
-  }
-  // A candidate's votes may be on their way.
-  const bool stands = candidacy_->is_due(!core_->soft().leader.is_none(), now);
-  if (stands && !spec_.is_stand_in && core_->soft().role != raft::role::candidate)
-    core_->campaign();
-  raise_level(now);
-  update_membership(now);
-  if (!membership_.is_member()) refuse_collected();
-  tend_processor(now);
-  propose_collected(now);
-  read_collected();
-  gate_.resume(*core_, spec_.name, now, [this](change_request&& r) { change(std::move(r)); });
-  promote_learner(now);
-  reconcile(now);
-  reads_.check_catch_up(*core_);
-  heal_another();
-  tell_of_trouble(now);
-  do {
-    // Before entries are handed on: another thread may apply and answer them at once.
-    if (!traced_.empty()) traced_.follow(core_->status());
-    if (!carry_out(now)) return;
-  } while (!writes_.wait(*core_));
-  if (origin_ != raft::log_origin::own) clear_copy();
-  export_.release();
-  measure(now);
-  rearm();
-}
-
-/// False: this life of the member ends.
-bool member::carry_out(clock::time_point now) {
-  while (core_->has_output()) {
-    auto out = core_->take_output();
+/// False if the replica has stopped serving, to install a snapshot.
+bool member::handle_output(clock::time_point now) {
+  while (core().has_output()) {
+    auto out = core().take_output();
     if (out.soft) role_changed(*out.soft, now);
     // Appends leave before the local write: the leader persists in parallel (thesis §10.2.1).
     send_messages(std::move(out.messages));
@@ -465,28 +401,67 @@ bool member::carry_out(clock::time_point now) {
     }
     if (out.write) write(std::move(*out.write), now);
     fetch(out.fetches);
-    want_snapshots(out.snapshots);
-    reconciler_.committed(out.committed);
-    if (!out.committed.empty()) send(*fsm_caller_, actors::committed{std::move(out.committed)});
-    serve_reads(out.reads);
-    for (const auto id : out.reads_failed) retry_queries(reads_.failed(id));
-    if (out.makes_way_to) make_way(*out.makes_way_to, now);
-    if (out.differs_at) {
-      actors::log_critical(
-          "group {}: {}. The replica has stopped and keeps its data. To return a whole cluster to "
-          "earlier data, use troupectl restore",
-          spec_.name, raft::describe(*core_->conflict()));
+    snapshots_.export_for(out.snapshots);
+    if (!out.committed.empty()) {
+      changes_.committed(out.committed);
+      send(replica_.fsm_caller, actors::committed{std::move(out.committed)});
     }
+    serve_reads(out.reads);
+    for (const auto id : out.reads_failed) postpone(reads_.failed(id));
+    if (out.makes_way_to) {
+      candidacy_.make_way();
+      status_.log_disk_transfer(*out.makes_way_to, now);
+    }
+    if (out.differs_at) status_.log_conflict();
   }
   return true;
 }
 
+void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
+  const bool leads = soft.role == raft::role::leader;
+  status_.role_changed(soft, is_last_leader_gone_, now);
+  if (leads) {
+    agreement_.look_soon();
+    changes_.look_soon();
+  } else {
+    if (candidacy_.made_way()) ++replica_.node.figures->made_way;
+    stop_replicators();
+    snapshots_.stop_sending();
+    proposal_times_.forget();
+  }
+  if (!soft.leader.is_none()) leader_found(soft.leader);
+
+  actors::leadership changed;
+  changed.state.group = replica_.spec.name;
+  changed.state.node = replica_.facts().self;
+  changed.state.term = soft.term;
+  changed.state.is_leader = leads;
+  if (auto address = replica_.facts().address_of(soft.leader); !address.empty()) {
+    changed.state.leader_address = std::move(address);
+  }
+  send(replica_.fsm_caller, std::move(changed));
+}
+
+void member::leader_found(raft::node_id leader) {
+  const auto former = std::exchange(last_leader_, leader);
+  const bool is_former_gone = std::exchange(is_last_leader_gone_, false);
+  if (former.is_none()) {
+    // The registry limits how many groups look for their first leader at once.
+    send(replica_.node.registry, group_settled{replica_.spec.id});
+  } else if (former != leader) {
+    // Writes that were forwarded to the former leader may never get a response.
+    send(replica_.node.forwarder, leader_changed{replica_.spec.name, leader, is_former_gone});
+  }
+}
+
+/// Appends carry the commands, so each follower's replicator encodes them while this actor goes
+/// on. The other messages are small, and go straight to the peer's link.
 void member::send_messages(std::vector<raft::message>&& messages) {
   std::map<raft::node_id, actors::replicate> appends;
   std::map<raft::node_id, std::vector<raft::message>> others;
   for (auto& m : messages) {
     if (std::holds_alternative<raft::install_snapshot>(m.body)) {
-      send_snapshot(std::move(m));
+      snapshots_.send(std::move(m));
       continue;
     }
     const bool is_append = std::holds_alternative<raft::append_request>(m.body);
@@ -495,136 +470,80 @@ void member::send_messages(std::vector<raft::message>&& messages) {
   }
   for (auto& [peer, job] : appends) send(replicator_for(peer), std::move(job));
   for (auto& [peer, out] : others) {
-    node_.links->send(peer, actors::outbound{spec_.id, std::move(out)});
+    replica_.node.links->send(peer, actors::outbound{replica_.spec.id, std::move(out)});
   }
 }
 
-actors::replicator_actor& member::replicator_for(raft::node_id peer) {
-  const auto found = replicators_.find(peer);
-  if (found != replicators_.end()) return found->second;
-  auto fresh = actors::spawn_replicator(
-      *host_.system, {spec_.id, peer, node_.links, node_.log_reader, host_.self,
-                      [figures = node_.figures](auto took) { figures->stages.encode.add(took); }});
-  keep("replicator", caf::actor_cast<caf::actor>(fresh));
-  return replicators_.emplace(peer, std::move(fresh)).first->second;
-}
-
-void member::fetch(const std::vector<raft::fetch>& wanted) {
-  for (const auto& f : wanted) {
-    if (f.purpose == raft::fetch_purpose::replicate) {
-      if (core_->soft().role != raft::role::leader) continue;  // stepped down within this output
-      send(replicator_for(f.to), f);
-    } else {
-      send(node_.log_reader, actors::fetch_job{spec_.id, f, host_.self});
-    }
-  }
-}
-
-void member::serve_reads(const std::vector<raft::read_ready>& ready) {
-  for (const auto& r : ready) {
-    actors::serve_queries job{r.index, {}};
-    for (auto& q : reads_.ready(r)) {
-      job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
-    }
-    if (!job.queries.empty()) send(*fsm_caller_, std::move(job));
-  }
-}
-
-void member::retry_queries(std::vector<query_request> queries) {
-  for (auto& q : queries) send(node_.forwarder, retry_query{spec_.name, std::move(q)});
-}
-
-void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
-  const bool leads = soft.role == raft::role::leader;
-  if (!leads && candidacy_->made_way()) ++node_.figures->made_way;
-  const bool votes = core_->peers().is_voter(node_.facts->self);
-  if (const auto line = story_->changed(soft, votes, last_leader_.is_gone(), now)) tell(*line);
-  if (leads) {
-    actors::note_event(actors::event_kind::election, {}, spec_.name);
-    level_.look_soon();
-    reconciler_.look_soon();
-  } else {
-    lag_.forget();
-    for (auto& [peer, replicator] : std::exchange(replicators_, {})) {
-      release(caf::actor_cast<caf::actor>(replicator));
-    }
-    stop_sending_snapshots();
-    proposal_times_->forget();
-    if (!soft.leader.is_none()) {
-      actors::log_debug("group {}: node {} leads in term {}", spec_.name, to_string(soft.leader),
-                        to_string(soft.term));
-    }
-  }
-  if (!soft.leader.is_none()) tell_of_leader(soft.leader);
-  actors::leadership told;
-  told.state.group = spec_.name;
-  told.state.node = node_.facts->self;
-  told.state.term = soft.term;
-  told.state.is_leader = leads;
-  if (const auto address = node_.facts->address_of(soft.leader); !address.empty()) {
-    told.state.leader_address = address;
-  }
-  send(*fsm_caller_, std::move(told));
-}
-
-void member::make_way(raft::node_id successor, clock::time_point now) {
-  auto why = "log write stalled for " +
-             std::to_string(node_.writing->under_way(now) / std::chrono::milliseconds{1}) + " ms";
-  if (node_.room->is_failing(now)) why = "the disk does not complete writes";
-  if (node_.room->is_short()) why = "the disk is full";
-  actors::log_warning("group {}: {}; transferring leadership to node {}", spec_.name, why,
-                      to_string(successor));
-  candidacy_->make_way();
-  story_->hands_over(true);
-}
-
-void member::rearm() {
-  auto deadline = std::min(ticks_->after(core_->ticks_until_due()), candidacy_->next());
-  if (const auto until = membership_.joining_until(*core_, *node_.facts)) {
-    deadline = std::min(deadline, *until);
-  }
-  if (node_.cluster && core_->soft().role == raft::role::leader) {
-    deadline = std::min(deadline, reconciler_.next_look());
-  }
-  // Changes that wait for the directory must go on while the group is quiescent.
-  if (gate_.is_holding()) deadline = std::min(deadline, ticks_->after(1));
-  if (!to_vote_.empty() && core_->soft().role == raft::role::leader) {
-    deadline = std::min(deadline, look_at_learners_at_);
-  }
-  if (deadline >= armed_) return;
-  armed_ = deadline;
-  send(*timer_, actors::arm{deadline});
-}
-
-// ---- the log writer ----------------------------------------------------------------------------
-
+/// The votes and acknowledgements that depend on this write travel inside it, and the log writer
+/// sends them after its sync. So none can leave before its data is durable.
 void member::write(raft::write&& w, clock::time_point now) {
-  if (!w.entries.empty()) last_term_ = w.entries.back()->term;
-  meet_new_members(w.entries);
-  compaction_.appended(w.entries);
+  changes_.appended(w.entries);
+  snapshots_.appended(w.entries);
+  rescue_.appended(w.entries);
   actors::append_job job;
-  job.group = spec_.id;
+  job.group = replica_.spec.id;
   job.mark = writes_.add(w.sequence, now);
   job.write = std::make_shared<const raft::write>(std::move(w));
-  job.member = host_.self;
-  send(node_.log_writer, std::move(job));
+  job.member = replica_.host.self;
+  send(replica_.node.log_writer, std::move(job));
 }
 
-// ---- how long writes take ----------------------------------------------------------------------
-
-void member::taken(const std::vector<propose_request>& batch, raft::log_index last,
-                   clock::time_point now) {
-  auto oldest = now;
-  for (const auto& r : batch) {
-    node_.figures->stages.queue.add(now - r.came);
-    oldest = std::min(oldest, r.came);
+/// The core keeps only recent entries in memory, and asks for older ones.
+void member::fetch(const std::vector<raft::fetch>& wanted) {
+  for (const auto& f : wanted) {
+    if (f.purpose != raft::fetch_purpose::replicate) {
+      send(replica_.node.log_reader, actors::fetch_job{replica_.spec.id, f, replica_.host.self});
+    } else if (replica_.leads()) {  // it may have stepped down within this output
+      send(replicator_for(f.to), f);
+    }
   }
-  proposal_times_->taken(last, batch.size(), oldest, now);
 }
 
-void member::measure(clock::time_point now) {
-  writes_.measure(core_->soft().role == raft::role::leader, now, node_.figures->stages);
-  proposal_times_->committed(core_->commit(), now);
+/// Thesis §6.4: a majority has confirmed the read index, so each query may be served as soon as
+/// that index is applied.
+void member::serve_reads(const std::vector<raft::read_ready>& ready) {
+  for (const auto& read : ready) {
+    actors::serve_queries job{read.index, {}};
+    for (auto& q : reads_.ready(read)) {
+      job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
+    }
+    if (!job.queries.empty()) send(replica_.fsm_caller, std::move(job));
+  }
+}
+
+const actors::replicator_actor& member::replicator_for(raft::node_id follower) {
+  if (const auto found = replicators_.find(follower); found != replicators_.end()) {
+    return found->second;
+  }
+  const auto& node = replica_.node;
+  auto started = actors::spawn_replicator(
+      *replica_.host.system,
+      {replica_.spec.id, follower, node.links, node.log_reader, replica_.host.self,
+       [figures = node.figures](auto took) { figures->stages.encode.add(took); }});
+  replica_.adopt("replicator", started);
+  return replicators_.emplace(follower, std::move(started)).first->second;
+}
+
+void member::stop_replicators() {
+  for (const auto& [follower, replicator] : std::exchange(replicators_, {})) {
+    replica_.release(replicator);
+  }
+}
+
+// ---- time --------------------------------------------------------------------------------------
+
+clock::time_point member::next_deadline() const {
+  return std::min({ticks_->after(replica_.core->ticks_until_due()), candidacy_.next(),
+                   membership_.joining_until().value_or(clock::time_point::max()),
+                   changes_.next_deadline(ticks_->after(1))});
+}
+
+/// Only an earlier deadline is sent to the timer. Each heartbeat moves the election deadline back,
+/// and waking once too early costs less than a message for each of them.
+void member::wake_by(clock::time_point deadline) {
+  if (deadline >= wakes_at_) return;
+  wakes_at_ = deadline;
+  send(timer_, actors::arm{deadline});
 }
 
 }  // namespace troupe::groups

@@ -1,24 +1,73 @@
 #include "groups/member/membership_watch.hpp"
 
-namespace troupe::groups {
+#include <algorithm>
 
-std::optional<clock::time_point> membership_watch::joining_until(const raft::core& core,
-                                                                 const node_facts& facts) const {
-  if (!leaderless_since_ || !is_member() || core.peers().contains(facts.self)) return std::nullopt;
-  return *leaderless_since_ + 2 * facts.election_timeout_ticks * facts.tick;
+#include "actors/logging.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// A learner may still be catching up. An outgoing voter is not told when the joint phase ends, and
+/// a voter without a leader may have been removed.
+group_entry::service service_of(const replica_parts& replica) {
+  const auto& core = *replica.core;
+  const auto self = replica.facts().self;
+  const bool counts =
+      core.soft().leader == self || std::ranges::count(core.peers().voters, self) > 0;
+  if (!counts || replica.spec.is_stand_in) return group_entry::service::none;
+  return core.soft().leader.is_none() ? group_entry::service::local_reads
+                                      : group_entry::service::all;
 }
 
-void membership_watch::update(const raft::core& core, const node_facts& facts,
-                              bool heeds_rejections, clock::time_point now) {
+}  // namespace
+
+void membership_watch::started() {
+  fenced_by_ = replica_.facts().nodes->fenced_by();
+  if (is_fenced()) status_ = standing::removed;
+}
+
+bool membership_watch::is_outdated() const {
+  return replica_.core && fenced_by_ != replica_.facts().nodes->fenced_by();
+}
+
+error membership_watch::rejection() const {
+  if (is_fenced())
+    return {error_code::no_leader, why_fenced(replica_.facts().self, fenced_by_), {}};
+  return {error_code::no_leader,
+          "this node is not a member of group '" + replica_.spec.name + "': use another node",
+          {}};
+}
+
+std::optional<clock::time_point> membership_watch::joining_until() const {
+  const auto& facts = replica_.facts();
+  if (!leaderless_since_ || !is_member() || replica_.core->peers().contains(facts.self)) {
+    return std::nullopt;
+  }
+  return *leaderless_since_ + 2 * facts.election_timeout();
+}
+
+void membership_watch::update(bool may_move, clock::time_point now) {
+  if (replica_.entry) replica_.entry->set_serves(service_of(replica_));
+  const auto before = status_;
+  judge(!may_move, now);
+  if (status_ == before) return;
+  if (const auto entry = replica_.node.groups->find(replica_.spec.id)) {
+    entry->set_takes_part(is_member());
+  }
+  log_change(before, may_move);
+}
+
+void membership_watch::judge(bool heeds_rejections, clock::time_point now) {
+  const auto& core = *replica_.core;
   if (!core.soft().leader.is_none()) {
     leaderless_since_.reset();
     status_ = standing::belongs;
     return;
   }
   if (!leaderless_since_) leaderless_since_ = now;
-  if (const auto until = joining_until(core, facts); until && now < *until) return;
+  if (const auto until = joining_until(); until && now < *until) return;
   const auto known = core.status();
-  auto rejections = facts.nodes->rejecting_peers();
+  auto rejections = replica_.facts().nodes->rejecting_peers();
   if (!heeds_rejections) rejections.clear();
   if (!known.peers_committed &&
       !is_said_by_most(known.peers, known.self, rejections, rejection_reason::not_member)) {
@@ -28,6 +77,27 @@ void membership_watch::update(const raft::core& core, const node_facts& facts,
     return;
   }
   status_ = standing_of(known.self, known.peers, rejections);
+}
+
+void membership_watch::log_change(standing before, bool may_move) const {
+  const auto& group = replica_.spec.name;
+  const auto self = to_string(replica_.facts().self);
+  switch (status_) {
+    case standing::belongs:
+      return actors::log_info("group {}: this node is a member{}", group,
+                              before == standing::removed ? " again" : "");
+    case standing::waits:
+      return actors::log_info("group {}: this node is waiting to be added", group);
+    case standing::removed:
+      if (may_move) return actors::log_info("group {}: this replica has moved", group);
+      return actors::log_warning("group {}: this node was removed from the group", group);
+    case standing::lost_its_data:
+      return replica_.node.fatal(
+          "a majority of the other voters reject this node: node " + self +
+          " was a member with different data; remove it from the groups and add it again: "
+          "troupectl member replace " +
+          self);
+  }
 }
 
 }  // namespace troupe::groups

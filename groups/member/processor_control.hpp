@@ -1,39 +1,41 @@
 // processor_control: what a replica does about its processor's versions and faults. As the leader
-// it activates versions and hands over while it is faulty, and it carries out an operator's
-// decisions. docs/how-to/upgrade-a-processor.md.
+// it activates versions and transfers leadership while it is faulty, and it carries out an
+// operator's decisions. Independent of how faults are found. docs/how-to/upgrade-a-processor.md.
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <utility>
 
-#include "groups/member/level_agreement.hpp"
-#include "groups/tables/node_parts.hpp"
+#include "groups/member/cluster_agreement.hpp"
+#include "groups/member/replica_parts.hpp"
+#include "groups/member/replica_status.hpp"
 
 namespace troupe::groups {
 
+/// The replica's processor is out of service, so no request may reach the core.
+struct processor_outage {
+  error why;
+  bool is_brief = false;       ///< it ends by itself, so queries should wait rather than fail
+  bool stops_group = false;    ///< no healthy replica leads or can take over, so proposals fail
+  raft::node_id other_leader;  ///< where proposals go otherwise; none: they wait for a new leader
+};
+
 class processor_control {
  public:
-  /// The parts of the loaded member that holds it. Only `entry` may be null.
-  struct replica {
-    const node_parts& node;
-    const group_spec& spec;
-    const level_agreement& level;
-    raft::core& core;
-    actors::apply_monitor& monitor;
-    actors::fsm_caller_actor fsm_caller;
-    group_entry* entry;
-  };
-  explicit processor_control(replica parts) : of_(std::move(parts)) {}
+  processor_control(replica_parts& replica, const cluster_agreement& agreement,
+                    replica_status& status)
+      : replica_(replica), agreement_(agreement), status_(status) {}
 
-  /// For the leader, after every input. True if it has begun to transfer leadership.
-  bool lead(const actors::replica_facts& facts, bool is_faulty, clock::time_point now);
-  /// For a replica that is stuck: abandons a handler that an operator has already set aside, as
-  /// happens if the replica reaches the entry before it reads the decision.
-  void leave_spared_handler(const actors::replica_facts& facts);
-  /// True: the member has to start again.
+  /// Call it in every flush. It does nothing for a healthy processor without a new version.
+  [[nodiscard]] std::optional<processor_outage> update(clock::time_point now);
+  /// True if the replica must restart.
   bool carry_out(control_request&& r);
 
  private:
+  void leave_spared_handler(const actors::replica_facts& facts);
+  void transfer_to_healthy(raft::node_id successor, clock::time_point now);
   void activate_version(std::uint32_t version);
   raft::expected<raft::proposed, raft::refusal> propose(const codec::control& c);
   void commit(control_request&& r);
@@ -41,9 +43,12 @@ class processor_control {
   void set_aside(control_request&& r);
   bool keep_replica(actors::promise& done);
 
-  replica of_;
+  replica_parts& replica_;
+  const cluster_agreement& agreement_;
+  replica_status& status_;
+
   std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
-  clock::time_point next_hand_over_{};               ///< of a faulty replica, at the earliest
+  clock::time_point next_transfer_{};                ///< of a faulty replica, at the earliest
   /// The term in which the replicas were asked to halt, until the decision is applied or has
   /// failed.
   std::weak_ptr<const raft::term> halt_round_;

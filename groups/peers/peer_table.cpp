@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/placement/directory/records.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe::groups {
 
@@ -150,7 +150,7 @@ void peer_table::set_source(node_source source) {
 /// The configuration of a shard may be long out of date.
 bool peer_table::may_add_nodes(raft::group_id group) const {
   const std::lock_guard lock(guard_);
-  return group == placement::directory_group || source_ == node_source::all_groups ||
+  return group == codec::directory_group || source_ == node_source::all_groups ||
          (source_ == node_source::unknown && !founding_of(group).is_shard);
 }
 

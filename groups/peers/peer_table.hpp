@@ -5,6 +5,7 @@
 // fence.hpp and process_choice.hpp.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -123,6 +124,10 @@ class peer_table : public replica_table {
   void set_other_foundings(raft::node_id peer, std::set<raft::group_id> groups);
   /// The peers whose replica of the group is from another founding.
   [[nodiscard]] std::vector<raft::node_id> other_foundings_of(raft::group_id group) const;
+  /// Whether `peer` is one of those. Its log has nothing in common with the one on this node.
+  [[nodiscard]] bool has_other_history(raft::node_id peer, raft::group_id group) const {
+    return std::ranges::count(other_foundings_of(group), peer) != 0;
+  }
 
   // ---- rejections, for operators ----------------------------------------------------------------
 

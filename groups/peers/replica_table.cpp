@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cluster/placement/directory/records.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe::groups {
 
@@ -33,7 +33,7 @@ std::vector<raft::node_id> replica_table::set_configuration(raft::group_id group
   auto& known = configurations_[group];
   auto before = known.members();
   if (known == peers) return before;
-  if (group != placement::directory_group) {
+  if (group != codec::directory_group) {
     for (const auto id : peers.members()) ++group_counts_[id];
     for (const auto id : before) {
       if (--group_counts_[id] == 0) group_counts_.erase(id);
@@ -67,8 +67,8 @@ void replica_table::forget_replica(raft::group_id group) {
 
 bool replica_table::is_in_groups(raft::node_id n, bool counts_only_directory) const {
   const std::lock_guard lock(replicas_guard_);
-  const auto* peers = placement::lookup(configurations_, placement::directory_group);
-  if (peers != nullptr && peers->contains(n)) return true;
+  const auto directory = configurations_.find(codec::directory_group);
+  if (directory != configurations_.end() && directory->second.contains(n)) return true;
   return !counts_only_directory && group_counts_.contains(n);
 }
 

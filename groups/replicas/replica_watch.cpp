@@ -79,7 +79,7 @@ void watch_group(watch_state& state, raft::group_id group, clock::time_point now
     state.replicas.erase(known);  // the group has left this node and come back
   }
   auto& replica = state.replicas.try_emplace(group, entry, facts.self, stuck_after).first->second;
-  const auto outcome = replica.look(*state.reports, state.node->cluster.get(), now);
+  const auto outcome = replica.look(*state.reports, state.node->placement.get(), now);
   if (outcome.looks_again) state.next.insert(group);
   if (!outcome.wakes_member) return;
   if (const auto member = entry->actor()) actors::send(*member, actors::flush{});

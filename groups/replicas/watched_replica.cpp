@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "actors/logging.hpp"
-#include "cluster/directory/cluster_directory.hpp"
 #include "groups/replicas/problems.hpp"
 
 namespace troupe::groups {
@@ -37,23 +36,6 @@ codec::replica_report report_of(raft::group_id group, const actors::replica_fact
           .checkpoints = facts.checkpoints.chosen()};
 }
 
-/// See replica_set::app_version.
-std::uint32_t app_version_of(const cluster_directory& cluster, raft::group_id shard,
-                             const raft::configuration& peers) {
-  std::uint32_t version = 0;
-  cluster.read([&](const placement::directory& state) {
-    const auto* group = placement::lookup(state.groups, shard);
-    const auto* app = group == nullptr ? nullptr : placement::lookup(state.apps, group->app);
-    if (app == nullptr) return;
-    const bool is_supported = std::ranges::all_of(peers.members(), [&](raft::node_id id) {
-      const auto* node = placement::lookup(state.nodes, id);
-      return node != nullptr && node->supports(app->name, app->active_version);
-    });
-    if (is_supported) version = app->active_version;
-  });
-  return version;
-}
-
 }  // namespace
 
 watched_replica::watched_replica(group_entry_ptr entry, raft::node_id self,
@@ -65,7 +47,7 @@ watched_replica::watched_replica(group_entry_ptr entry, raft::node_id self,
       hook_stuck_after_(stuck_after) {}
 
 watched_replica::outcome watched_replica::look(report_table& reports,
-                                               const cluster_directory* cluster,
+                                               const group_placement* placement,
                                                clock::time_point now) {
   monitor_.clear_changed();
   monitor_.expire_deferred(now);
@@ -86,8 +68,8 @@ watched_replica::outcome watched_replica::look(report_table& reports,
   for (const auto& [node, report] : peers.reported) {
     if (facts.members.contains(node)) all.replicas.push_back({node, &report});
   }
-  if (cluster != nullptr && entry_->is_shard()) {
-    all.app_version = app_version_of(*cluster, entry_->id(), facts.members);
+  if (placement != nullptr && entry_->is_shard()) {
+    all.app_version = placement->version_for(entry_->id(), facts.members);
   }
   check_data(all, facts, now);
   check_replies(all, now);

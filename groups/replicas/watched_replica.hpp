@@ -7,13 +7,12 @@
 #include <map>
 #include <optional>
 
+#include "groups/group_placement.hpp"
 #include "groups/replicas/assessment.hpp"
 #include "groups/replicas/report_table.hpp"
 #include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
-
-class cluster_directory;
 
 inline constexpr std::chrono::milliseconds watch_interval{250};
 
@@ -27,8 +26,8 @@ class watched_replica {
     bool looks_again = false;   ///< at the next interval, even if nothing changes
   };
   /// Publishes the replica's report, and records in its monitor what follows from all reports.
-  /// `cluster` is null if the node has no directory.
-  outcome look(report_table& reports, const cluster_directory* cluster, clock::time_point now);
+  /// `placement` may be null.
+  outcome look(report_table& reports, const group_placement* placement, clock::time_point now);
 
   [[nodiscard]] const group_entry& entry() const { return *entry_; }
 

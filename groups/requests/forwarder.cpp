@@ -1,7 +1,6 @@
 #include "groups/requests/forwarder.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <type_traits>
@@ -10,11 +9,8 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
-#include "cluster/directory/app_table.hpp"
-#include "cluster/directory/cluster_directory.hpp"
+#include "codec/feature.hpp"
 #include "groups/requests/asked_leaders.hpp"
-#include "groups/requests/level_check.hpp"
-#include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
 
 namespace troupe::groups {
@@ -134,17 +130,13 @@ void give_up(const forwarder_state& state, const doubt& d) {
   }
 }
 
-clock::duration election_timeout_of(const node_facts& facts) {
-  return facts.tick * facts.election_timeout_ticks;
-}
-
 void follow(self_pointer self, const leader_changed& news) {
   auto& state = self->state;
   state.known.erase(news.group);
   const doubt d{news.group, news.leader, state.asked->newest(news.group)};
   if (d.newest == 0) return;
   if (news.former_is_gone) return give_up(state, d);
-  const auto until = self->clock().now() + election_timeout_of(*state.options.facts);
+  const auto until = self->clock().now() + state.options.facts->election_timeout();
   state.doubts.emplace(until, d);
   wake_by(self, until);
 }
@@ -162,7 +154,7 @@ hop choose(forwarder_state& state, const std::string& group, known_way way) {
       const bool is_other = node != o.facts->self && std::ranges::count(apart, node) == 0;
       if (is_other && nodes.is_connected(node)) way.connected.push_back(node);
     }
-    if (auto placed = o.cluster ? o.cluster->route(group) : std::nullopt) {
+    if (auto placed = o.placement ? o.placement->route(group) : std::nullopt) {
       way.holders = std::move(placed->nodes);
     }
     way.turn = state.known[group].turn++;
@@ -178,7 +170,7 @@ codec::request addressed(const forwarder_state& state, routed_request& p) {
   p.trace->reached("forwarded to node " + to_string(p.last.to));
   const auto entry = state.options.groups->find(p.group);
   if (p.from != request_source::replica ||
-      (entry && entry->level() >= codec::group_level::second)) {
+      (entry && supports(entry->level(), codec::feature::forwarded_traces))) {
     r.group = codec::encode_traced_group({p.trace->context(), p.group});
   }
   return r;
@@ -260,7 +252,7 @@ bool seems_cut_off(self_pointer self, const std::string& group) {
   const auto now = self->clock().now();
   auto& since = self->state.known[group].leaderless_since;
   if (!since) since = now;
-  return now - *since >= election_timeout_of(facts) &&
+  return now - *since >= facts.election_timeout() &&
          std::ranges::any_of(facts.nodes->addresses(), [&facts](const auto& node) {
            return node.first != facts.self && !facts.nodes->is_connected(node.first);
          });
@@ -314,17 +306,10 @@ struct relayed_request final : routed_request {
 
 // ---- shards that this node does not serve ------------------------------------------------------
 
-bool names_a_shard(const std::string& group, const std::string& app, std::uint32_t shard_count) {
-  std::uint32_t shard = 0;
-  const auto digits = std::min(group.size(), app.size() + 1);
-  std::from_chars(group.data() + digits, group.data() + group.size(), shard);
-  return shard < shard_count && group == codec::shard_group_name(app, shard, shard_count);
-}
-
 /// The name is unknown here, but the local replica of the directory may be behind.
 void look_again(self_pointer self, const routed_ptr& p) {
   p->has_current_directory = true;
-  self->state.options.cluster->catch_up([me = forwarder_actor(self), p](const error& why) {
+  self->state.options.placement->catch_up([me = forwarder_actor(self), p](const error& why) {
     if (why.code == error_code::ok) return send(me, route{p});
     p->done->fail(error_code::no_leader, "this node knows no group '" + p->group +
                                              "', and cannot read the directory: " + why.message);
@@ -333,43 +318,13 @@ void look_again(self_pointer self, const routed_ptr& p) {
 
 /// True if the name is that of a shard. Otherwise the request was completed or is in progress.
 bool check_name(self_pointer self, const routed_ptr& p) {
-  const auto& o = self->state.options;
-  const std::string app(app_named_by(p->group));
-  std::uint32_t shard_count = 0;
-  // Clients and other nodes reach a starting node before it has its groups and the directory.
   const bool is_remote = p->from == request_source::redirected;
-  const bool is_adding = o.apps->is_adding();
-  bool has_directory = is_remote && below_level_2(*o.facts, {}).code != error_code::refused;
-  bool is_listed = false;
-  bool is_resharding = false;
-  o.cluster->read([&](const placement::directory& known) {
-    if (const auto* record = placement::lookup(known.apps, app)) shard_count = record->shard_count;
-    has_directory = has_directory || !known.nodes.empty();
-    is_listed = known.group_ids.contains(app);
-    is_resharding = known.is_resharding(app);
-  });
-  if (const auto added = shard_count == 0 ? o.apps->find(app) : nullptr) {
-    shard_count = added->shard_count;
-    if (auto why = below_level_2(*o.facts, "app '" + app + "'"); why.code == error_code::refused) {
-      p->done->fail(why.code, std::move(why.message));
-      return false;
-    }
-  }
-  if (names_a_shard(p->group, app, shard_count)) return true;
-  if (is_resharding) {
-    // Other nodes may have the new count already.
-    p->done->fail(error_code::no_leader, "app " + app + " is being resharded; try again");
-  } else if (shard_count != 0 && p->group == shard_count_name(app)) {
-    p->done->answer(response{raft::bytes(std::to_string(shard_count)), {}, {}});
-  } else if (shard_count == 0 && is_remote &&
-             (o.groups->find(p->group) ||
-              (is_adding && !o.groups->find(app) && (is_listed || !has_directory)))) {
-    p->done->fail(error_code::no_leader, "this node has not started group '" + p->group + "' yet");
-  } else if (shard_count == 0 && has_directory && !is_listed && codec::is_valid_group_name(app) &&
-             !p->has_current_directory) {
+  auto checked = self->state.options.placement->check_name(p->group, is_remote);
+  if (!checked.outcome) return true;
+  if (checked.may_be_new && !p->has_current_directory) {
     look_again(self, p);
   } else {
-    p->done->fail(error_code::unknown_group, "No corresponding Raft Group found : " + p->group);
+    p->done->answer(*std::move(checked.outcome));
   }
   return false;
 }
@@ -418,7 +373,7 @@ void after_hop(self_pointer self, const hop_ended& ended) {
     if (asked.is_relay && is_repeated) {
       until = {};
     } else if (why.code == error_code::unreachable) {
-      until = self->clock().now() + election_timeout_of(*state.options.facts);
+      until = self->clock().now() + state.options.facts->election_timeout();
     }
   }
   if (!is_repeated) return;

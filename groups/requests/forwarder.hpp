@@ -70,9 +70,7 @@ struct forwarder_options {
   std::shared_ptr<local_groups> groups;
   std::shared_ptr<actors::peer_links> links;
   actors::ticker_actor ticker;
-  /// Both are null on a node without shards.
-  std::shared_ptr<cluster_directory> cluster{};
-  std::shared_ptr<const app_table> apps{};
+  std::shared_ptr<group_placement> placement{};  ///< null on a node without shards
 };
 
 forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_options options);

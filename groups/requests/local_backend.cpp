@@ -2,15 +2,11 @@
 
 #include "actors/applying/processor_call.hpp"
 #include "actors/deadline.hpp"
-#include "cluster/directory/app_table.hpp"
-#include "cluster/directory/cluster_directory.hpp"
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/replica_watch.hpp"
-#include "groups/reply_gate.hpp"
 #include "groups/requests/forwarder.hpp"
-#include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "groups/tables/peer_names.hpp"
 
@@ -45,6 +41,16 @@ promise_ptr admitted(const group_entry_ptr& entry, std::size_t bytes, Done done)
     done(std::move(r));
   };
   return std::make_shared<actors::promise>(std::move(leave), entry->not_taken());
+}
+
+/// Private to this file: or_routed() replaces the error that has it.
+constexpr error_reason dropped_by_replica{255};
+
+/// Lets or_routed() tell a request that a restarting replica has dropped from one that it declined.
+void mark_if_dropped(actors::promise& promised) {
+  static const error dropped{error_code::no_leader, {}, {}, dropped_by_replica};
+  // Without an owner, so that the requests of all threads share no reference count.
+  promised.if_dropped({actors::shared_error{}, &dropped});
 }
 
 error too_large(std::size_t bytes) {
@@ -109,12 +115,11 @@ void hand_over(const group_entry_ptr& entry, Request request) {
 /// Requests may outlive the backend, so they share this with it.
 struct local_backend::routing {
   explicit routing(const node_parts& node)
-      : facts(node.facts), router(node.router), cluster(node.cluster), apps(node.apps) {}
+      : facts(node.facts), router(node.router), placement(node.placement) {}
 
   const std::shared_ptr<const node_facts> facts;
   const std::shared_ptr<const actors::published<forwarder_actor>> router;
-  const std::shared_ptr<const cluster_directory> cluster;
-  const std::shared_ptr<const app_table> apps;
+  const std::shared_ptr<const group_placement> placement;
   std::atomic<std::uint32_t> waiting{0};
   std::atomic<std::uint64_t> waiting_bytes{0};
   std::atomic<bool> is_stopping{false};
@@ -209,8 +214,8 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
     return false;
   }
   if (entry->admit(bytes, facts_->requests_max, facts_->request_bytes_max)) return true;
-  const auto* const holder = dynamic_cast<const reply_gate*>(entry->gate());
-  if (holder != nullptr && holder->releases_replies(request) &&
+  const auto* const gate = entry->gate();
+  if (gate != nullptr && gate->releases_replies(request) &&
       entry->admit(bytes, 2 * std::min(facts_->requests_max, UINT32_MAX / 2),
                    2 * facts_->request_bytes_max)) {
     return true;
@@ -227,7 +232,7 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
 
 bool local_backend::is_routed(const group_entry_ptr& entry, service needs,
                               std::size_t bytes) const {
-  return !is_served(entry, needs) && routing_ && routing_->cluster && !is_stopping_ &&
+  return !is_served(entry, needs) && routing_ && routing_->placement && !is_stopping_ &&
          bytes <= codec::payload_bytes_max;
 }
 
@@ -252,8 +257,8 @@ std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::s
   p->group = group;
   p->needs = needs;
   p->deadline = deadline;
-  const auto app = routing_->apps->find(app_named_by(group));
-  p->may_wait = app && app->may_wait(p->request.data.view());
+  const auto& placement = routing_->placement;
+  p->may_wait = placement && placement->may_wait(group, p->request.data.view());
   return p;
 }
 
@@ -293,16 +298,18 @@ bool local_backend::relay(const codec::request& r, completion& done) const {
 
 /// A replica may restart while it holds a request, and that of a shard may also lose its leader or
 /// leave. If the request was not applied, the forwarder then gets it from `make`, and keeps trying
-/// until the deadline. Restarts are routine, as after each installed snapshot.
+/// until the deadline. Restarts are routine, as after each installed snapshot. The request's
+/// promise needs mark_if_dropped().
 template <class Make>
 auto local_backend::or_routed(const group_entry_ptr& entry, service needs, Make make,
                               completion done) {
   return [this, shared = routing_, entry, needs, make = std::move(make),
           done = std::move(done)](result r) mutable {
+    const bool was_dropped = !r && r.error().reason == dropped_by_replica;
+    if (was_dropped) r = raft::unexpected(error(*entry->not_taken()));
     const bool was_declined = !r && r.error().code == error_code::no_leader;
     // `this` is valid only until the backend has stopped.
     if (!was_declined || !shared || shared->is_stopping) return done(std::move(r));
-    const bool was_dropped = r.error().message == entry->not_taken()->message;
     if (!was_dropped && !is_routed(entry, needs, 0)) return done(std::move(r));
     const std::shared_ptr<shard_request> again = make();
     again->pauses_first = was_dropped;
@@ -321,7 +328,9 @@ void local_backend::administer(const std::string& group, const group_entry_ptr& 
     };
     done = or_routed(entry, service::local_reads, std::move(again), std::move(done));
   }
-  hand_over(entry, make(admitted(entry, 0, std::move(done))));
+  auto promised = admitted(entry, 0, std::move(done));
+  if (may_forward) mark_if_dropped(*promised);
+  hand_over(entry, make(std::move(promised)));
 }
 
 // ---- single requests ---------------------------------------------------------------------------
@@ -353,8 +362,9 @@ void local_backend::propose(const std::string& group, raft::bytes command,
   if (!may_forward && redirects(entry, group, done)) return;
   if (!admit(entry, group, command.view(), done)) return;
   const auto submit = [&](auto then) {
-    auto fresh = entry->proposals().add(
-        proposal(entry, std::move(command), options, may_forward, std::move(then), now));
+    auto request = proposal(entry, std::move(command), options, may_forward, std::move(then), now);
+    if (may_forward) mark_if_dropped(*request.done);
+    auto fresh = entry->proposals().add(std::move(request));
     if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
   };
   if (!may_forward) return submit(std::move(done));
@@ -377,8 +387,10 @@ void local_backend::query(const std::string& group, raft::bytes request,
   auto again = [this, to = entry.get(), request, options, now] {
     return routed(to->name(), request, options, now);
   };
-  hand_over(entry, question(entry, std::move(request), options,
-                            or_routed(entry, needs, std::move(again), std::move(done)), now));
+  auto asked = question(entry, std::move(request), options,
+                        or_routed(entry, needs, std::move(again), std::move(done)), now);
+  mark_if_dropped(*asked.done);
+  hand_over(entry, std::move(asked));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,
@@ -418,8 +430,8 @@ void local_backend::change(const std::string& group, codec::membership_request w
 void local_backend::control(const std::string& group, const codec::control& wanted,
                             completion done) {
   const auto entry = groups_->find(group);
-  const bool may_be_elsewhere = !entry && routing_ && routing_->cluster;
-  const auto placed = may_be_elsewhere ? routing_->cluster->route(group) : std::nullopt;
+  const bool may_be_elsewhere = !entry && routing_ && routing_->placement;
+  const auto placed = may_be_elsewhere ? routing_->placement->route(group) : std::nullopt;
   if (!placed) return send_control(entry, wanted, true, std::move(done));
   auto sent = request_of(codec::request_kind::query_local,
                          raft::bytes(codec::encode_group_control({placed->id, wanted})));

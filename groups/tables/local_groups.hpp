@@ -1,5 +1,5 @@
 // local_groups: finds the replica of a group on this node, by name or id, and limits its pending
-// requests. Every thread may read it; only the registry writes it.
+// requests. Every thread may read it; the registry and the node add to it.
 #pragma once
 
 #include <algorithm>

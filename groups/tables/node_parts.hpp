@@ -10,6 +10,7 @@
 #include "actors/disk_room.hpp"
 #include "actors/fatal.hpp"
 #include "actors/links/peer_links.hpp"
+#include "groups/group_placement.hpp"
 #include "groups/peers/peer_table.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_figures.hpp"
@@ -19,9 +20,6 @@
 #include "raft/core.hpp"
 
 namespace troupe::groups {
-
-class app_table;
-class cluster_directory;
 
 /// What does not change while a node runs.
 struct node_facts {
@@ -55,6 +53,10 @@ struct node_facts {
   std::shared_ptr<peer_table> nodes;
 
   [[nodiscard]] std::string address_of(raft::node_id n) const { return nodes->address_of(n); }
+  [[nodiscard]] std::chrono::milliseconds heartbeat() const { return heartbeat_ticks * tick; }
+  [[nodiscard]] std::chrono::milliseconds election_timeout() const {
+    return election_timeout_ticks * tick;
+  }
 };
 
 struct node_parts {
@@ -74,17 +76,7 @@ struct node_parts {
   std::shared_ptr<persistence::log_store> log;
   std::shared_ptr<persistence::state_store> states;
   actors::fatal_handler fatal;
-  /// See group_spec::is_stand_in. Blocks.
-  std::function<void(const std::string& group)> add_stand_in = [](const std::string&) {};
-  /// For the leader of `group`, before it changes its configuration `from` one `to` another. False
-  /// if the directory has to change its voters first.
-  bool (*prepare_directory)(const node_parts& node, raft::group_id group,
-                            const raft::configuration& from, const raft::configuration& to) =
-      [](const node_parts&, raft::group_id, const raft::configuration&,
-         const raft::configuration&) { return true; };
-  /// Both are null in tests that run groups without a directory.
-  std::shared_ptr<cluster_directory> cluster;
-  std::shared_ptr<app_table> apps;
+  std::shared_ptr<group_placement> placement;  ///< null: every group is on every node
 };
 
 }  // namespace troupe::groups

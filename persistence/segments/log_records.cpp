@@ -68,8 +68,8 @@ void append_replica(raft::group_id group, const replica_record& record, std::str
   append_big_endian(body, (record.created ? created_flag : 0U) |
                               (record.tombstone ? tombstone_flag : 0U) |
                               (record.registration != 0 ? registration_flag : 0U));
-  append_position(record.created.value_or(placement::generation{}), body);
-  const auto tombstone = record.tombstone.value_or(placement::tombstone{});
+  append_position(record.created.value_or(codec::generation{}), body);
+  const auto tombstone = record.tombstone.value_or(codec::tombstone{});
   append_position(tombstone.order, body);
   append_big_endian(body, tombstone.hard.term.value());
   append_big_endian(body, tombstone.hard.vote.value());
@@ -136,9 +136,9 @@ bool log_record_reader::read_replica(log_record_view& to) {
   if (!holds(replica_head_bytes)) return false;
   replica_record record;
   const auto flags = small_number();
-  const auto created = position<placement::generation>();
-  placement::tombstone tombstone;
-  tombstone.order = position<placement::generation>();
+  const auto created = position<codec::generation>();
+  codec::tombstone tombstone;
+  tombstone.order = position<codec::generation>();
   tombstone.hard.term = raft::term{number()};
   tombstone.hard.vote = raft::node_id{number()};
   tombstone.converged = position<raft::log_position>();

@@ -239,7 +239,7 @@ TEST_CASE("a suspended replica resumes only when the actor of its own fault is s
   CHECK(gate.may_resume());
   gate = started();
   CHECK(gate.decide(bad) == actors::apply_gate::decision::skip);
-  CHECK(gate.actors_to_set_aside(bad) == std::set<std::string>{"t/first", "t/second"});
+  CHECK(gate.skip_with_next_batch(bad) == std::set<std::string>{"t/first", "t/second"});
 }
 
 TEST_CASE("a difference outlives the process, and lines that cannot be read are ignored") {

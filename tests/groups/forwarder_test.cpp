@@ -2,12 +2,11 @@
 // repeats no write whose outcome is unknown.
 #include "groups/requests/forwarder.hpp"
 
-#include "cluster/directory/app_table.hpp"
 #include "codec/group_name.hpp"
+#include "groups/group_placement.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "tests/actors/actor_fixture.hpp"
-#include "tests/cluster/directory/told_directory.hpp"
 
 namespace forwarder_test {
 
@@ -102,12 +101,33 @@ struct forwarder_rig {
 };
 
 /// Nodes 2, 3 and 4 hold the shard `app:0`.
-struct shard_directory : told_directory {
-  shard_directory() { state.apps["app"] = {"app", 2}; }
-  [[nodiscard]] std::optional<groups::group_route> route(const std::string&) const override {
+struct one_shard : groups::group_placement {
+  std::optional<groups::group_route> route(const std::string&) const override {
     return groups::group_route{raft::group_id{7},
                                {raft::node_id{2}, raft::node_id{3}, raft::node_id{4}}};
   }
+  groups::name_check check_name(const std::string& group, bool) const override {
+    if (group == "app:0" || group == known_after_catching_up.value_or("")) return {};
+    return {result(raft::unexpected(error{error_code::unknown_group, {}, {}})), true};
+  }
+  void catch_up(std::function<void(error)> done) override {
+    known_after_catching_up = "new:0";
+    done({});
+  }
+  bool may_wait(const std::string&, std::string_view) const override { return false; }
+  std::unique_ptr<groups::membership_plan> plan_for(const groups::group_spec&) override {
+    return nullptr;
+  }
+  bool prepare_change(raft::group_id, const raft::configuration&,
+                      const raft::configuration&) override {
+    return true;
+  }
+  bool has_moved_from(raft::group_id, codec::generation, raft::node_id) const override {
+    return false;
+  }
+  std::uint32_t version_for(raft::group_id, const raft::configuration&) const override { return 0; }
+
+  std::optional<std::string> known_after_catching_up;
 };
 
 /// Node 1 of five, with its backend.
@@ -124,10 +144,9 @@ struct shard_rig {
       facts->nodes->connected(raft::node_id{n}, codec::newest_group_level);
     }
     node.facts = facts;
-    node.cluster = std::make_shared<shard_directory>();
-    node.apps = std::make_shared<groups::app_table>();
+    node.placement = std::make_shared<one_shard>();
     node.router->set(t.keep(groups::spawn_forwarder(
-        *t.system, {facts, node.groups, node.links, *t.ticker, node.cluster, node.apps})));
+        *t.system, {facts, node.groups, node.links, *t.ticker, node.placement})));
     backend =
         std::make_shared<groups::local_backend>(facts, node.groups, [this] { return t.now(); });
     backend->route_to_shards(node);
@@ -359,6 +378,33 @@ TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {
     CHECK(r.respond(error_code::ok) == "3");
   }
   CHECK(*r.heard == answers{"ok", "outcome_unknown", "ok", "ok"});
+}
+
+TEST_CASE("a name that may be new is unknown only after the node has caught up") {
+  shard_rig r;
+  const bool exists = GENERATE(true, false);
+  r.backend->propose(exists ? "new:0" : "none:0", raft::bytes("a"), {1s, {}}, r.hear());
+  CHECK(r.respond(error_code::ok) == (exists ? "2" : "none"));
+  CHECK(*r.heard == answers{exists ? "ok" : "unknown_group"});
+}
+
+TEST_CASE("a request is repeated if its replica drops it, and not for an error with that text") {
+  shard_rig r;
+  const auto local = std::make_shared<told_group>();
+  const auto entry = std::make_shared<groups::group_entry>("g", raft::group_id{9});
+  entry->set_actor(spawn_told_group(r.t, local));
+  r.node.groups->put(entry);
+  r.backend->query("g", raft::bytes("q"), {1s}, r.hear());
+  r.t.run();
+  REQUIRE(local->queries.size() == 1);
+  const bool is_dropped = GENERATE(true, false);
+  if (!is_dropped) local->queries.front().done->fail(*entry->not_taken());
+  local->queries.clear();
+  r.t.pass(30ms);
+  CHECK(local->queries.size() == (is_dropped ? 1 : 0));
+  CHECK(*r.heard == (is_dropped ? answers{} : answers{"no_leader"}));
+  r.backend->stop();
+  local->queries.clear();
 }
 
 TEST_CASE("a write to a shard is repeated only if it was not applied, also through a relay") {

@@ -169,8 +169,7 @@ TEST_CASE("a follower's log writer may die over and over, the group goes on writ
 }
 
 TEST_CASE("roles that hold no member's state are replaced without troubling the groups") {
-  const auto role =
-      GENERATE(as<std::string>{}, "peer_link", "query_worker", "roster_keeper", "snapshot_intake");
+  const auto role = GENERATE(as<std::string>{}, "peer_link", "query_worker", "snapshot_intake");
   INFO("role " << role);
   virtual_cluster c(3);
   c.start_all();
@@ -217,9 +216,8 @@ TEST_CASE("a role that is replaced leaves those beside it alone, and the groups 
   auto counter = std::make_shared<start_counter>("stock", c);
   REQUIRE(c.add(one, counter).code == error_code::ok);
   c.await_leader("stock");
-  const std::vector<std::string> shared{"ticker",       "forwarder",   "log_reader",
-                                        "log_writer",   "snapshotter", "snapshot_intake",
-                                        "roster_keeper"};
+  const std::vector<std::string> shared{"ticker",     "forwarder",   "log_reader",
+                                        "log_writer", "snapshotter", "snapshot_intake"};
   std::map<std::string, std::vector<caf::actor_addr>> before;
   for (const auto& r : shared) before[r] = players(c, one, r);
   REQUIRE(c.end_role(one, role) == 1);
@@ -233,6 +231,28 @@ TEST_CASE("a role that is replaced leaves those beside it alone, and the groups 
     const bool is_new = r == role || (r == "forwarder" && role == "ticker");
     CHECK(common(before[r], now) == (is_new ? 0 : 1));
   }
+}
+
+TEST_CASE("an actor that the node adds to the table is supervised as its row says") {
+  using groups::after_exit;
+  const auto then =
+      GENERATE(after_exit::nothing, after_exit::replace, after_exit::restart_replicas);
+  virtual_cluster c(1);
+  const auto start = [](caf::actor_system& system) {
+    return system.spawn(
+        [](caf::event_based_actor*) -> caf::behavior { return {[](actors::woken) {}}; });
+  };
+  c.shared_actors.push_back({.name = "added", .start = start, .then = then});
+  c.start_all();
+  c.await_leader();
+  const auto groups = players(c, one, "group");
+  const auto before = players(c, one, "added");
+  REQUIRE(c.end_role(one, "added") == 1);
+  c.t.run();
+  const auto now = players(c, one, "added");
+  CHECK(now.size() == (then == after_exit::nothing ? 0 : 1));
+  CHECK(common(before, now) == 0);
+  CHECK((players(c, one, "group") == groups) == (then != after_exit::restart_replicas));
 }
 
 TEST_CASE("after a shared role ended no more groups start at a time than when the node started") {

@@ -42,8 +42,8 @@ class counting : public processor {
   std::string name_;
 };
 
-struct virtual_node : groups::registry_options {
-  persistence::scratch_directory directory;  ///< for the roster and for snapshots
+struct virtual_node : groups::node_parts, groups::registry_options {
+  persistence::scratch_directory directory;  ///< for snapshots
   std::shared_ptr<groups::local_backend> backend;
   std::vector<std::string> fatal_errors;
   std::optional<groups::registry_actor> registry;
@@ -72,7 +72,7 @@ class virtual_cluster {
     n.queries = std::make_shared<groups::query_pool>(*t.system, 1, 1024);
     network->listening[id] =
         std::make_shared<groups::inbound_service>(n.facts, n.groups, n.backend, n.intake);
-    n.roster_path = n.directory.path() + "/roster";
+    n.data_path = n.directory.path();
     n.snapshots_path = n.directory.path() + "/snapshots";
     n.log = disk->open_log("/" + to_string(id) + "-log");
     n.states = disk->open_states("/" + to_string(id) + "-states");
@@ -81,7 +81,8 @@ class virtual_cluster {
       return link_between(id, n, peer);
     };
     n.groups_starting_max = groups_starting_max;
-    n.registry = groups::spawn_registry(*t.system, n);
+    n.shared_actors = shared_actors;
+    n.registry = groups::spawn_registry(*t.system, n, n);
     n.facts->nodes->on_change([&n] {
       if (n.registry) actors::send(*n.registry, groups::nodes_changed{});
     });
@@ -217,6 +218,7 @@ class virtual_cluster {
   std::uint32_t quiesce_after_ticks = 0;
   raft::core_options core;  ///< limits
   std::size_t groups_starting_max = 512;
+  std::vector<groups::shared_actor> shared_actors;
   std::vector<std::string> heard;
   std::map<std::string, raft::term> terms;  ///< in which each proposal was applied
   std::shared_ptr<virtual_network> network = std::make_shared<virtual_network>();

@@ -142,7 +142,7 @@ TEST_CASE("ending any role of the leader's node loses nothing that was acknowled
   const auto role = GENERATE(as<std::string>{}, "group", "fsm_caller", "processor",
                              "election_timer", "replicator", "log_writer", "log_reader", "ticker",
                              "forwarder", "peer_link", "query_worker", "registry", "snapshotter",
-                             "snapshot_intake", "cluster_keeper", "log_batcher");
+                             "snapshot_intake", "cluster_keeper", "log_batcher", "roster_keeper");
   INFO("role " << role);
   // Logs are cut all the time, so that the snapshotter has work.
   recording_cluster c([](node_options& o) {

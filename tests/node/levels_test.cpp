@@ -1,8 +1,8 @@
 // Nodes of two versions in one cluster: the groups stay at the level that all support.
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/directory/records.hpp"
 #include "cluster_fixture.hpp"
 #include "groups/peers/handshake.hpp"
-#include "groups/requests/level_check.hpp"
 #include "node/level_raising.hpp"
 
 namespace levels_test {
@@ -91,12 +91,12 @@ TEST_CASE("once the level is adopted, a request that needs it waits despite leve
   cluster c(3, {"counter"}, hold_at_level_1);
   REQUIRE(eventually([&] { return all_at(c, group_level::level_1); }));
   const auto& facts = *c.at(1).inside().facts;
-  const auto before = groups::below_level_2(facts, "an app");
+  const auto before = groups::check_placement_level(facts, "an app");
   CHECK(before.code == error_code::refused);
   CHECK_THAT(before.message, Catch::Contains("troupectl finish-upgrade"));
   adopt_newest_level(c.at(1));
   CHECK(groups::reachable_level(facts) == codec::newest_group_level);
-  CHECK(groups::below_level_2(facts, "an app").code == error_code::no_leader);
+  CHECK(groups::check_placement_level(facts, "an app").code == error_code::no_leader);
 }
 
 TEST_CASE("a handshake names the cluster's level only to a member with its own data") {

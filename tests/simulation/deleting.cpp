@@ -1,5 +1,6 @@
 // Replicas that are deleted after their removal from a group, and created again at once. Only the
-// tombstone remains (cluster/placement/replica_rule.hpp). Frames from and to the old replica still arrive.
+// tombstone remains (cluster/placement/replica_rule.hpp). Frames from and to the old replica still
+// arrive.
 #include "tests/simulation/world.hpp"
 
 namespace troupe::simulation {

@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "codec/generation.hpp"
+#include "codec/group_name.hpp"
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
 #include "raft/vote_guard.hpp"
@@ -32,15 +34,8 @@ inline constexpr std::size_t worker_shards_max = 4'096;  ///< of all worker apps
 /// In `supported` of a node whose program runs worker apps. No app or processor has such a name.
 inline constexpr const char* worker_host_name = "#workers";
 
-inline constexpr group_id directory_group{1};
-
-/// The term and index of the directory entry that made a decision. A distinct type, because it must
-/// never be compared with a position in the log of the group that it places.
-struct generation {
-  raft::term term;
-  raft::log_index index;
-  friend auto operator<=>(const generation&, const generation&) = default;
-};
+using codec::directory_group;
+using codec::generation;
 
 /// Both ends are included.
 struct version_range {

@@ -1,8 +1,9 @@
 // One leader reconciles its group, in virtual time, with a directory that the test writes.
 #include "actors/fsm_caller.hpp"
+#include "cluster/directory/directory_placement.hpp"
 #include "codec/configuration_context.hpp"
-#include "tests/groups/group_fixture.hpp"
 #include "tests/cluster/directory/told_directory.hpp"
+#include "tests/groups/group_fixture.hpp"
 
 namespace reconciler_test {
 
@@ -31,7 +32,7 @@ struct reconciled_group : scripted_group {
     facts->quiesce_after_ticks = 20;
     facts->nodes->learn_of({{node_id{4}, "node:4", 1}});
     node.facts = std::move(facts);
-    node.cluster = directory;
+    node.placement = groups::make_directory_placement({node, directory, nullptr});
     links[4] = std::make_shared<told_link>();
     node.links->put(node_id{4}, spawn_link(t, links[4]));
     directory->state.mode = placement::placement_mode::running;

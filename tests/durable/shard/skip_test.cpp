@@ -133,6 +133,8 @@ TEST_CASE("a skipped effect result ends the effect and keeps the result as a dea
 TEST_CASE("a skipped command without handlers changes nothing, and clients cannot send the mark") {
   test_shard s;
   CHECK(skipped_mark == '\xff');
+  CHECK(marked_as_skipped("x", {}) == "\xff" + std::string("x"));
+  CHECK(marked_as_skipped("x", {"t/a", "t/b"}) == "\xff\xff" + std::string("t/a t/b \nx"));
   CHECK_FALSE(apply_skipped(s, reset_time_command{}).success);
   CHECK(s.writes == 0);
   CHECK_FALSE(decode_command(skipped_mark + encode(test_shard::call_of("a", {}))));

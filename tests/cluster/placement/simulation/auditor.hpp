@@ -1,5 +1,6 @@
 // auditor: watches the commands that the directory accepts, and checks moves and deletions against
-// the documented rules. Independent of cluster/placement/directory/move_limits.hpp, whose work it checks.
+// the documented rules. Independent of cluster/placement/directory/move_limits.hpp, whose work it
+// checks.
 #pragma once
 
 #include <cstdint>

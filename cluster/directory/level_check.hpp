@@ -1,10 +1,11 @@
-// level_check: the error for a request that needs feature level 2 before the cluster has reached
+// level_check: the error for a request that needs the directory before the cluster supports
 // it. Independent of the request.
 #pragma once
 
 #include <algorithm>
 #include <string>
 
+#include "codec/feature.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
@@ -16,16 +17,17 @@ inline codec::group_level reachable_level(const node_facts& facts) {
 }
 
 /// no_leader: the level rises as soon as all nodes are connected. refused: it needs an operator.
-inline error below_level_2(const node_facts& facts, const std::string& feature) {
+inline error check_placement_level(const node_facts& facts, const std::string& what) {
   const bool knows_all = std::ranges::all_of(facts.nodes->addresses(), [&facts](const auto& node) {
     return node.first == facts.self || facts.nodes->is_connected(node.first);
   });
-  constexpr auto needed = codec::group_level::level_2;
-  if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
+  constexpr auto needed = codec::feature::placement;
+  if (supports(reachable_level(facts), needed) ||
+      (!knows_all && supports(facts.level_max, needed))) {
     return {error_code::no_leader, "waits for all nodes to agree on feature level 2", {}};
   }
   return {error_code::refused,
-          feature + " needs feature level 2. Upgrade every node, then run troupectl finish-upgrade",
+          what + " needs feature level 2. Upgrade every node, then run troupectl finish-upgrade",
           {}};
 }
 

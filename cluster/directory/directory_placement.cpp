@@ -1,0 +1,161 @@
+#include "cluster/directory/directory_placement.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/directory_follower.hpp"
+#include "cluster/directory/level_check.hpp"
+#include "cluster/directory/reconciler.hpp"
+#include "groups/requests/shard_names.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// This does not end the group's quiescence.
+void wake_replica(const group_entry& entry) {
+  if (const auto member = entry.actor()) actors::send(*member, actors::due{});
+}
+
+void wake_replicas(const local_groups& local, const directory_change& change) {
+  if (change.is_reloaded || change.has_nodes_or_apps) {
+    for (const auto& entry : local.all()) {
+      wake_replica(*entry);
+      entry->monitor()->mark_changed();  // the replica watch decides on versions
+    }
+    return;
+  }
+  for (const auto id : change.groups) {
+    if (const auto entry = local.find(id)) wake_replica(*entry);
+  }
+}
+
+bool names_a_shard(const std::string& group, const std::string& app, std::uint32_t shard_count) {
+  std::uint32_t shard = 0;
+  const auto digits = std::min(group.size(), app.size() + 1);
+  std::from_chars(group.data() + digits, group.data() + group.size(), shard);
+  return shard < shard_count && group == codec::shard_group_name(app, shard, shard_count);
+}
+
+name_check rejected_name(error_code code, std::string message) {
+  return {.outcome = result(raft::unexpected(error{code, std::move(message), {}}))};
+}
+
+class directory_placement final : public group_placement {
+ public:
+  explicit directory_placement(const cluster_parts& node)
+      : facts_(node.facts),
+        groups_(node.groups),
+        directory_(node.cluster),
+        apps_(node.apps),
+        wakeups_(directory_->subscribe([local = groups_](const directory_change& change) {
+          wake_replicas(*local, change);
+        })) {}
+
+  [[nodiscard]] std::optional<group_route> route(const std::string& group) const override {
+    return directory_->route(group);
+  }
+
+  [[nodiscard]] name_check check_name(const std::string& group, bool is_remote) const override {
+    const std::string app(app_named_by(group));
+    // Clients and other nodes reach a starting node before it has its groups and the directory.
+    const bool is_adding = apps_->is_adding();
+    bool has_directory =
+        is_remote && check_placement_level(*facts_, {}).code != error_code::refused;
+    std::uint32_t shard_count = 0;
+    bool is_listed = false;
+    bool is_resharding = false;
+    directory_->read([&](const placement::directory& known) {
+      const auto* record = placement::lookup(known.apps, app);
+      if (record != nullptr) shard_count = record->shard_count;
+      has_directory = has_directory || !known.nodes.empty();
+      is_listed = known.group_ids.contains(app);
+      is_resharding = known.is_resharding(app);
+    });
+    if (const auto added = shard_count == 0 ? apps_->find(app) : nullptr) {
+      shard_count = added->shard_count;
+      auto why = check_placement_level(*facts_, "app '" + app + "'");
+      if (why.code == error_code::refused) return rejected_name(why.code, std::move(why.message));
+    }
+
+    if (names_a_shard(group, app, shard_count)) return {};
+    if (is_resharding) {
+      // Other nodes may have the new count already.
+      return rejected_name(error_code::no_leader, "app " + app + " is being resharded; try again");
+    }
+    if (shard_count != 0 && group == shard_count_name(app)) {
+      return {.outcome = result(response{raft::bytes(std::to_string(shard_count)), {}, {}})};
+    }
+    if (shard_count == 0 && is_remote &&
+        (groups_->find(group) ||
+         (is_adding && !groups_->find(app) && (is_listed || !has_directory)))) {
+      return rejected_name(error_code::no_leader,
+                           "this node has not started group '" + group + "' yet");
+    }
+    auto unknown =
+        rejected_name(error_code::unknown_group, "No corresponding Raft Group found : " + group);
+    unknown.may_be_new =
+        shard_count == 0 && has_directory && !is_listed && codec::is_valid_group_name(app);
+    return unknown;
+  }
+
+  void catch_up(std::function<void(error)> done) override { directory_->catch_up(std::move(done)); }
+
+  [[nodiscard]] bool may_wait(const std::string& group, std::string_view query) const override {
+    const auto app = apps_->find(app_named_by(group));
+    return app && app->may_wait(query);
+  }
+
+  [[nodiscard]] std::unique_ptr<membership_plan> plan_for(const group_spec& spec) override {
+    return std::make_unique<reconciler>(facts_, directory_, spec);
+  }
+
+  [[nodiscard]] bool prepare_change(raft::group_id group, const raft::configuration& from,
+                                    const raft::configuration& to) override {
+    return prepare_directory(*facts_, *groups_, *directory_, group, from, to);
+  }
+
+  [[nodiscard]] bool has_moved_from(raft::group_id id, codec::generation recorded,
+                                    raft::node_id node) const override {
+    bool has_moved = false;
+    directory_->read([&](const placement::directory& state) {
+      const auto* group = placement::lookup(state.groups, id);
+      has_moved = state.mode != placement::placement_mode::disabled && group != nullptr &&
+                  group->is_shard() && group->generation > recorded && !group->counts_on(node);
+    });
+    return has_moved;
+  }
+
+  [[nodiscard]] std::uint32_t version_for(raft::group_id shard,
+                                          const raft::configuration& members) const override {
+    std::uint32_t version = 0;
+    directory_->read([&](const placement::directory& state) {
+      const auto* group = placement::lookup(state.groups, shard);
+      const auto* app = group == nullptr ? nullptr : placement::lookup(state.apps, group->app);
+      if (app == nullptr) return;
+      const bool is_supported = std::ranges::all_of(members.members(), [&](raft::node_id id) {
+        const auto* node = placement::lookup(state.nodes, id);
+        return node != nullptr && node->supports(app->name, app->active_version);
+      });
+      if (is_supported) version = app->active_version;
+    });
+    return version;
+  }
+
+ private:
+  const std::shared_ptr<const node_facts> facts_;
+  const std::shared_ptr<const local_groups> groups_;
+  const std::shared_ptr<cluster_directory> directory_;
+  const std::shared_ptr<const app_table> apps_;
+  const std::shared_ptr<void> wakeups_;
+};
+
+}  // namespace
+
+std::shared_ptr<group_placement> make_directory_placement(const cluster_parts& node) {
+  return std::make_shared<directory_placement>(node);
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,100 @@
+// group_placement: all that the engine asks about which nodes hold a group. The engine replicates a
+// group among the members that it has, and does not decide who they should be: cluster/ does, and
+// implements this interface. Independent of its rules and of where it keeps its decisions.
+//
+// Without an implementation, every group is on every node, and only operators change its members.
+// A group that is placed on only some nodes is called a shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "codec/generation.hpp"
+#include "groups/messages.hpp"
+#include "raft/core.hpp"
+
+namespace troupe::groups {
+
+/// Where to send a request for a group.
+struct group_route {
+  raft::group_id id;
+  std::vector<raft::node_id> nodes;  ///< those that are or may be voters; those that are up first
+};
+
+/// What to do with a request for a group that this node does not serve.
+struct name_check {
+  std::optional<result> outcome{};  ///< none: the group exists, so the request goes to its nodes
+  /// The name is unknown here, but may be new. `outcome` holds only after catch_up().
+  bool may_be_new = false;
+};
+
+/// The members that one group should have, and the way there. Only its group actor uses it.
+class membership_plan {
+ public:
+  /// At most one of `change` and `transfer_to` is set.
+  struct step {
+    clock::time_point next_at = clock::time_point::max();  ///< when to ask for the next step
+    std::optional<raft::configuration_change> change{};
+    codec::generation generation{};  ///< of the plan; the change's entry must carry it
+    raft::node_id transfer_to{};     ///< the leader is to leave, so this node must lead first
+  };
+
+  membership_plan() = default;
+  membership_plan(const membership_plan&) = delete;
+  membership_plan& operator=(const membership_plan&) = delete;
+  virtual ~membership_plan() = default;
+
+  /// Whether the leader has to follow the plan now. The group actor gets `due` when the plan
+  /// changes.
+  [[nodiscard]] virtual bool is_in_force() const = 0;
+  /// Why an operator may not make this change; code ok if they may.
+  [[nodiscard]] virtual error objection_to(const codec::membership_request& wanted,
+                                           const raft::core& core) const = 0;
+  /// What the leader must do now. `recorded` is the newest generation in a committed entry. May
+  /// have the core send heartbeats. A step that the core rejects is returned again later.
+  [[nodiscard]] virtual step next_step(raft::core& core, codec::generation recorded,
+                                       clock::time_point now) = 0;
+  /// The replica takes no steps for now, so what it has seen of its followers goes out of date.
+  virtual void pause() = 0;
+};
+
+/// Thread-safe and non-blocking. The answers come from this node's view, which may be old.
+class group_placement {
+ public:
+  group_placement() = default;
+  group_placement(const group_placement&) = delete;
+  group_placement& operator=(const group_placement&) = delete;
+  virtual ~group_placement() = default;
+
+  // ---- requests ---------------------------------------------------------------------------------
+
+  [[nodiscard]] virtual std::optional<group_route> route(const std::string& group) const = 0;
+  /// `is_remote`: the request is from a client or another node, and not from this program.
+  [[nodiscard]] virtual name_check check_name(const std::string& group, bool is_remote) const = 0;
+  /// After code ok, this node's view has every decision that was made before the call.
+  virtual void catch_up(std::function<void(error)> done) = 0;
+  /// Whether the group may hold this query for a long time, as it does a watch.
+  [[nodiscard]] virtual bool may_wait(const std::string& group, std::string_view query) const = 0;
+
+  // ---- replicas ---------------------------------------------------------------------------------
+
+  /// `spec` must outlive the result.
+  [[nodiscard]] virtual std::unique_ptr<membership_plan> plan_for(const group_spec& spec) = 0;
+  /// Asked by a leader before it changes its members at an operator's request. False while the
+  /// cluster must do something first, which this call sets in motion: ask again later.
+  [[nodiscard]] virtual bool prepare_change(raft::group_id group, const raft::configuration& from,
+                                            const raft::configuration& to) = 0;
+  /// Whether a decision that is newer than `recorded` has taken the group from `node`.
+  [[nodiscard]] virtual bool has_moved_from(raft::group_id group, codec::generation recorded,
+                                            raft::node_id node) const = 0;
+  /// The processor version that a shard with these members should activate; 0 if there is none.
+  [[nodiscard]] virtual std::uint32_t version_for(raft::group_id shard,
+                                                  const raft::configuration& members) const = 0;
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,32 @@
+// command_checks: what a command must pass on its way into a replica's log, besides Raft's own
+// rules: the free space on the disk, and the group's gate (request_gate.hpp). Without a gate and
+// with enough space, none of these functions has any effect. Independent of what commands mean.
+#pragma once
+
+#include <vector>
+
+#include "actors/fsm_caller.hpp"
+#include "groups/member/replica_parts.hpp"
+
+namespace troupe::groups {
+
+// A node keeps some disk space in reserve (actors/disk_room.hpp). Only commands that delete data
+// may use it, or a full disk could never be emptied.
+
+/// On a leader that is short of space: fails and removes the proposals that may not use the
+/// reserve.
+void reject_if_disk_is_full(const replica_parts& replica, std::vector<propose_request>& proposals);
+/// Whether `message` brings a follower commands for which it has no space.
+[[nodiscard]] bool lacks_space_for(const replica_parts& replica, const raft::message& message);
+
+/// Tells the gate that the replica has loaded.
+void start_gate(const replica_parts& replica);
+/// Gives the gate its say in how entries are applied.
+void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller);
+/// On the leader, lets the gate rewrite `commands`, of which `batch` has the requests. Removes from
+/// both what the gate rejects, and returns those of the removed requests that may be tried again.
+[[nodiscard]] std::vector<propose_request> pass_gate(const replica_parts& replica,
+                                                     std::vector<propose_request>& batch,
+                                                     std::vector<raft::bytes>& commands);
+
+}  // namespace troupe::groups

@@ -1,0 +1,90 @@
+// membership_changes: changes a group's members and its leader (thesis §4 and §3.10). A change has
+// one of three sources: an operator's request, a learner that has caught up and is due to vote, or
+// the group's membership_plan (group_placement.hpp). Independent of how that plan is made.
+//
+// Raft knows members only by their IDs. So each configuration entry also carries an address book,
+// from which every replica learns where the members are.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "codec/generation.hpp"
+#include "groups/group_placement.hpp"
+#include "groups/member/change_gate.hpp"
+#include "groups/member/cluster_agreement.hpp"
+#include "groups/member/membership_watch.hpp"
+#include "groups/member/replica_parts.hpp"
+#include "groups/member/replica_status.hpp"
+
+namespace troupe::groups {
+
+class membership_changes {
+ public:
+  membership_changes(replica_parts& replica, const cluster_agreement& agreement,
+                     const membership_watch& membership, replica_status& status);
+
+  // ---- requests: a replica that does not lead forwards them -------------------------------------
+
+  void transfer(transfer_request&& r);
+  void change(change_request&& r);
+  /// For a replica that is not loaded; see member::postpone.
+  void postpone(transfer_request&& r) const { decline(std::move(r), raft::refusal{}); }
+  void postpone(change_request&& r) const { decline(std::move(r), raft::refusal{}); }
+
+  // ---- the leader's own steps -------------------------------------------------------------------
+
+  /// Call it in every flush.
+  void update(clock::time_point now);
+  /// The plan may have changed, or this replica has become the leader.
+  void look_soon() { next_plan_step_ = {}; }
+  /// The latest time for the next update(), also in a quiesced group.
+  [[nodiscard]] clock::time_point next_deadline(clock::time_point next_tick) const;
+
+  // ---- configuration entries, at each stage of their way ----------------------------------------
+
+  void loaded(const persistence::group_state& data);
+  void appended(const raft::entries& entries);
+  void committed(const raft::entries& entries);
+  void applied(const actors::reconfigured& entry);
+
+  /// The newest plan that a leader of this group has acted on; zero if there was none.
+  [[nodiscard]] codec::generation generation() const { return generation_; }
+  /// Whether the plan may move this replica to another node, while this one stays in the cluster.
+  [[nodiscard]] bool may_move() const {
+    return replica_.spec.is_shard() && generation_ != codec::generation{};
+  }
+  /// What an entry that leaves exactly `peers` carries besides them.
+  [[nodiscard]] raft::bytes context_of_survivors(const raft::configuration& peers);
+
+ private:
+  void decline(transfer_request&& r, const raft::refusal& why) const;
+  void decline(change_request&& r, const raft::refusal& why) const;
+  template <class Forward, class Request>
+  void forward(Request r, raft::node_id leader) const;
+  [[nodiscard]] error objection_to(const codec::wanted_change& change) const;
+  [[nodiscard]] change_gate::preparation preparation() const;
+  void promote_learner(clock::time_point now);
+  void follow_plan(clock::time_point now);
+  void pause_plan_until(clock::time_point time);
+  [[nodiscard]] raft::bytes context_of(codec::address_book book,
+                                       const std::vector<raft::node_id>& to_vote,
+                                       codec::generation generation = {}) const;
+  void read_addresses(const raft::bytes& context);
+  void read_generation(const raft::bytes& context);
+
+  replica_parts& replica_;
+  const cluster_agreement& agreement_;
+  const membership_watch& membership_;
+  replica_status& status_;
+
+  change_gate gate_;
+  std::vector<raft::node_id> to_vote_;  ///< learners that become voters once they have caught up
+  clock::time_point next_promotion_{};
+
+  std::unique_ptr<membership_plan> plan_;  ///< null on a node without a group_placement
+  clock::time_point next_plan_step_ = clock::time_point::max();
+  codec::generation generation_;
+};
+
+}  // namespace troupe::groups

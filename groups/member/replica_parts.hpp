@@ -1,0 +1,74 @@
+// replica_parts: what every part of a replica (member.hpp) works with: the Raft core, the node's
+// shared actors and tables, and the replica's own actors. Only the group actor's thread uses it.
+// Independent of those parts.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "groups/messages.hpp"
+#include "groups/tables/services.hpp"
+#include "raft/core.hpp"
+
+namespace troupe::groups {
+
+/// What a replica needs of the group actor that holds it.
+struct role_host {
+  caf::actor_system* system = nullptr;
+  group_actor self;
+  std::function<void(const caf::actor&)> link;
+  std::function<void(const caf::actor&)> unlink;
+};
+
+struct replica_parts {
+  const services node;
+  const group_spec spec;
+  const role_host host;
+
+  // The rest is set once the replica has loaded.
+
+  /// Empty again from the moment that a snapshot starts to replace the replica's state.
+  std::optional<raft::core> core{};
+  group_entry_ptr entry{};  ///< null only in tests that run a replica without a registry
+  std::shared_ptr<actors::apply_monitor> monitor{};
+  actors::fsm_caller_actor fsm_caller{};
+  raft::log_index applied{};  ///< the last entry that the processor's state contains
+
+  [[nodiscard]] const node_facts& facts() const { return *node.facts; }
+  [[nodiscard]] bool leads() const { return core->soft().role == raft::role::leader; }
+
+  /// Links a child actor to the group actor, so that each exits with the other.
+  template <class Handle>
+  void adopt(const char* role, const Handle& child) const {
+    const auto untyped = caf::actor_cast<caf::actor>(child);
+    host.link(untyped);
+    node.roles->add(role, untyped);
+  }
+  /// Stops a child actor without stopping the group actor.
+  template <class Handle>
+  void release(const Handle& child) const {
+    host.unlink(caf::actor_cast<caf::actor>(child));
+    actors::stop(child);
+  }
+
+  /// Has the FSM caller complete `done` once the entry that was appended `at` is applied.
+  void complete_when_applied(const raft::proposed& at, clock::time_point deadline,
+                             promise_ptr done) const {
+    done->if_dropped(lost_after_append());
+    actors::expect_applied expected{at.first, at.term, {}};
+    expected.proposals.push_back({deadline, std::move(done)});
+    actors::send(fsm_caller, std::move(expected));
+  }
+
+  /// The result of a request whose entry is in the log when the replica restarts: another leader
+  /// may still commit that entry.
+  static const actors::shared_error& lost_after_append() {
+    static const auto lost = std::make_shared<const error>(
+        error{error_code::outcome_unknown, "the member was restarted", {}});
+    return lost;
+  }
+};
+
+}  // namespace troupe::groups

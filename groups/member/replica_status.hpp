@@ -1,0 +1,56 @@
+// replica_status: what a replica tells operators: its status, whether it is ready, and the log
+// messages about its leaders and followers. It only reads the other parts, and changes nothing in
+// Raft.
+#pragma once
+
+#include <string>
+
+#include "groups/member/cluster_agreement.hpp"
+#include "groups/member/follower_lag.hpp"
+#include "groups/member/leadership_story.hpp"
+#include "groups/member/membership_watch.hpp"
+#include "groups/member/pending_reads.hpp"
+#include "groups/member/recent_longest.hpp"
+#include "groups/member/replica_parts.hpp"
+
+namespace troupe::groups {
+
+class replica_status {
+ public:
+  replica_status(const replica_parts& replica, const cluster_agreement& agreement,
+                 const membership_watch& membership, const pending_reads& reads)
+      : replica_(replica), agreement_(agreement), membership_(membership), reads_(reads) {}
+
+  /// These two also work while the replica is not loaded.
+  [[nodiscard]] group_status describe(clock::time_point now) const;
+  /// Empty if the replica knows its leader and has caught up since it started.
+  [[nodiscard]] std::string not_ready() const;
+
+  void started(clock::time_point now);
+  void applied(clock::duration took, clock::time_point now) { apply_times_.add(took, now); }
+  /// `is_last_leader_gone`: the connection to the previous leader's node has closed.
+  void role_changed(const raft::soft_state& soft, bool is_last_leader_gone, clock::time_point now);
+  /// This leader is transferring leadership, so stepping down is not logged as a loss.
+  void transfer_started() { leadership_.hands_over(true); }
+
+  /// Logs a follower that stays behind, or a long time without a leader.
+  void log_delays(clock::time_point now);
+  /// Logs that this leader is transferring leadership because of its disk.
+  void log_disk_transfer(raft::node_id successor, clock::time_point now);
+  void log_conflict() const;
+
+ private:
+  [[nodiscard]] std::string why_not_loaded(const founding_status& founding) const;
+  void log(const story_line& line) const;
+
+  const replica_parts& replica_;
+  const cluster_agreement& agreement_;
+  const membership_watch& membership_;
+  const pending_reads& reads_;
+
+  leadership_story leadership_{replica_.facts().self, replica_.facts().election_timeout()};
+  follower_lag lag_;
+  recent_longest apply_times_;
+};
+
+}  // namespace troupe::groups
