@@ -162,7 +162,7 @@ void hold(self_pointer self, const apply_done& done) {
   }
   state.options.hold->begin(
       {first, lacked(done.status), done.status.code() != persistence::status_code::no_space});
-  // A processor that does not know of second attempts starts with the member, from what is stored.
+  // A processor that cannot take a batch again restarts with the replica, from the stored state.
   if (!done.takes_it_again)
     return self->quit(
         caf::make_error(caf::sec::runtime_error, "out of memory, files or disk space"));
@@ -357,7 +357,7 @@ void take_committed(self_pointer self, raft::entries& entries) {
   state.gate->read_ahead(entries);
   std::move(entries.begin(), entries.end(), std::back_inserter(state.queued));
   if (!is_late) return apply_next(self);
-  // Not an earlier one than is set: both would ring, and each would start another.
+  // An alarm that is already set will do. With a second one, each would keep setting another.
   if (state.next_sweep.is_set()) return;
   state.next_sweep.set(self, state.options.ticker, now + late_apply::delay_max);
 }
@@ -383,7 +383,7 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
       [=](committed& entries) { take_committed(self, entries.entries); },
       [=](serve_queries& ready) {
         auto& state = self->state;
-        // Also for a local read, which does not wait, but then follows the collected entries.
+        // Entries that were left for later go to the processor first, so a local read sees them.
         state.late.interrupt();
         apply_next(self);
         if (ready.index <= state.applied && !state.data->monitor().is_blocked()) {

@@ -215,7 +215,7 @@ void queue(self_pointer self, append_job job) {
 
 loaded_member load(self_pointer self, const load_job& job) {
   auto& state = self->state;
-  // What others have queued keeps: thousands of groups that start are not a sync each.
+  // Only this group's writes must be on disk first, or each starting group would cost a sync.
   const auto is_of_group = [&](const auto& q) { return q.group == job.group; };
   if (std::any_of(state.queued.begin(), state.queued.end(), is_of_group)) write_queued(self);
   // What still waits was promised to nobody, and whoever asked for it has ended.

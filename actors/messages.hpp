@@ -259,7 +259,7 @@ using peer_link_actor =
 
 // ---- replicator --------------------------------------------------------------------------------
 
-/// Append requests and snapshots for one follower, in order.
+/// Append requests for one follower, in order.
 struct replicate {
   std::vector<raft::message> messages;
 };

@@ -1,7 +1,7 @@
 // replicator: carries appends to one follower: encodes them off the member's back and has lagging
 // parts of the log read from disk. What is sent, and how much may be in flight, the core decides.
 //
-//   accepts  replicate   append requests and snapshots, in order
+//   accepts  replicate   append requests, in order
 //            raft::fetch entries that the core no longer holds
 //   sends    outbound_encoded to the peer link, in pieces that fit into frames; fetch_job to the
 //            log reader
@@ -24,7 +24,8 @@ struct replicator_options {
   std::shared_ptr<peer_links> links;
   log_reader_actor reader;
   member_actor member;
-  std::function<void(clock::duration)> encoded = [](clock::duration) {};  ///< what was to be sent
+  /// Gets the time that encoding each `replicate` took.
+  std::function<void(clock::duration)> encoded = [](clock::duration) {};
 };
 
 replicator_actor spawn_replicator(caf::actor_system& system, replicator_options options);

@@ -15,10 +15,10 @@ struct stored_member {
   std::uint64_t log_bytes = 0;
 };
 
-/// Opens the group in both. A snapshot is installed in the state first and in the log behind it:
-/// where the state is ahead of the log, or the log holds another term there, the log begins behind
-/// the state's last entry. Says corrupt when the log begins behind what the state holds: entries
-/// are missing then.
+/// Opens the group in both stores. A snapshot is installed in the state first, and in the log
+/// afterwards. So if the state is ahead of the log, or the log has another term at that index, the
+/// log is made to start after the state's last entry. Fails with `absent` if the log starts later
+/// than that, because entries are missing then.
 raft::expected<stored_member, status> load_member(log_store& log, state_store& states,
                                                   raft::group_id group,
                                                   const raft::configuration& initial);

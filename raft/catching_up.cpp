@@ -100,8 +100,8 @@ void core::snapshot_finished(node_id to, bool ok) {
     p->become_snapshot(log_index{});
   }
   p->become_probe();
-  // Arrived: its answer is on the way. Failed, as far as the host knows: it may still be at work on
-  // what it got, and making the next one costs as much as sending it.
+  // Pause in both cases. After a success the follower needs time to install the snapshot. After a
+  // failure it may still have received all of it, and another export is expensive.
   p->pause();
   p->resend_after = now_ + options_.election_timeout_ticks;
 }

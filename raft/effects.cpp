@@ -116,7 +116,8 @@ void core::log_stable(write_sequence sequence) {
   }
 }
 
-// A follower's answers are part of the write. Only what is committed already waits for it here.
+// A follower's replies travel inside the write, so it needs the notice only to apply entries that
+// are committed but not yet durable here.
 bool core::awaits_storage() const {
   const bool follows = std::holds_alternative<follower_state>(role_);
   return issued_ != durable_ && (!follows || log_.commit() > log_.stable());

@@ -73,11 +73,11 @@ class turn_with {
   std::unique_lock<std::timed_mutex> busy_;
 };
 
-/// Leaves loaded() before it can take a part of the state for all of it.
+/// Thrown out of loaded() by a scan that ends early, which would otherwise look complete.
 struct load_abandoned {};
 
-/// What a host loads from, for as long as it has something to say: neither its successor nor a node
-/// that stops waits for millions of keys.
+/// The view that loaded() gets. Its scans end early once the host has been replaced or stopped, so
+/// that neither a successor nor a stopping node waits for millions of keys.
 class view_of_host final : public persistence::state_view {
  public:
   view_of_host(const state_view& whole, const served_processor& served, std::uint64_t host,
@@ -136,7 +136,7 @@ struct host_state {
   std::vector<std::function<void()>> after_loading;  ///< what came meanwhile, in order
   std::optional<stalled_batch> stalled;
   shared_view viewed;
-  bool has_strayed = false;  ///< the processor has seen commands applied that were not committed
+  bool has_strayed = false;  ///< the processor's memory is ahead of the store; see load()
 };
 
 using self_pointer = host_actor::stateful_pointer<host_state>;
@@ -285,7 +285,7 @@ void run_loaded(served_processor& served, std::uint64_t host, const actors::moni
            [&] { served.object->loaded(view_of_host(*view, served, host, data.monitor())); });
 }
 
-/// The store says what counts: whoever keeps something beside it begins from there.
+/// After a batch that was not committed, the processor must rebuild what it keeps in memory.
 void load(served_processor& served, std::uint64_t host, const actors::monitored_state& data) {
   const turn_with now(served, host);
   if (now) run_loaded(served, host, data);
