@@ -48,9 +48,9 @@ constexpr error_reason dropped_by_replica{255};
 
 /// Lets or_routed() tell a request that a restarting replica has dropped from one that it declined.
 void mark_if_dropped(actors::promise& promised) {
-  static const error dropped{error_code::no_leader, {}, {}, dropped_by_replica};
-  // Without an owner, so that the requests of all threads share no reference count.
-  promised.if_dropped({actors::shared_error{}, &dropped});
+  // It has no owner, so that threads share no reference count, and must outlast a global node.
+  static const auto* const dropped = new error{error_code::no_leader, {}, {}, dropped_by_replica};
+  promised.if_dropped({actors::shared_error{}, dropped});
 }
 
 error too_large(std::size_t bytes) {
@@ -305,9 +305,9 @@ auto local_backend::or_routed(const group_entry_ptr& entry, service needs, Make 
                               completion done) {
   return [this, shared = routing_, entry, needs, make = std::move(make),
           done = std::move(done)](result r) mutable {
-    const bool was_dropped = !r && r.error().reason == dropped_by_replica;
-    if (was_dropped) r = raft::unexpected(error(*entry->not_taken()));
     const bool was_declined = !r && r.error().code == error_code::no_leader;
+    const bool was_dropped = was_declined && r.error().reason == dropped_by_replica;
+    if (was_dropped) r = raft::unexpected(error(*entry->not_taken()));
     // `this` is valid only until the backend has stopped.
     if (!was_declined || !shared || shared->is_stopping) return done(std::move(r));
     if (!was_dropped && !is_routed(entry, needs, 0)) return done(std::move(r));

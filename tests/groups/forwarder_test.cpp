@@ -388,7 +388,7 @@ TEST_CASE("a name that may be new is unknown only after the node has caught up")
   CHECK(*r.heard == answers{exists ? "ok" : "unknown_group"});
 }
 
-TEST_CASE("a request is repeated if its replica drops it, and not for an error with that text") {
+TEST_CASE("a request is repeated if its replica drops it, and not if the replica fails it") {
   shard_rig r;
   const auto local = std::make_shared<told_group>();
   const auto entry = std::make_shared<groups::group_entry>("g", raft::group_id{9});
@@ -397,12 +397,19 @@ TEST_CASE("a request is repeated if its replica drops it, and not for an error w
   r.backend->query("g", raft::bytes("q"), {1s}, r.hear());
   r.t.run();
   REQUIRE(local->queries.size() == 1);
-  const bool is_dropped = GENERATE(true, false);
-  if (!is_dropped) local->queries.front().done->fail(*entry->not_taken());
+  std::optional<error> failure;
+  SECTION("it is dropped") {}
+  SECTION("the error has the same text") {
+    failure = *entry->not_taken();
+  }
+  SECTION("a processor has chosen a reason of its own") {
+    failure = error{error_code::refused, {}, {}, error_reason{255}};
+  }
+  if (failure) local->queries.front().done->fail(*failure);
   local->queries.clear();
   r.t.pass(30ms);
-  CHECK(local->queries.size() == (is_dropped ? 1 : 0));
-  CHECK(*r.heard == (is_dropped ? answers{} : answers{"no_leader"}));
+  CHECK(local->queries.size() == (failure ? 0 : 1));
+  CHECK(*r.heard == (failure ? answers{std::string(name_of(failure->code))} : answers{}));
   r.backend->stop();
   local->queries.clear();
 }
