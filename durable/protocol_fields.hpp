@@ -203,6 +203,7 @@ void fields_from_level(auto& f, codec::is<shard_status> auto& m, bool is_followe
             "level: must be left out if it is below 3");
   if (!m.supports(codec::feature::permit_queues)) return;
   f("permit_waits", m.permit_waits);
+  if (!m.supports(codec::feature::operator_pauses)) return;
   f("type_pauses", m.type_pauses, codec::as::list{UINT32_MAX, "pause", codec::as::tuple{4}});
 }
 

@@ -2,17 +2,17 @@
 
 #include <utility>
 
-#include "actors/future_of.hpp"
+#include "actors/watched_future.hpp"
 
 namespace troupe {
 
 std::future<result> group::propose(std::string command, const propose_options& options) const {
-  return actors::future_of<result>(
+  return watched_future::of<result>(
       [&](const auto& done) { propose(raft::bytes(std::move(command)), options, done); });
 }
 
 std::future<result> group::query(std::string request, const query_options& options) const {
-  return actors::future_of<result>(
+  return watched_future::of<result>(
       [&](const auto& done) { query(raft::bytes(std::move(request)), options, done); });
 }
 

@@ -4,8 +4,8 @@
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
-#include "actors/future_of.hpp"
 #include "actors/result.hpp"
+#include "actors/watched_future.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/requests/session_window.hpp"
 #include "groups/requests/timed_backend.hpp"
@@ -106,7 +106,7 @@ void session::open(group where, const session_options& options, std::function<vo
 }
 
 std::future<session::opened> session::open(group where, const session_options& options) {
-  return actors::future_of<opened>(
+  return watched_future::of<opened>(
       [&](const auto& done) { open(std::move(where), options, done); });
 }
 
@@ -117,7 +117,7 @@ void session::propose(raft::bytes command, const propose_options& options, compl
 }
 
 std::future<result> session::propose(std::string command, const propose_options& options) const {
-  return actors::future_of<result>(
+  return watched_future::of<result>(
       [&](const auto& done) { propose(raft::bytes(std::move(command)), options, done); });
 }
 

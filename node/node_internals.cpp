@@ -335,6 +335,7 @@ error node::internals::add_to_registry(groups::group_spec spec, std::unique_lock
   if (auto why = check_unused(spec); why.code != error_code::ok) return why;
   auto entry = groups->find(spec.id);
   if (!entry) entry = std::make_shared<groups::group_entry>(spec.name, spec.id);
+  const auto stand_in = entry->actor();
   entry->describe(spec);
   groups->put(entry);
   specs.push_back(spec);
@@ -342,6 +343,8 @@ error node::internals::add_to_registry(groups::group_spec spec, std::unique_lock
   lock.unlock();
   if (actors::this_thread_role().is_io_thread) {
     actors::send(running, groups::add_group{std::move(spec)});
+    // The registry restarts a stand-in too, but the caller's next request could get there first.
+    if (stand_in) actors::kill(*stand_in);
     return {};
   }
   caf::scoped_actor asking{*system_};

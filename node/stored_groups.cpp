@@ -94,17 +94,20 @@ void stored_groups::claim(const std::string& name) {
   const auto group = codec::group_id_of(name);
   std::unique_lock lock(guard_);
   no_longer_busy_.wait(lock, [&] { return busy_ != group; });
-  if (const auto recorded = names_.record(name); !recorded.ok()) {
-    actors::log_warning("group {}: its name was not recorded: {}", name, recorded.message());
-  }
   registered_.insert(group);
   if (unregistered_.erase(group) > 0) actors::log_info("group {} is registered again", name);
   std::erase_if(unregistered_, [&](const auto& each) { return each.second.stored.app == name; });
   if (is_adding_) inbox_.post([](mail& m) { m.has_claim = true; });
+  lock.unlock();
+
+  const std::lock_guard writing(names_guard_);
+  if (const auto recorded = names_.record(name); !recorded.ok()) {
+    actors::log_warning("group {}: its name was not recorded: {}", name, recorded.message());
+  }
 }
 
 std::string stored_groups::name_of(raft::group_id group) const {
-  const std::lock_guard lock(guard_);
+  const std::lock_guard lock(names_guard_);
   return names_.name_of(group);
 }
 

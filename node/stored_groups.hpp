@@ -87,9 +87,10 @@ class stored_groups {
 
   std::mutex disk_;  ///< held during disk work; taken before guard_
 
-  mutable std::mutex
-      guard_;  ///< guards the fields below; held for no disk work but recording a name
+  mutable std::mutex names_guard_;
   persistence::group_names names_;
+
+  mutable std::mutex guard_;  ///< guards the fields below; never held during disk work
   raft::group_id busy_;  ///< the group or app whose data is being read or erased, if any
   std::condition_variable no_longer_busy_;
   std::set<raft::group_id> registered_;

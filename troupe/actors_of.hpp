@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/future_of.hpp"
+#include "actors/watched_future.hpp"
 #include "durable/api/actor_filter.hpp"
 #include "durable/api/app_client.hpp"
 #include "troupe/outcome.hpp"
@@ -46,7 +46,7 @@ class actors_of {
                });
   }
   [[nodiscard]] std::future<outcome<page>> find(const filter& wanted = {}) const {
-    return actors::future_of<outcome<page>>([&](const auto& done) { find(wanted, done); });
+    return watched_future::of<outcome<page>>([&](const auto& done) { find(wanted, done); });
   }
 
  private:

@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "actors/future_of.hpp"
+#include "actors/watched_future.hpp"
 #include "durable/api/any_duration.hpp"
 #include "durable/api/app_client.hpp"
 #include "durable/api/handler_traits.hpp"
@@ -171,7 +171,7 @@ class ref {
 
   template <class T, class Start>
   static std::future<outcome<T>> future_of(const Start& start) {
-    return actors::future_of<outcome<T>>(start);
+    return watched_future::of<outcome<T>>(start);
   }
 
   std::shared_ptr<durable::app_client> app_;

@@ -32,7 +32,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/future_of.hpp"
+#include "actors/watched_future.hpp"
 #include "durable/workflow/define_workflow.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/actors_of.hpp"
@@ -421,7 +421,7 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
   /// Waits until the run has completed or failed, also while it is stuck or not yet started.
   /// Errors: refused, with the error of a failed run; read_timed_out after `timeout`.
   [[nodiscard]] std::future<outcome<result_type>> result(durable::any_duration timeout) const {
-    return actors::future_of<outcome<result_type>>([&](const auto& done) {
+    return watched_future::of<outcome<result_type>>([&](const auto& done) {
       this->wait_until(
           workflow::status{},
           [](const durable::run_summary& now) { return durable::run_phase::is_final(now.phase); },

@@ -175,9 +175,8 @@ void describe_difference(const group_entry& entry, group_status& status) {
   if (!found || status.replicas_differ) return;
   status.replicas_differ = true;
   // An older node would take a replica with this problem to be out of service.
-  if (!found->is_undecided || !codec::supports(entry.level(), codec::feature::comparison_entries)) {
-    return;
-  }
+  const bool is_understood = codec::supports(entry.level(), codec::feature::undecided_differences);
+  if (!found->is_undecided || !is_understood) return;
   status.problems.push_back(
       {problem_kind::data_differs,
        "the replicas hold different data at entry " + to_string(found->at) +

@@ -1,7 +1,7 @@
 // Implements troupe/kv.hpp on the client of apps, which has the retries and the watch loop.
 #include <utility>
 
-#include "actors/future_of.hpp"
+#include "actors/watched_future.hpp"
 #include "durable/api/app_client.hpp"
 #include "durable/host/hosted_store.hpp"
 #include "processors/kv/key_value.hpp"
@@ -15,7 +15,7 @@ using encoded_outcome = outcome<durable::encoded_reading>;
 /// `start` gets the function that fulfils the future.
 template <class T, class Start>
 std::future<outcome<T>> as_future(const Start& start) {
-  return actors::future_of<outcome<T>>(start);
+  return watched_future::of<outcome<T>>(start);
 }
 
 template <class T>

@@ -1,4 +1,4 @@
-#include "actors/future_of.hpp"
+#include "actors/watched_future.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -9,9 +9,10 @@
 #include <thread>
 #include <vector>
 
+#include "actors/own_thread.hpp"
 #include "persistence/thread_name.hpp"
 
-namespace troupe::actors {
+namespace troupe {
 namespace {
 
 /// Posts a handler that forgets the watched futures, and fails them if it does not run in time. It
@@ -68,8 +69,12 @@ class future_watch final : public boost::asio::io_context::service {
 
 }  // namespace
 
-void fail_if_blocked(std::function<void(const error&)> fail) {
-  boost::asio::use_service<future_watch>(*this_thread_role().owner).add(std::move(fail));
+bool watched_future::is_on_io_thread() {
+  return actors::this_thread_role().is_io_thread;
 }
 
-}  // namespace troupe::actors
+void watched_future::fail_if_blocked(std::function<void(const error&)> fail) {
+  boost::asio::use_service<future_watch>(*actors::this_thread_role().owner).add(std::move(fail));
+}
+
+}  // namespace troupe
