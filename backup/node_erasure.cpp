@@ -12,6 +12,7 @@
 #include "backup/resharding/build_record.hpp"
 #include "backup/resharding/resharder.hpp"
 #include "cluster/directory/app_table.hpp"
+#include "cluster/placement/replica_rule.hpp"
 #include "codec/backup_format.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "node/node_internals.hpp"

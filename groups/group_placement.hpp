@@ -6,6 +6,7 @@
 // A group that is placed on only some nodes is called a shard.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,10 +16,13 @@
 #include <vector>
 
 #include "codec/generation.hpp"
-#include "groups/messages.hpp"
+#include "codec/membership.hpp"
 #include "raft/core.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::groups {
+
+struct group_spec;
 
 /// Where to send a request for a group.
 struct group_route {
@@ -36,9 +40,11 @@ struct name_check {
 /// The members that one group should have, and the way there. Only its group actor uses it.
 class membership_plan {
  public:
+  using time_point = std::chrono::steady_clock::time_point;
+
   /// At most one of `change` and `transfer_to` is set.
   struct step {
-    clock::time_point next_at = clock::time_point::max();  ///< when to ask for the next step
+    time_point next_at = time_point::max();  ///< when to ask for the next step
     std::optional<raft::configuration_change> change{};
     codec::generation generation{};  ///< of the plan; the change's entry must carry it
     raft::node_id transfer_to{};     ///< the leader is to leave, so this node must lead first
@@ -49,8 +55,7 @@ class membership_plan {
   membership_plan& operator=(const membership_plan&) = delete;
   virtual ~membership_plan() = default;
 
-  /// Whether the leader has to follow the plan now. The group actor gets `due` when the plan
-  /// changes.
+  /// Whether the leader has to follow the plan now. The group actor gets `due` when it changes.
   [[nodiscard]] virtual bool is_in_force() const = 0;
   /// Why an operator may not make this change; code ok if they may.
   [[nodiscard]] virtual error objection_to(const codec::membership_request& wanted,
@@ -58,7 +63,7 @@ class membership_plan {
   /// What the leader must do now. `recorded` is the newest generation in a committed entry. May
   /// have the core send heartbeats. A step that the core rejects is returned again later.
   [[nodiscard]] virtual step next_step(raft::core& core, codec::generation recorded,
-                                       clock::time_point now) = 0;
+                                       time_point now) = 0;
   /// The replica takes no steps for now, so what it has seen of its followers goes out of date.
   virtual void pause() = 0;
 };

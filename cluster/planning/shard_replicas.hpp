@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/placement/directory/commands.hpp"
+#include "cluster/placement/replica_rule.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "groups/cluster_view.hpp"

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "actors/links/memory_budget.hpp"
+#include "cluster/cluster_parts.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/tables/neighbours.hpp"
 

@@ -130,7 +130,9 @@ actors::snapshot_intake_actor start_snapshot_intake(registry_self self) {
     if (nodes->has_other_history(snapshot.from, group)) return;
     const auto entry = groups->find(group);
     const auto member = entry ? entry->actor() : std::nullopt;
-    if (member) actors::send(*member, actors::peer_messages{{std::move(snapshot)}});
+    actors::peer_messages arrived;
+    arrived.messages.push_back(std::move(snapshot));
+    if (member) actors::send(*member, std::move(arrived));
   };
   auto intake =
       actors::spawn_snapshot_intake(self->system(), {o.snapshots_path + "/incoming", deliver});

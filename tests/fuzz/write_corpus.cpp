@@ -174,7 +174,7 @@ void write_log(const seeds& to) {
   to.add("replaced", form::frame, replaced);
   replica_record shard;
   shard.app = "shop";
-  shard.created = placement::generation{term{2}, log_index{9}};
+  shard.created = codec::generation{term{2}, log_index{9}};
   shard.initial.voters = {node_id{1}};
   shard.tombstone.emplace();
   std::string replica;

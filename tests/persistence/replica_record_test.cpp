@@ -18,8 +18,8 @@ constexpr raft::log_position removal{term{4}, log_index{30}};
 
 std::shared_ptr<const replica_record> created_again() {
   return std::make_shared<const replica_record>(
-      replica_record{"shop", 3, 4, placement::generation{term{2}, log_index{9}}, voters_of({1}),
-                     placement::tombstone{{term{1}, log_index{8}}, last_vote, removal}});
+      replica_record{"shop", 3, 4, codec::generation{term{2}, log_index{9}}, voters_of({1}),
+                     codec::tombstone{{term{1}, log_index{8}}, last_vote, removal}});
 }
 
 std::string encoded(const replica_record& record) {
