@@ -8,6 +8,16 @@
 #include "codec/big_endian.hpp"
 #include "codec/group_name.hpp"
 
+namespace troupe::codec {
+
+// In the type's own namespace, where fields.hpp looks for it.
+void fields(auto& f, is<generation> auto& m) {
+  f("term", m.term);
+  f("index", m.index);
+}
+
+}  // namespace troupe::codec
+
 namespace troupe::placement {
 
 // A record's id is in its key. A node's move counts are derived from the groups.
@@ -58,11 +68,6 @@ void fields(auto& f, codec::is<resharding_record> auto& m) {
   f("storage_ids", m.storage_ids, map_rule<>{nodes_max});
   f("awaited", m.awaited, node_list_rule);
   f("reason", m.reason, as::binary{resharding_reason_bytes_max});
-}
-
-void fields(auto& f, codec::is<generation> auto& m) {
-  f("term", m.term);
-  f("index", m.index);
 }
 
 void fields(auto& f, codec::is<log_clock> auto& m) {
