@@ -486,8 +486,9 @@ raft::expected<restore_plan, std::string> restorer::with_number(restore_plan pla
                                                                 std::uint64_t now_ms) {
   const auto shards = shards_in(plan);
   if (!marks_ || shards.empty() ||
-      !codec::supports(agreed_level(*node_), codec::feature::restore_marks))
+      !codec::supports(agreed_level(*node_), codec::feature::restore_marks)) {
     return plan;
+  }
   const auto highest = marks_->highest(shards);
   if (!highest) return raft::unexpected(highest.error().message);
   // The time also passes a restore whose node failed before it had marked any shard.

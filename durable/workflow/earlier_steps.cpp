@@ -55,8 +55,9 @@ bool stop_earlier_effects(run_store& store) {
   auto& backend = store.backend;
   const bool is_terminated = store.journal.totals().is_terminated;
   if (!backend.supports(codec::feature::outstanding_steps) ||
-      (!is_terminated && !store.is_stopping()))
+      (!is_terminated && !store.is_stopping())) {
     return false;
+  }
   const std::string from(1, is_terminated ? earlier_shielded_effect : earlier_unshielded_effect);
   std::vector<std::string> keys;
   backend.scan_rows(earlier_table, from, [&](std::string_view key, std::string_view /*value*/) {

@@ -578,8 +578,9 @@ void live_run::give_up(std::string why, std::uint32_t worker_version) {
   change_.has_progress = true;
   if (!is_unfinished()) {
     if (live_.ready == 0 ||
-        (journal_.totals().is_terminated && backend_.supports(codec::feature::held_permits)))
+        (journal_.totals().is_terminated && backend_.supports(codec::feature::held_permits))) {
       return;
+    }
     // A finished run cannot be stuck, so its effects are given up.
     backend_.add_dead_letter("run", "the steps that the workflow has left cannot run: " + why);
     return terminate_steps();

@@ -237,8 +237,9 @@ void run_engine::stop_remaining_steps() {
 std::vector<step_number> run_engine::steps_to_repeat() {
   const bool is_retry = state_.phase == run_phase::failed && !journal_.totals().is_terminated;
   if (!backend_.supports(codec::feature::step_repair) ||
-      (!is_retry && state_.phase != run_phase::stuck))
+      (!is_retry && state_.phase != run_phase::stuck)) {
     return {};
+  }
   auto steps = steps_to_repair();
   std::erase_if(steps, [&](auto number) { return !journal_.step(number).is_repeatable(is_retry); });
   return steps;
@@ -417,8 +418,9 @@ void run_engine::report_unread(step_number number, std::size_t others) {
 
 void run_engine::report_late_failure(std::string_view why) {
   if (!backend_.supports(codec::feature::unread_reports) || state_.phase.empty() ||
-      journal_.totals().is_terminated)
+      journal_.totals().is_terminated) {
     return;
+  }
   backend_.add_dead_letter(
       "run", "a step has failed after the workflow had started again: " + std::string(why));
 }

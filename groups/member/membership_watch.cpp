@@ -31,8 +31,9 @@ bool membership_watch::is_outdated() const {
 }
 
 error membership_watch::rejection() const {
-  if (is_fenced())
+  if (is_fenced()) {
     return {error_code::no_leader, why_fenced(replica_.facts().self, fenced_by_), {}};
+  }
   return {error_code::no_leader,
           "this node is not a member of group '" + replica_.spec.name + "': use another node",
           {}};

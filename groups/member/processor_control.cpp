@@ -99,8 +99,9 @@ void processor_control::leave_spared_handler(const actors::replica_facts& facts)
 codec::halt_reply processor_control::halt(const codec::control& at) {
   const auto abandoned = replica_.monitor->abandoned_calls();
   auto reply = halt_replica(*replica_.monitor, at);
-  if (replica_.monitor->abandoned_calls() != abandoned)
+  if (replica_.monitor->abandoned_calls() != abandoned) {
     actors::send(replica_.fsm_caller, actors::flush{});
+  }
   return reply;
 }
 

@@ -84,8 +84,9 @@ void add_charge(shard_write& w, const actor_address& payer, work_kind kind, std:
 
 void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
   if (!w.supports(codec::feature::inboxes) || item.kind == work_kind::timer ||
-      item.kind == work_kind::call)
+      item.kind == work_kind::call) {
     return;
+  }
   // Not the responder: one requester that takes no responses would then stop it for all others.
   const auto& payer = item.kind < work_kind::response ? item.sender : item.actor;
   if (payer.type.empty()) return;  // a start message
