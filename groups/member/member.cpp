@@ -121,8 +121,13 @@ void member::advance(clock::time_point now) {
   const bool is_stalled = candidacy_.look_at_disk(node.writing->under_way(now));
   const bool cannot_write = node.room->is_short() || node.room->is_failing(now);
   const bool yields = candidacy_.yields_to_full_disk(cannot_write, replica_.leads(), now);
+  auto ticks = ticks_->elapsed(now);
+  // A stall wakes a quiesced leader, so the time that it has slept must be counted first. Otherwise
+  // it would take that time for its followers' silence and step down, which they would never
+  // notice.
+  if (is_stalled && replica_.leads()) core().tick(std::exchange(ticks, 0));
   core().storage_stalled(is_stalled || yields);
-  if (const auto ticks = ticks_->elapsed(now); ticks > 0) core().tick(ticks);
+  core().tick(ticks);
 }
 
 void member::query(query_request&& r) {

@@ -57,6 +57,42 @@ TEST_CASE("a leader whose disk has been at one write for too long makes way to w
   CHECK(g.node.figures->made_way == 1);
 }
 
+TEST_CASE("a quiesced leader whose disk has stalled wakes its followers and transfers leadership") {
+  impatient_group g;
+  auto facts = std::make_shared<groups::node_facts>(*g.node.facts);
+  facts->quiesce_after_ticks = 20;
+  g.node.facts = std::move(facts);
+  g.start();
+  const auto term = g.lead();
+  for (const std::uint64_t peer : {2, 3}) {
+    g.from(peer, term, raft::append_response{true, raft::log_index{1}, {}, {}, {}});
+  }
+  const auto followers_respond = [&] {
+    // Round 1 is the read by which the leader finds that it has caught up.
+    const raft::heartbeat_response response{.round = raft::read_round{1}, .quiesced = true};
+    for (const std::uint64_t peer : {2, 3}) g.from(peer, term, response);
+    g.sync();
+  };
+  REQUIRE(g.t.pass_until([&] {
+    followers_respond();
+    return g.status().core.quiesced;
+  }));
+  // The core learns that it has not heard from its followers for longer than an election timeout.
+  g.t.pass(1s);
+  actors::send(*g.member, actors::due{});
+  g.t.run();
+
+  g.watch->begin(g.t.now());
+  g.t.pass(1s);
+  g.propose("x");
+  g.t.pass(20ms);
+  // Had it stepped down, its quiesced followers would never notice.
+  REQUIRE(g.status().core.soft.role == raft::role::leader);
+  followers_respond();
+  g.t.pass(60ms);
+  CHECK(g.named(2) + g.named(3) == 1);
+}
+
 TEST_CASE("a leader whose disk is slow but works, or that is to be patient, goes on leading") {
   impatient_group g;
   const bool waits_for_ever = GENERATE(false, true);
