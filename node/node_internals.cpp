@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <cstdlib>
+#include <filesystem>
 #include <future>
 
 #include "actors/client_loops.hpp"
@@ -221,6 +222,13 @@ std::optional<start_failure> node::internals::check() {
   if (options.data_directory.empty()) {
     return start_failure{"data-dir", worded("the path", "node_options::data_directory") +
                                          " is empty; give the directory for this node's data"};
+  }
+  std::error_code failed;
+  const auto found = std::filesystem::status(options.data_directory, failed);
+  if (failed == std::errc::not_a_directory || (exists(found) && !is_directory(found))) {
+    return start_failure{"data-dir", options.data_directory +
+                                         " is a file, or below one; give a directory" +
+                                         worded("", " as node_options::data_directory")};
   }
   return std::nullopt;
 }

@@ -1,5 +1,6 @@
 // What node::open() reports to a program that is not a server.
 #include <catch2/catch.hpp>
+#include <fstream>
 
 #include "tests/persistence/scratch_directory.hpp"
 #include "troupe/node.hpp"
@@ -45,6 +46,13 @@ TEST_CASE_METHOD(single_node, "a required option that is not set is rejected by 
     options.members.clear();
     check_failure("members", "members");
   }
+}
+
+TEST_CASE_METHOD(single_node, "a file in place of the directory is not reported as a disk error") {
+  const auto file = scratch.path() + "/file";
+  std::ofstream(file) << "text";
+  options.data_directory = file + GENERATE(as<std::string>{}, "", "/data");
+  check_failure("data-dir", "data_directory");
 }
 
 TEST_CASE_METHOD(single_node, "a directory in use is reported with the option to change") {
