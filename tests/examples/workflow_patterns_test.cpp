@@ -45,7 +45,8 @@ TEST_CASE("workflow patterns: children run in parallel, and are cancelled with t
 }
 
 TEST_CASE("workflow patterns: a restart empties the journal and bills each month once") {
-  simulation sim(app_with_effects());
+  // Each node reads the clock once per simulated second, which sanitizers make 80 times as slow.
+  simulation sim(app_with_effects(), {.nodes = 1});
   const auto run = sim.ref<subscription>("ann");
   REQUIRE(sim.await(run.start(plan{11})));
   sim.run_for(std::chrono::days{31});
