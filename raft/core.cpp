@@ -86,7 +86,7 @@ void core::step(message m) {
   }
   if (!std::holds_alternative<heartbeat_request>(m.body) &&
       !std::holds_alternative<heartbeat_response>(m.body)) {
-    end_quiescence();
+    wake_for(m);
   }
   if (!admit(m)) {
     return;
@@ -158,6 +158,7 @@ void core::set_leader(node_id leader) {
   if (soft_.leader != leader) {
     fail_forwarded_reads();
     soft_.leader = leader;
+    has_voted_ = false;
   }
 }
 
@@ -188,7 +189,7 @@ void core::tick(std::uint32_t count) {
 
 void core::tick_follower() {
   expire_forwarded_reads();
-  if (is_promotable() && election_elapsed_ >= randomised_timeout_) {
+  if (is_promotable() && election_elapsed_ >= randomised_timeout_ && !is_stranded()) {
     election_elapsed_ = 0;
     campaign();
   }
@@ -230,6 +231,9 @@ void core::tick_leader(std::uint32_t count) {
       // Repeating the newest round also makes up for its lost heartbeats.
       broadcast_heartbeat(l, reads_.newest());
     }
+    if (!disconnected_.empty()) {
+      quiesce_if_all_did(l);  // no follower may be left to respond
+    }
   }
 }
 
@@ -258,7 +262,7 @@ std::uint32_t core::ticks_until_due() const {
     return ticks_until_leader_due(*l);
   }
   auto due = std::numeric_limits<std::uint32_t>::max();
-  if (is_promotable()) {
+  if (is_promotable() && !is_stranded()) {
     due = remaining(randomised_timeout_, election_elapsed_);
   }
   if (guard_.is_checking(guarded())) {
@@ -306,7 +310,7 @@ core_status core::status() const {
                           .match = p.match(),
                           .next = p.next_index(),
                           .paused = p.is_paused(),
-                          .recently_active = p.recently_active,
+                          .recently_active = p.recently_active && !is_disconnected(p.id),
                           .in_flight = p.in_flight().count(),
                           .in_flight_full = p.in_flight().is_full(),
                           .pending_snapshot = p.pending_snapshot(),

@@ -68,9 +68,9 @@ struct core_options {
   bool step_down_on_removal = true;  ///< naming a successor (Thesis §4.2.2, §3.10)
   /// Who leads first, 1 (last) to 4: each step below 4 waits one election timeout more.
   std::uint8_t election_priority = 4;
-  /// An idle leader whose followers have everything sends no heartbeats after this long, and their
-  /// election timers stop, until any message or request. The host must tell of lost connections.
-  /// 0: never.
+  /// An idle leader whose connected followers have everything sends no heartbeats after this long,
+  /// and their election timers stop, until any message or request. The host must report lost
+  /// connections. 0: never.
   std::uint32_t quiesce_after_ticks = 0;
   /// A leader that has nothing else to send tells of a new commit index after so long: while
   /// entries flow the next of them carries it. 0: at once.
@@ -182,6 +182,10 @@ class core {
   void step(message m);
   /// The link to `peer` lost messages: replication to it falls back to probing.
   void unreachable(node_id peer);
+  /// Like unreachable(), from a host that also reports each return of a connection. The group may
+  /// then quiesce without a peer that is not connected, and a change wakes only the replicas that
+  /// it concerns. `peer` need not be a member. Every peer counts as connected at first.
+  void link_changed(node_id peer, bool is_connected);
 
   // ---- requests ---------------------------------------------------------------------------
   /// Appends one entry for each element, of type data or session. All are accepted or none.
@@ -211,6 +215,9 @@ class core {
   void begin_with_majority() { guard_.allow_majority(); }
   /// Starts an election now, as if the election timer had run out.
   void campaign() { start_campaign(false); }
+  /// Whether this replica has voted, for itself or another, and has not heard the outcome. A
+  /// campaign() would then disrupt that election.
+  [[nodiscard]] bool awaits_election() const;
   /// Forgets the leader without waiting for the timeout; used when it is known to be gone.
   void forget_leader();
   /// Ends quiescence, if any.
@@ -385,6 +392,9 @@ class core {
   /// Something happened that is more than a heartbeat.
   void disturb();
   void end_quiescence();
+  void wake_for(const message& m);
+  [[nodiscard]] bool is_disconnected(node_id peer) const;
+  [[nodiscard]] bool is_stranded() const;
   [[nodiscard]] bool is_idle(const leader_state& l) const;
   [[nodiscard]] bool wants_quiescence(const leader_state& l) const;
   /// The leader's log is all here: the follower may fall silent. True when it did.
@@ -432,6 +442,8 @@ class core {
   std::uint32_t randomised_timeout_ = 0;
   bool is_quiesced_ = false;
   bool is_storage_stalled_ = false;
+  bool has_voted_ = false;             ///< for another member, whose outcome is not known yet
+  std::vector<node_id> disconnected_;  ///< as link_changed() has reported
   std::uint64_t promised_until_ = 0;  ///< lease reads: until then no election of ours, no vote
   std::uint64_t polls_ = 0;           ///< the number of the newest member_poll
   std::optional<raft::conflict> conflict_;  ///< once set, this replica takes no further part

@@ -33,6 +33,7 @@ void core::enter_role(role r, node_id leader) {
   soft_.term = hard_.term;
   election_elapsed_ = 0;
   is_quiesced_ = false;
+  has_voted_ = false;
   log_.spare_to(log_index::max());
   // Raft §5.2: in [t, 2t), drawn anew so that split votes do not repeat; behind those who are to
   // lead first.
@@ -161,6 +162,7 @@ void core::receive(const message& m, vote_request& r) {
                        guard_.may_vote(guarded(), m.term, candidate);
   if (granted && !r.pre_vote) {
     hard_.vote = m.from;
+    has_voted_ = soft_.leader.is_none();
     election_elapsed_ = 0;
     if (options_.pre_vote && !r.forced) {
       guard_.joined_election();
@@ -184,6 +186,10 @@ void core::receive(const message& m, vote_response& r) {
       count_votes();
     }
   }
+}
+
+bool core::awaits_election() const {
+  return has_voted_ || std::holds_alternative<candidate_state>(role_);
 }
 
 void core::forget_leader() {

@@ -266,8 +266,9 @@ void core::tell_of_commit(leader_state& l) {
 }
 
 void core::broadcast_heartbeat(leader_state& l, read_round round) {
-  const bool quiesce = wants_quiescence(l);
+  const bool is_offering = wants_quiescence(l);
   for (auto& p : l.followers) {
+    const bool quiesce = is_offering && !is_disconnected(p.id);
     p.has_quiesced = p.has_quiesced && quiesce;
     // A follower must not commit what it may not hold.
     send(p.id,

@@ -9,10 +9,11 @@ Defect = collections.namedtuple("Defect", "name says changes")
 
 # A member waits for ever only where several rare things met: tens of thousands of seeds found each
 # of the first two once, 2,000 need not. The next two need a copy whose witness is away, which the
-# simulation does not draw. The last two escape the first 2,000 seeds. A case in tests/raft finds
-# each.
+# simulation does not draw. The next two escape the first 2,000 seeds, and the last costs only an
+# election. A case in tests/raft finds each.
 RARE = {"round_waits_for_removed", "stale_candidate_not_told", "copy_waits_for_nobody",
-        "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones"}
+        "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones",
+        "woken_follower_is_silent"}
 
 DEFECTS = [
     Defect("vote_not_persisted", "a restart forgets for whom the member voted", [
@@ -33,6 +34,18 @@ DEFECTS = [
     Defect("counts_itself_before_stable", "the leader counts its own log before it is synced", [
         ("raft/replication.cpp", "    return log_.stable();\n",
          "    return PLANTED ? log_.last() : log_.stable();\n")]),
+    Defect("quiesces_without_majority", "a leader quiesces although a second node is lost", [
+        ("raft/quiescence.cpp", "(disconnected_.empty() || has_quorum_without(",
+         "(PLANTED || disconnected_.empty() || has_quorum_without(")]),
+    Defect("returned_follower_ignored", "a quiesced leader sleeps on when a follower returns", [
+        ("raft/quiescence.cpp", "(is_connected || !is_idle(*l))",
+         "(PLANTED ? !is_connected : is_connected || !is_idle(*l))")]),
+    Defect("lost_link_strands", "a candidate stops its timer although it reaches a majority", [
+        ("raft/quiescence.cpp", "&& !has_quorum_without(peers(), disconnected_);",
+         "&& (PLANTED || !has_quorum_without(peers(), disconnected_));")]),
+    Defect("woken_follower_is_silent", "a follower that is woken leaves its leader asleep", [
+        ("raft/quiescence.cpp", "  if (is_quiesced_ && !is_leader()",
+         "  if (!PLANTED && is_quiesced_ && !is_leader()")]),
     Defect("votes_for_shorter_log", "a vote goes to a candidate whose log lacks entries", [
         ("raft/election.cpp", "log_.is_matched_by(r.last_index, r.last_term) &&",
          "(PLANTED || log_.is_matched_by(r.last_index, r.last_term)) &&")]),

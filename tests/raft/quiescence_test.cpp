@@ -111,3 +111,114 @@ TEST_CASE("a member of low priority campaigns behind the others") {
     CHECK(due < least + 10U);
   }
 }
+
+namespace {
+
+/// Nothing reaches `id` or leaves it, and every host reports that.
+void disconnect(cluster& c, std::uint64_t id) {
+  c.isolate(id);
+  for (const auto& [other, h] : c.hosts()) {
+    if (other == id) continue;
+    (*h)->link_changed(node_id{id}, false);
+    c[id]->link_changed(node_id{other}, false);
+  }
+}
+
+void reconnect(cluster& c, std::uint64_t id) {
+  c.heal();
+  for (const auto& [other, h] : c.hosts()) {
+    if (other == id) continue;
+    (*h)->link_changed(node_id{id}, true);
+    c[id]->link_changed(node_id{other}, true);
+  }
+}
+
+}  // namespace
+
+TEST_CASE("the loss of a follower wakes neither the leader nor the other follower") {
+  auto c = silent_cluster();
+  disconnect(c, 3);
+  CHECK(c[1]->ticks_until_due() == never);
+  CHECK(c[2]->ticks_until_due() == never);
+  const auto progress = c[1]->status().progress;
+  CHECK(progress.at(1).recently_active);
+  CHECK_FALSE(progress.at(2).recently_active);
+}
+
+TEST_CASE("a group quiesces without a disconnected follower, which catches up when it returns") {
+  auto c = silent_cluster();
+  disconnect(c, 3);
+  REQUIRE(!c.propose(1, "x"));
+  c.tick(50);
+  CHECK(c[1]->status().quiesced);
+  CHECK(c[2]->status().quiesced);
+  CHECK(c[3]->commit() < c[1]->commit());
+
+  const auto term = c[1]->soft().term;
+  reconnect(c, 3);
+  c.tick(50);
+  CHECK(c[3]->commit() == c[1]->commit());
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    CHECK(c[id]->status().quiesced);
+    CHECK(c[id]->soft().term == term);
+  }
+}
+
+TEST_CASE("a leader that loses a second follower steps down, and waits for a connection") {
+  auto c = silent_cluster();
+  disconnect(c, 3);
+  disconnect(c, 2);
+  CHECK_FALSE(c[1]->status().quiesced);
+  c.tick(100);
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    CHECK(c[id]->soft().leader.is_none());
+    CHECK(c[id]->ticks_until_due() == never);
+  }
+
+  c.heal();
+  c.isolate(3);
+  c[1]->link_changed(node_id{2}, true);
+  c[2]->link_changed(node_id{1}, true);
+  c.tick(100);
+  REQUIRE(c.leader() != 0);
+  CHECK(c[c.leader()]->status().quiesced);
+}
+
+TEST_CASE("a member that is cut off from the leader alone does not depose it") {
+  const bool is_one_way = GENERATE(false, true);
+  auto c = silent_cluster();
+  const auto term = c[1]->soft().term;
+  c.loses = [=](const message& m) {
+    return (m.from == node_id{3} && m.to == node_id{1}) ||
+           (!is_one_way && m.from == node_id{1} && m.to == node_id{3});
+  };
+  c[3]->link_changed(node_id{1}, false);
+  if (!is_one_way) c[1]->link_changed(node_id{3}, false);
+  c.tick(500);
+  CHECK(c.leader() == 1);
+  CHECK(c[2]->soft().term == term);
+}
+
+TEST_CASE("a single voter quiesces while its only learner is disconnected") {
+  cluster c(0);
+  auto o = options_of(1);
+  o.quiesce_after_ticks = 3;
+  c.add(1, o, disk_of({1}, {2}));
+  c.isolate(2);
+  c[1]->link_changed(node_id{2}, false);
+  c.elect(1);
+  c.tick(10);
+  CHECK(c[1]->ticks_until_due() == never);
+}
+
+TEST_CASE("a replica that has voted awaits the election until it hears of a leader") {
+  cluster c(3);
+  c.loses = [](const message& m) { return std::holds_alternative<append_request>(m.body); };
+  CHECK_FALSE(c[2]->awaits_election());
+  c.elect(1);
+  CHECK(c[2]->awaits_election());
+  c.tick(3);
+  REQUIRE(c[2]->soft().leader == node_id{1});
+  c[2]->forget_leader();
+  CHECK_FALSE(c[2]->awaits_election());
+}

@@ -18,10 +18,10 @@ void world::post(member& m, raft::message msg) {
     return;
   }
   const auto* to = find(msg.to);
-  if (to == nullptr) {
+  auto& n = node_of(m);
+  if (to == nullptr || n.is_disconnected_from(msg.to)) {
     return;
   }
-  auto& n = node_of(m);
   auto& body = n.links[to->index].body;
   if (body.empty()) {
     n.used.push_back(to->index);
@@ -131,10 +131,33 @@ void world::notice_down(node& at, const node& peer) {
   }
 }
 
+/// Each direction has its own connection, and a node notices a change of it a few ticks late.
+void world::watch_links(node& n) {
+  const auto life = n.life;
+  for (std::uint64_t id = 1; id < routes_.size() && n.life == life; ++id) {
+    const raft::node_id peer{id};
+    const auto* other = find(peer);
+    const bool is_down = other == nullptr || !other->is_up || n.links[other->index].cuts > 0;
+    if (peer == n.id || is_down == n.is_disconnected_from(peer) || !chance_.one_in(3)) {
+      continue;
+    }
+    if (std::erase(n.disconnected, peer) == 0) {
+      n.disconnected.push_back(peer);
+    }
+    on_unreachable(n, peer);
+  }
+}
+
 void world::on_unreachable(node& n, raft::node_id peer) {
+  const auto life = n.life;
   for (auto& m : n.members) {
+    if (n.life != life) {
+      return;
+    }
     tell_ticks(*m);
-    if (plan_.tells_unreachable) {
+    if (plan_.reports_links()) {
+      m->core->link_changed(peer, !n.is_disconnected_from(peer));
+    } else if (plan_.tells_unreachable) {
       m->core->unreachable(peer);
     } else {
       m->core->wake();

@@ -1,4 +1,5 @@
 // Processes starting and stopping, and what a core is told and wants.
+#include "raft/rescue.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace troupe::simulation {
@@ -67,6 +68,9 @@ void world::start(node& n, member& m, bool ran_beside) {
   m.configurations.insert(m.configurations.end(), held.configurations.begin(),
                           held.configurations.end());
   m.core.emplace(options, std::move(held));
+  for (const auto peer : n.disconnected) {
+    m.core->link_changed(peer, false);
+  }
   if (ran_beside) {
     run_refused(m);
   }
@@ -128,6 +132,9 @@ void world::stop(node& n, happening why) {
 void world::on_tick(node& n) {
   arrange(n.tick_interval, event_kind::tick, n);
   const auto life = n.life;
+  if (plan_.reports_links()) {
+    watch_links(n);
+  }
   for (auto& m : n.members) {
     if (n.life != life) {
       return;
@@ -140,6 +147,27 @@ void world::on_tick(node& n) {
       tell_ticks(*m);
       after_input(*m);
     }
+    if (n.life == life && m->core->ticks_until_due() == UINT32_MAX) {
+      check_quiescence(*m);
+    }
+  }
+}
+
+/// A replica without a timer acts only when something happens, so it must have nothing to do.
+void world::check_quiescence(member& m) {
+  const auto& n = node_of(m);
+  const auto s = m.core->status();
+  const bool has_majority = raft::has_quorum_without(s.peers, n.disconnected);
+  if (s.soft.role == raft::role::pre_candidate && s.peers.is_voter(n.id)) {
+    require(!has_majority, "a replica that can reach a majority keeps campaigning");
+  }
+  if (s.soft.role != raft::role::leader) {
+    return;
+  }
+  require(has_majority, "a leader that cannot reach a majority is not quiescent");
+  for (const auto& p : s.progress) {
+    require(p.id == n.id || p.match == s.last || n.is_disconnected_from(p.id),
+            "a quiescent leader has no connected follower that is behind");
   }
 }
 

@@ -2,6 +2,7 @@
 // done with it.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -143,6 +144,12 @@ struct node {
   };
   std::vector<link> links;          ///< by node
   std::vector<std::uint32_t> used;  ///< links with a body
+  /// As reported to its cores. Frames to these nodes are dropped without a further report.
+  std::vector<raft::node_id> disconnected;
+
+  [[nodiscard]] bool is_disconnected_from(raft::node_id peer) const {
+    return std::ranges::find(disconnected, peer) != disconnected.end();
+  }
 
   static constexpr std::uint32_t tick_units_default = 100;
 };

@@ -52,6 +52,9 @@ struct plan {
   std::uint32_t stray_per_mille = 0;
   std::uint32_t refusal_per_mille = 0;
 
+  /// Whether hosts call link_changed(), as real nodes do. The others use the older calls.
+  [[nodiscard]] bool reports_links() const { return core.quiesce_after_ticks % 4 != 0; }
+
   /// The lower bound of election timeouts.
   [[nodiscard]] std::uint32_t timeout_units() const {
     return core.election_timeout_ticks * tick_units;

@@ -119,6 +119,7 @@ class world {
   void serve_reads(member& m);
   void on_fetch(member& m);
   void on_flush(member& m);
+  void check_quiescence(member& m);
   void check_reads_move(const member& m) const;
 
   // ---- carrying.cpp -----------------------------------------------------------------------
@@ -130,6 +131,7 @@ class world {
   void lose(node& from, node& to);
   /// The link between them is noticed to be down, at `at`.
   void notice_down(node& at, const node& peer);
+  void watch_links(node& n);
   void on_unreachable(node& n, raft::node_id peer);
   [[nodiscard]] bool is_refused(const node& from, const node& to) const;
 

@@ -137,6 +137,15 @@ void report_unreachable(stage& s, command& c) {
   s.after_input(s.at(id));
 }
 
+template <bool IsConnected>
+void report_link(stage& s, command& c) {
+  const auto id = c.take_id();
+  const auto peer = c.take_id();
+  c.finish();
+  s.running(id).link_changed(peer, IsConnected);
+  s.after_input(s.at(id));
+}
+
 void read(stage& s, command& c) {
   const auto id = c.take_id();
   const auto name = c.take_word("a name");
@@ -156,6 +165,8 @@ constexpr verb verbs[] = {
     {"forget-leader", forget_leader},
     {"wake", wake},
     {"report-unreachable", report_unreachable},
+    {"report-connected", report_link<true>},
+    {"report-disconnected", report_link<false>},
     {"read", read},
 };
 
