@@ -119,7 +119,8 @@ log_index core::compactable(bool heeds_followers) const {
   }
   for (const auto& p : l->followers) {
     // Whoever has been silent for long does not hold up the others: a snapshot will do.
-    const bool is_heard = now_ - p.heard_at <= 2ULL * options_.election_timeout_ticks;
+    const bool is_heard =
+        !is_disconnected(p.id) && now_ - p.heard_at <= 2ULL * options_.election_timeout_ticks;
     const bool receives_snapshot = p.state() == progress_state::snapshot;
     if (is_heard || receives_snapshot) {
       limit = std::min(limit, receives_snapshot ? p.retained_from : p.match());

@@ -60,8 +60,9 @@ void core::link_changed(node_id peer, bool is_connected) {
     p->become_probe();
   }
   // A follower depends only on its leader. A leader must bring a follower that has returned up to
-  // date, and must step down if it has lost its majority.
-  if (peer == soft_.leader || (p != nullptr && (is_connected || !is_idle(*l)))) {
+  // date. After a loss it must check its majority, and followers of earlier releases, which wake
+  // at any change, expect its heartbeats.
+  if (peer == soft_.leader || p != nullptr) {
     end_quiescence();
   }
   if (peers().contains(peer) || soft_.leader.is_none() || peer == soft_.leader) {
@@ -101,8 +102,9 @@ bool core::follow_into_quiescence(const heartbeat_request& r) {
   // A forwarded read may have been lost, which only the clock shows. The host repeats a failed read
   // at its next input, which a quiesced follower would never get.
   const bool has_reads = f != nullptr && (!f->forwarded.empty() || !out_.reads_failed.empty());
+  // The host cannot report the loss of a leader to which it has no connection.
   is_quiesced_ = r.quiesce && r.commit == log_.last() && log_.commit() == log_.last() &&
-                 f != nullptr && !has_reads && !is_copy();
+                 f != nullptr && !has_reads && !is_copy() && !is_disconnected(soft_.leader);
   return is_quiesced_;
 }
 

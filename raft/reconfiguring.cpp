@@ -70,7 +70,7 @@ majority_check core::check_poll(const member_poll& poll, const configuration& ta
     }
   }
   auto check = check_majority(peers(), target, responding);
-  // A group quiesces only after every member has responded.
+  // A group quiesces only after every connected member has responded.
   if (check.result == vote_result::lost && now_ < poll.ends_at_ticks && !is_quiesced_) {
     check.result = vote_result::pending;
   }

@@ -38,8 +38,8 @@ DEFECTS = [
         ("raft/quiescence.cpp", "(disconnected_.empty() || has_quorum_without(",
          "(PLANTED || disconnected_.empty() || has_quorum_without(")]),
     Defect("returned_follower_ignored", "a quiesced leader sleeps on when a follower returns", [
-        ("raft/quiescence.cpp", "(is_connected || !is_idle(*l))",
-         "(PLANTED ? !is_connected : is_connected || !is_idle(*l))")]),
+        ("raft/quiescence.cpp", "soft_.leader || p != nullptr)",
+         "soft_.leader || (p != nullptr && !(PLANTED && is_connected)))")]),
     Defect("lost_link_strands", "a candidate stops its timer although it reaches a majority", [
         ("raft/quiescence.cpp", "&& !has_quorum_without(peers(), disconnected_);",
          "&& (PLANTED || !has_quorum_without(peers(), disconnected_));")]),

@@ -135,11 +135,13 @@ void reconnect(cluster& c, std::uint64_t id) {
 
 }  // namespace
 
-TEST_CASE("the loss of a follower wakes neither the leader nor the other follower") {
+TEST_CASE("the loss of a follower wakes only the leader, and not for long") {
   auto c = silent_cluster();
   disconnect(c, 3);
-  CHECK(c[1]->ticks_until_due() == never);
+  CHECK(c[1]->ticks_until_due() < never);
   CHECK(c[2]->ticks_until_due() == never);
+  c.tick(6);
+  CHECK(c[1]->ticks_until_due() == never);
   const auto progress = c[1]->status().progress;
   CHECK(progress.at(1).recently_active);
   CHECK_FALSE(progress.at(2).recently_active);
@@ -197,6 +199,24 @@ TEST_CASE("a member that is cut off from the leader alone does not depose it") {
   c.tick(500);
   CHECK(c.leader() == 1);
   CHECK(c[2]->soft().term == term);
+}
+
+TEST_CASE("a follower does not quiesce while it has no connection to its leader") {
+  auto c = silent_cluster();
+  c[3]->link_changed(node_id{1}, false);
+  c[3]->step({node_id{1}, node_id{3}, c[1]->soft().term,
+              heartbeat_request{.commit = c[1]->commit(), .round = {}, .quiesce = true}});
+  CHECK(c[3]->ticks_until_due() < never);
+}
+
+TEST_CASE("a disconnected follower does not keep the leader from compacting its log") {
+  auto c = silent_cluster();
+  c.isolate(3);
+  REQUIRE(!c.propose(1, "x"));
+  c.settle();
+  CHECK(c[1]->compactable() < c[1]->commit());
+  c[1]->link_changed(node_id{3}, false);
+  CHECK(c[1]->compactable() == c[1]->commit());
 }
 
 TEST_CASE("a single voter quiesces while its only learner is disconnected") {
