@@ -95,13 +95,8 @@ struct log_compacted {
 /// The core asked to be woken about now.
 struct due {};
 
-/// The link to `peer` dropped messages or went down.
+/// The link to `peer` dropped messages of this group.
 struct peer_lost {
-  raft::node_id peer;
-};
-
-/// The connection to `peer` was closed: most likely its process has ended.
-struct peer_gone {
   raft::node_id peer;
 };
 
@@ -110,8 +105,7 @@ using member_actor =
                      caf::reacts_to<fetched>, caf::reacts_to<applied>, caf::reacts_to<reconfigured>,
                      caf::reacts_to<exported>, caf::reacts_to<snapshot_sent>,
                      caf::reacts_to<installed>, caf::reacts_to<log_compacted>, caf::reacts_to<due>,
-                     caf::reacts_to<peer_lost>, caf::reacts_to<peer_gone>,
-                     caf::reacts_to<level_agreed>>;
+                     caf::reacts_to<peer_lost>, caf::reacts_to<level_agreed>>;
 
 // ---- snapshots ---------------------------------------------------------------------------------
 
@@ -369,7 +363,6 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::actors::received_part)    \
   X(troupe::actors::due)              \
   X(troupe::actors::peer_lost)        \
-  X(troupe::actors::peer_gone)        \
   X(troupe::actors::append_job)       \
   X(troupe::actors::load_job)         \
   X(troupe::actors::loaded_member)    \

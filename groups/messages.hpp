@@ -216,11 +216,6 @@ struct restart_group {
   raft::group_id id;
 };
 
-/// The group knows its leader for the first time since it was started, or had time enough to.
-struct group_settled {
-  raft::group_id id;
-};
-
 /// The roster of nodes changed.
 struct nodes_changed {};
 
@@ -229,8 +224,8 @@ using roster_keeper_actor = caf::typed_actor<caf::reacts_to<nodes_changed>>;
 using registry_actor =
     caf::typed_actor<caf::replies_to<add_group>::with<added>,
                      caf::replies_to<resolve_peer>::with<resolved_peer>,
-                     caf::reacts_to<restart_group>, caf::reacts_to<group_settled>,
-                     caf::reacts_to<nodes_changed>, caf::reacts_to<stop_group>>;
+                     caf::reacts_to<restart_group>, caf::reacts_to<nodes_changed>,
+                     caf::reacts_to<stop_group>>;
 
 // ---- cluster keeper ----------------------------------------------------------------------------
 
@@ -325,7 +320,6 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::resolve_peer)     \
   X(troupe::groups::resolved_peer)    \
   X(troupe::groups::restart_group)    \
-  X(troupe::groups::group_settled)    \
   X(troupe::groups::nodes_changed)    \
   X(troupe::groups::found_groups)     \
   X(troupe::groups::peer_question)    \

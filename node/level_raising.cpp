@@ -35,12 +35,7 @@ void announce_level(const node::internals& node, codec::group_level level) {
                    static_cast<std::uint32_t>(level));
   actors::note_event(actors::event_kind::level, std::to_string(static_cast<std::uint32_t>(level)));
   node.facts->nodes->agreed(level);
-  // A quiesced leader checks the level only when it learns that some link has changed.
-  const auto others = node.others->others();
-  const auto peer = others.empty() ? raft::node_id{} : others.front().node;
-  for (const auto& entry : node.groups->all()) {
-    if (const auto member = entry->actor()) actors::send(*member, actors::peer_lost{peer});
-  }
+  node.link_changes->look_again();  // a quiesced leader has no timer that checks the level
 }
 
 void ask_all_for_level(const node::internals& via, level_step step,

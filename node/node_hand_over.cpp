@@ -20,13 +20,14 @@ using groups::clock;
 namespace {
 
 /// The healthiest follower to lead after us; none when we do not lead or are alone.
-raft::node_id successor(const raft::core_status& s) {
+raft::node_id successor(const raft::core_status& s, const groups::peer_table& nodes) {
   if (s.soft.role != raft::role::leader) return {};
   const raft::progress_status* best = nullptr;
   for (const auto& p : s.progress) {
     // `recently_active` is cleared once per election timeout. A lost link ends replication.
     const bool responds = p.recently_active || p.state == raft::progress_state::replicate;
-    if (p.learner || p.id == s.self || !responds) continue;
+    // A quiesced leader may not have been told of a lost link yet.
+    if (p.learner || p.id == s.self || !responds || !nodes.is_connected(p.id)) continue;
     if (best == nullptr ||
         std::pair(best->recently_active, best->match) < std::pair(p.recently_active, p.match)) {
       best = &p;
@@ -89,7 +90,7 @@ void node::internals::ask_to_hand_over(const std::shared_ptr<std::set<std::strin
     if (!member) continue;
     auto ask = [self = shared_from_this(), count, asked](const group_status& s,
                                                          const std::string&) {
-      const auto to = successor(s.core);
+      const auto to = successor(s.core, *self->facts->nodes);
       if (to.is_none()) return;
       const bool is_first = count.update([&](std::size_t& led) {
         const bool is_new = asked->insert(s.name).second;
@@ -116,7 +117,7 @@ void node::internals::let_another_lead_for(raft::node_id peer) {
     if (!member || !nodes_->may_add_nodes(entry->id())) continue;
     auto ask = [self = shared_from_this(), peer, is_done](const group_status& s,
                                                           const std::string&) {
-      const auto to = successor(s.core);
+      const auto to = successor(s.core, *self->facts->nodes);
       const bool helps = !to.is_none() && to != peer && s.core.peers.contains(peer);
       if (!helps || is_done->exchange(true)) return;
       actors::log_info("group {}: node {} rejects this node; transferring leadership to node {}",

@@ -132,6 +132,7 @@ std::optional<start_failure> node::internals::start() {
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
   groups::serve_reports(*others, *this, *system_, options.data_directory);
   start_io();
+  replica_waker_.start(*system_, *this);
   start_content_checker();
   if (auto failed = listen()) return failed;
   groups::add_cluster_actors(*this);
@@ -414,6 +415,7 @@ void node::internals::stop() {
   if (backend) backend->stop();
   if (checker_) checker_->stop();
   planner_.stop_and_wait();
+  replica_waker_.stop();
   disk.stop();
   if (backend) backend->stop_timer();
   if (replicas) replicas->stop();

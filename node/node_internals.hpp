@@ -17,6 +17,7 @@
 #include "cluster/cluster_parts.hpp"
 #include "groups/address.hpp"
 #include "groups/registry/registry.hpp"
+#include "groups/registry/replica_waker.hpp"
 #include "groups/requests/inbound_service.hpp"
 #include "node/disk_keeper.hpp"
 #include "node/node_simulator.hpp"
@@ -142,6 +143,7 @@ class node::internals : public groups::cluster_parts,
   std::unique_ptr<caf::actor_system> system_;
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;
   std::vector<std::thread> io_threads_;
+  groups::replica_waker replica_waker_;
   actors::loop_actor planner_{"planner", actors::loop_actor::runs::detached};
 
   std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor

@@ -124,11 +124,8 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.ticker = ticker;
   l.lost = [this, peer](std::optional<raft::group_id> group) { messages_lost(peer, group); };
   watch_handshakes(l);
-  l.gone = [this, peer] {
-    for (const auto& entry : groups->all()) {
-      if (const auto member = entry->actor()) actors::send_urgent(*member, actors::peer_gone{peer});
-    }
-  };
+  l.gone = [events = link_changes, peer] { events->gone(peer); };
+  link_changes->set_connected(peer, false);
   return actors::spawn_peer_link(*system_, std::move(l));
 }
 
@@ -160,10 +157,14 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
     groups::adopt_level_of(*this, peer, reply);
     refused_by(peer, reply);
   };
-  link.opened = [nodes = nodes_, peer](const codec::hello_reply& reply) {
+  link.opened = [nodes = nodes_, events = link_changes, peer](const auto& reply) {
     nodes->connected(peer, reply.level);
+    events->set_connected(peer, true);
   };
-  link.closed = [nodes = nodes_, peer] { nodes->disconnected(peer); };
+  link.closed = [nodes = nodes_, events = link_changes, peer] {
+    nodes->disconnected(peer);
+    events->set_connected(peer, false);
+  };
   link.attempt_ended = [nodes = nodes_, has_responded, peer] {
     if (!std::exchange(*has_responded, false)) nodes->reached(peer, reach::unreachable);
   };
@@ -183,14 +184,10 @@ void node::internals::refused_by(raft::node_id peer, const codec::hello_reply& r
 }
 
 void node::internals::messages_lost(raft::node_id peer, std::optional<raft::group_id> group) {
-  const auto notify = [&](const groups::group_entry_ptr& entry) {
-    if (const auto member = entry->actor()) actors::send(*member, actors::peer_lost{peer});
-  };
-  if (!group) {
-    for (const auto& entry : groups->all()) notify(entry);
-  } else if (const auto entry = groups->find(*group)) {
-    notify(entry);
-  }
+  if (!group) return link_changes->messages_lost(peer);
+  const auto entry = groups->find(*group);
+  const auto member = entry ? entry->actor() : std::nullopt;
+  if (member) actors::send(*member, actors::peer_lost{peer});
 }
 
 }  // namespace troupe

@@ -14,21 +14,18 @@
 namespace troupe::groups {
 namespace {
 
-/// This does not end the group's quiescence.
-void wake_replica(const group_entry& entry) {
-  if (const auto member = entry.actor()) actors::send(*member, actors::due{});
-}
-
-void wake_replicas(const local_groups& local, const directory_change& change) {
+/// This does not end a group's quiescence.
+void wake_replicas(const local_groups& local, link_events& events, const directory_change& change) {
   if (change.is_reloaded || change.has_nodes_or_apps) {
-    for (const auto& entry : local.all()) {
-      wake_replica(*entry);
-      entry->monitor()->mark_changed();  // the replica watch decides on versions
-    }
-    return;
+    // The replica watch decides on versions.
+    for (const auto& entry : local.all()) entry->monitor()->mark_changed();
+    events.look_again();
   }
   for (const auto id : change.groups) {
-    if (const auto entry = local.find(id)) wake_replica(*entry);
+    const auto entry = local.find(id);
+    if (const auto member = entry ? entry->actor() : std::nullopt) {
+      actors::send(*member, actors::due{});
+    }
   }
 }
 
@@ -50,9 +47,10 @@ class directory_placement final : public group_placement {
         groups_(node.groups),
         directory_(node.cluster),
         apps_(node.apps),
-        wakeups_(directory_->subscribe([local = groups_](const directory_change& change) {
-          wake_replicas(*local, change);
-        })) {}
+        wakeups_(directory_->subscribe(
+            [local = groups_, events = node.link_changes](const directory_change& change) {
+              wake_replicas(*local, *events, change);
+            })) {}
 
   [[nodiscard]] std::optional<group_route> route(const std::string& group) const override {
     return directory_->route(group);

@@ -23,6 +23,9 @@ constexpr int requests_per_timeout = 3;
 constexpr int registration_ticks = 3;
 /// Deciding takes time in proportion to the number of groups; this bounds its share of a core.
 constexpr int pause_per_work = 5;
+/// Each replica that starts changes the state, which is then written and sent as a whole. Nothing
+/// waits for that unless a group is to be founded, so it happens less often with more groups.
+constexpr std::chrono::microseconds pause_per_founded_group{200};
 /// A cluster that has this node as a member dials it within this time; see peer_dialer.cpp.
 constexpr std::chrono::milliseconds listening_before_founding{400};
 /// A peer that has not completed a handshake within this share of the timeout is not consulted.
@@ -126,6 +129,7 @@ class keeper {
     if (now >= decide_at_) {
       decide(now);
       decide_at_ = now + (pause_per_work * (clock_.now() - now - std::exchange(writing_, {})));
+      if (is_settled_) decide_at_ += pause_per_founded_group * std::ssize(stored_.groups);
     } else {
       is_postponed = true;
     }
@@ -189,11 +193,7 @@ class keeper {
   }
 
   /// Messages to or from the peer were dropped until now, as if the link had been down.
-  void resend_to(raft::node_id peer) const {
-    for (const auto& entry : node_.groups->all()) {
-      if (const auto member = entry->actor()) actors::send(*member, actors::peer_lost{peer});
-    }
-  }
+  void resend_to(raft::node_id peer) const { node_.link_changes->messages_lost(peer); }
 
   [[nodiscard]] std::string report_for(const peer_exchange& peer) const {
     return codec::encode_peer_report(
@@ -297,6 +297,7 @@ class keeper {
     if (is_idle && !has_apps()) return;
     for (const auto& entry : all) founder_.registered(entry->id());
     anchor_.poll_soon();
+    if (std::exchange(is_settled_, false)) decide_at_ = {};
   }
 
   clock::time_point watch_anchor(const cluster_keeper_actor& self, clock::time_point now) {
@@ -368,13 +369,16 @@ class keeper {
     table().set_oldest_group(founder_.oldest());
     const bool waits = waits_to_be_added();
     unfounded_.clear();
+    is_settled_ = true;
     for (const auto& [id, record] : founder_.state().groups) {
       founding_status status{std::nullopt, record.founded.has_value(),
                              founder_.without_processor(id)};
       // Until it is founded, the directory leaves no trace on disk or on older nodes.
       const bool is_wanted = record.is_registered && id != placement::directory_group;
       if (record.founded || (waits && is_wanted)) status.start = founder_.start_of(id);
-      publish_founding(table(), *node_.groups, id, std::move(status));
+      const bool is_awaited = record.is_registered && !record.founded;
+      is_settled_ = is_settled_ && !is_awaited && status.without_processor.empty();
+      publish_founding(table(), node_, id, std::move(status));
       if (record.founded || !is_wanted || unfounded_.size() >= legacy_probes_max) continue;
       if (auto entry = node_.groups->find(id)) unfounded_.push_back(std::move(entry));
     }
@@ -443,6 +447,7 @@ class keeper {
   clock::time_point first_added_ = clock::time_point::max();
   clock::time_point register_at_ = clock::time_point::max();
   std::vector<group_entry_ptr> unfounded_;
+  bool is_settled_ = false;          ///< no group waits for its founding, or for a node's processor
   std::vector<std::string> wanted_;  ///< see codec::peer_report
   std::set<std::string> standing_in_;
   std::string logged_;

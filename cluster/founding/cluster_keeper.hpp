@@ -7,8 +7,8 @@
 //            forget_founding the group was removed
 //            groups_added    from the registry
 //            flush, woken    after a change in the peer table, and from its own timer
-//   sends    forward_request to peer links; status_request and found_groups to the anchor; due and
-//            peer_lost to members
+//   sends    forward_request to peer links; status_request and found_groups to the anchor; due to
+//            members
 //   blocks   yes: detached
 //   bound    one request in flight to each peer and to the anchor, and one from each peer; changes
 //            that arrive while it writes are written together

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "groups/peers/replica_table.hpp"
-#include "groups/tables/local_groups.hpp"
+#include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
@@ -12,13 +12,10 @@ namespace troupe::groups {
 /// has it read `table`. This does the reverse, so at least one side sees what the other wrote.
 /// `Table` is a replica_table, except in tests.
 template <class Table>
-void publish_founding(Table& table, const local_groups& groups, raft::group_id id,
+void publish_founding(Table& table, const node_parts& node, raft::group_id id,
                       founding_status status) {
   if (!table.set_founding(id, std::move(status))) return;
-  const auto entry = groups.find(id);
-  if (const auto member = entry ? entry->actor() : std::nullopt) {
-    actors::send(*member, actors::due{});
-  }
+  if (const auto entry = node.groups->find(id)) node.wake_in_turn(entry);
 }
 
 }  // namespace troupe::groups

@@ -27,6 +27,14 @@ void restart(self_pointer self) {
   self->quit(caf::exit_reason::user_shutdown);
 }
 
+void load(self_pointer self);
+
+/// A replica that is needed does not wait for its turn to load.
+bool serves_or_loads(self_pointer self) {
+  if (!self->state.has_begun_loading) load(self);
+  return self->state.member->serving();
+}
+
 // ---- batching ----------------------------------------------------------------------------------
 
 /// The flush arrives behind every message that is in the mailbox now, so one covers them all. An
@@ -52,9 +60,8 @@ void flush_now(self_pointer self) {
 /// message.
 template <class Input>
 void step(self_pointer self, const Input& input) {
-  auto& member = *self->state.member;
-  if (!member.serving()) return;
-  input(member);
+  if (!serves_or_loads(self)) return;
+  input(*self->state.member);
   flush_later(self);
 }
 
@@ -72,7 +79,7 @@ void advance_and_step(self_pointer self, const Input& input) {
 void take_requests(self_pointer self, request_batch& batch) {
   auto& member = *self->state.member;
   if (batch.open) batch.proposals = batch.open->take();
-  if (!member.serving()) {
+  if (!serves_or_loads(self)) {
     for (auto& r : batch.proposals) member.postpone(std::move(r));
     for (auto& r : batch.queries) member.postpone(std::move(r));
     return;
@@ -101,8 +108,9 @@ void await_snapshot(self_pointer self, const services& node, const group_spec& s
   self->state.needs_snapshot = true;
 }
 
-void install_awaited(self_pointer self, const services& node, const group_spec& spec,
-                     const actors::peer_messages& arrived) {
+void install_awaited(self_pointer self, const actors::peer_messages& arrived) {
+  const auto& node = self->state.member->node();
+  const auto& spec = self->state.member->spec();
   for (const auto& m : arrived.messages) {
     const auto* snapshot = std::get_if<raft::install_snapshot>(&m.body);
     if (snapshot == nullptr) continue;
@@ -113,10 +121,10 @@ void install_awaited(self_pointer self, const services& node, const group_spec& 
   }
 }
 
-void finish_loading(self_pointer self, actors::loaded_member& loaded, const services& node,
-                    const group_spec& spec) {
+void finish_loading(self_pointer self, actors::loaded_member& loaded) {
+  const auto& node = self->state.member->node();
   if (loaded.status.code() == persistence::status_code::absent) {
-    return await_snapshot(self, node, spec, loaded.status);
+    return await_snapshot(self, node, self->state.member->spec(), loaded.status);
   }
   // Memory or file descriptors may come back, so the registry tries again.
   if (persistence::is_shortage(loaded.status.code())) {
@@ -131,22 +139,27 @@ void finish_loading(self_pointer self, actors::loaded_member& loaded, const serv
 
 /// The log writer does the loading, because it takes its jobs in order. So the replica reads every
 /// write that its predecessor had sent before it exited.
-void load(self_pointer self, const services& node, const group_spec& spec) {
-  auto initial = self->state.member->agreement().initial_members();
+void load(self_pointer self) {
+  auto& member = *self->state.member;
+  const auto& node = member.node();
+  const auto& spec = member.spec();
+  auto initial = member.agreement().initial_members();
+  if (const auto entry = node.groups->find(spec.id)) entry->set_dormant(!initial);
   if (!initial) return;
   self->state.has_begun_loading = true;
   self->request(node.log_writer, caf::infinite, actors::load_job{spec.id, *std::move(initial)})
-      .then([=](actors::loaded_member& loaded) { finish_loading(self, loaded, node, spec); },
+      .then([=](actors::loaded_member& loaded) { finish_loading(self, loaded); },
             [=](const caf::error& why) { self->quit(why); });
 }
 
 // ---- messages ----------------------------------------------------------------------------------
 
-void take_rescue(self_pointer self, raft::node_id node, const rescue_request& r) {
+void take_rescue(self_pointer self, const rescue_request& r) {
   auto& member = *self->state.member;
-  flush_now(self);  // so that the log writer has every entry that the core has
+  // So that the log writer has every entry that the core has.
+  if (serves_or_loads(self)) flush_now(self);
   if (!self->state.has_begun_loading) {
-    r.view->self = node;
+    r.view->self = member.node().facts->self;
     r.view->quorum = quorum_state::outside;
     if (r.plan.empty()) return r.done->answer(response{});
   }
@@ -161,13 +174,12 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
       role_host{&self->system(), group_actor(self),
                 [self](const caf::actor& child) { self->link_to(child); },
                 [self](const caf::actor& child) { self->unlink_from(child); }});
-  load(self, node, spec);
   // CAF tries the handlers in order, so those of a write come first.
   return {
       [=](request_batch& batch) { take_requests(self, batch); },
       [=](actors::flush) { flush_now(self); },
       [=](actors::peer_messages& arrived) {
-        if (self->state.needs_snapshot) return install_awaited(self, node, spec, arrived);
+        if (self->state.needs_snapshot) return install_awaited(self, arrived);
         advance_and_step(self, [&](member& m, auto) { m.receive(arrived); });
       },
       [=](const actors::log_stable& s) { step(self, [&](member& m) { m.stable(s.sequence); }); },
@@ -179,25 +191,21 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
 
       // Single requests, as the forwarder returns them after a pause.
       [=](query_request& r) {
-        if (!replica->serving()) return replica->postpone(std::move(r));
+        if (!serves_or_loads(self)) return replica->postpone(std::move(r));
         step(self, [&](member& m) { m.query(std::move(r)); });
       },
       [=](propose_request& r) {
-        if (!replica->serving()) return replica->postpone(std::move(r));
+        if (!serves_or_loads(self)) return replica->postpone(std::move(r));
         step(self, [&](member& m) { m.propose(std::move(r)); });
       },
 
       // Time and failures.
       [=](actors::due) {
-        if (!self->state.has_begun_loading) return load(self, node, spec);
         if (replica->membership().is_outdated()) return restart(self);
         step(self, [](member& m) { m.woken(); });
       },
       [=](const actors::peer_lost& p) {
         advance_and_step(self, [&](member& m, auto now) { m.peer_lost(p.peer, now); });
-      },
-      [=](const actors::peer_gone& p) {
-        advance_and_step(self, [&](member& m, auto now) { m.peer_gone(p.peer, now); });
       },
 
       // Old entries and snapshots.
@@ -214,7 +222,7 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
         step(self, [&](member& m) { m.snapshots().compacted(c); });
       },
       [=](const snapshot_request& r) {
-        if (!replica->serving()) {
+        if (!serves_or_loads(self)) {
           return (*r.done)({error_code::no_leader, "the group is being loaded", {}});
         }
         step(self, [&](member& m) { m.snapshots().compact(r); });
@@ -226,11 +234,11 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
         (*r.done)(replica->status(self->clock().now()), std::move(not_ready));
       },
       [=](transfer_request& r) {
-        if (!replica->serving()) return replica->changes().postpone(std::move(r));
+        if (!serves_or_loads(self)) return replica->changes().postpone(std::move(r));
         advance_and_step(self, [&](member& m, auto) { m.changes().transfer(std::move(r)); });
       },
       [=](change_request& r) {
-        if (!replica->serving()) return replica->changes().postpone(std::move(r));
+        if (!serves_or_loads(self)) return replica->changes().postpone(std::move(r));
         advance_and_step(self, [&](member& m, auto) { m.changes().change(std::move(r)); });
       },
       [=](const actors::reconfigured& entry) {
@@ -241,7 +249,7 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
           if (m.control().carry_out(std::move(r))) restart(self);
         });
       },
-      [=](const rescue_request& r) { take_rescue(self, node.facts->self, r); },
+      [=](const rescue_request& r) { take_rescue(self, r); },
       [=](const actors::level_agreed& a) { step(self, [&](member& m) { m.agreed(a.on); }); },
       [=](const found_groups& g) { step(self, [&](member& m) { m.agreement().propose(g); }); },
   };

@@ -41,6 +41,11 @@ class leadership_story {
   [[nodiscard]] bool is_long_without(time_point now) const {
     return !is_outage_logged_ && without_since_ && now - *without_since_ >= 2 * election_timeout_;
   }
+  /// When that will be so, if no leader is found. The maximum if it is so already.
+  [[nodiscard]] time_point long_without_at(time_point now) const {
+    const auto at = without_since_ ? *without_since_ + 2 * election_timeout_ : now;
+    return at > now ? at : time_point::max();
+  }
   /// The message for that case. `unreachable`: the voters that are not connected.
   story_line still_without(const raft::configuration& peers,
                            const std::vector<raft::node_id>& unreachable, time_point now);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <limits>
 #include <utility>
 
 #include "actors/applying/monitored_state.hpp"
@@ -55,6 +56,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   ticks_.emplace(now, facts.tick);
   status_.started(now);
   start_actors(std::move(loaded.data));
+  notice_link_events(now);
   candidacy_.stand_soon(core().peers(), now);
   membership_.started();
   if (const auto& entry = replica_.entry) {
@@ -62,7 +64,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
     entry->set_takes_part(membership_.is_member());
     entry->set_lacks_data(false);
   }
-  wake_by(next_deadline());
+  set_timer(now);
 }
 
 void member::start_actors(std::shared_ptr<persistence::group_state> data) {
@@ -128,6 +130,7 @@ void member::advance(clock::time_point now) {
   if (is_stalled && replica_.leads()) core().tick(std::exchange(ticks, 0));
   core().storage_stalled(is_stalled || yields);
   core().tick(ticks);
+  if (node.link_changes->latest() != link_event_) notice_link_events(now);
 }
 
 void member::query(query_request&& r) {
@@ -170,15 +173,24 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
   snapshots_.applied(now);
 }
 
-/// The link to `peer` has dropped messages, gone down, or come up again.
+void member::notice_link_events(clock::time_point now) {
+  const auto events = replica_.node.link_changes->current();
+  const auto seen = std::exchange(link_event_, events.latest);
+  agreement_.look_soon();  // a node that has returned may support a higher level
+  for (const auto& [peer, link] : events.links) {
+    if (link.changed_at > seen) link_changed(peer, link.is_connected, now);
+    if (link.gone_at > seen) peer_gone(peer, now);
+  }
+}
+
 void member::peer_lost(raft::node_id peer, clock::time_point now) {
-  agreement_.look_soon();
-  // A node without a replica of this group must not end its quiescence.
-  const auto leader = core().soft().leader;
-  if (!leader.is_none() && leader != peer && !core().peers().contains(peer)) return;
-  core().unreachable(peer);
+  link_changed(peer, replica_.node.link_changes->current().links[peer].is_connected, now);
+}
+
+void member::link_changed(raft::node_id peer, bool is_connected, clock::time_point now) {
+  core().link_changed(peer, is_connected);
   // A link that has come up may complete a majority, so there is no need to wait for the timeout.
-  if (leader.is_none()) candidacy_.stand_soon(core().peers(), now);
+  if (core().soft().leader.is_none()) candidacy_.stand_soon(core().peers(), now);
 }
 
 /// A process that exits closes its connections. That tells of a dead leader far sooner than the
@@ -220,6 +232,7 @@ void member::flush(clock::time_point now) {
   if (membership_.is_fenced()) {
     reject_collected(membership_.rejection());
     handle_output(now);  // applies what is known to be committed, so administrators can sign in
+    if (replica_.entry) replica_.entry->set_dormant(true);
     return;
   }
   campaign_if_due(now);
@@ -248,14 +261,13 @@ void member::flush(clock::time_point now) {
   snapshots_.flushed();
   writes_.measure(replica_.leads(), now, replica_.node.figures->stages);
   proposal_times_.committed(core().commit(), now);
-  wake_by(next_deadline());
+  set_timer(now);
 }
 
 void member::campaign_if_due(clock::time_point now) {
-  const auto& soft = core().soft();
-  if (!candidacy_.is_due(!soft.leader.is_none(), now)) return;
-  // A candidate does not start over: its votes may be on their way.
-  if (!replica_.spec.is_stand_in && soft.role != raft::role::candidate) core().campaign();
+  if (!candidacy_.is_due(!core().soft().leader.is_none(), now)) return;
+  // An election that is under way gets the whole timeout, however slow the disks or processors are.
+  if (!replica_.spec.is_stand_in && !core().awaits_election()) core().campaign();
 }
 
 // ---- requests ----------------------------------------------------------------------------------
@@ -425,6 +437,7 @@ bool member::handle_output(clock::time_point now) {
 void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   const bool leads = soft.role == raft::role::leader;
   status_.role_changed(soft, is_last_leader_gone_, now);
+  if (replica_.entry) replica_.entry->set_leads(leads);
   if (leads) {
     agreement_.look_soon();
     changes_.look_soon();
@@ -450,10 +463,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
 void member::leader_found(raft::node_id leader) {
   const auto former = std::exchange(last_leader_, leader);
   const bool is_former_gone = std::exchange(is_last_leader_gone_, false);
-  if (former.is_none()) {
-    // The registry limits how many groups look for their first leader at once.
-    send(replica_.node.registry, group_settled{replica_.spec.id});
-  } else if (former != leader) {
+  if (!former.is_none() && former != leader) {
     // Writes that were forwarded to the former leader may never get a response.
     send(replica_.node.forwarder, leader_changed{replica_.spec.name, leader, is_former_gone});
   }
@@ -537,10 +547,14 @@ void member::stop_replicators() {
 
 // ---- time --------------------------------------------------------------------------------------
 
-clock::time_point member::next_deadline() const {
-  return std::min({ticks_->after(replica_.core->ticks_until_due()), candidacy_.next(),
-                   membership_.joining_until().value_or(clock::time_point::max()),
-                   changes_.next_deadline(ticks_->after(1))});
+void member::set_timer(clock::time_point now) {
+  const auto ticks = core().ticks_until_due();
+  if (const auto& entry = replica_.entry) {
+    entry->set_dormant(ticks == std::numeric_limits<std::uint32_t>::max());
+  }
+  wake_by(std::min({ticks_->after(ticks), candidacy_.next(), status_.next_deadline(now),
+                    membership_.joining_until().value_or(clock::time_point::max()),
+                    changes_.next_deadline(ticks_->after(1))}));
 }
 
 /// Only an earlier deadline is sent to the timer. Each heartbeat moves the election deadline back,

@@ -45,7 +45,8 @@ class member {
 
   // ---- inputs: only while serving, and each must be followed by flush() -------------------------
 
-  /// Tells the core how much time has passed, and whether the disk still works.
+  /// Tells the core how much time has passed, whether the disk still works, and what has happened
+  /// to the links.
   void advance(clock::time_point now);
   void propose(propose_request&& r) { proposals_.push_back(std::move(r)); }
   void query(query_request&& r);
@@ -54,8 +55,8 @@ class member {
   void fetched(actors::fetched& f) { core().fetched(f.request, std::move(f.found)); }
   /// Needs a flush() only if has_output().
   void applied(const actors::applied& batch, clock::time_point now);
+  /// The link to `peer` has dropped messages of this group.
   void peer_lost(raft::node_id peer, clock::time_point now);
-  void peer_gone(raft::node_id peer, clock::time_point now);
   /// The election timer has fired, or something that the replica watches has changed.
   void woken();
   /// The FSM caller has applied an entry that cluster_agreement proposed.
@@ -79,6 +80,8 @@ class member {
 
   // ---- the parts that take inputs of their own --------------------------------------------------
 
+  [[nodiscard]] const services& node() const { return replica_.node; }
+  [[nodiscard]] const group_spec& spec() const { return replica_.spec; }
   [[nodiscard]] cluster_agreement& agreement() { return agreement_; }
   [[nodiscard]] const membership_watch& membership() const { return membership_; }
   [[nodiscard]] membership_changes& changes() { return changes_; }
@@ -90,6 +93,10 @@ class member {
 
   void start_actors(std::shared_ptr<persistence::group_state> data);
   void install(const raft::install_snapshot& snapshot);
+
+  void notice_link_events(clock::time_point now);
+  void link_changed(raft::node_id peer, bool is_connected, clock::time_point now);
+  void peer_gone(raft::node_id peer, clock::time_point now);
 
   void campaign_if_due(clock::time_point now);
   void reject_collected(const error& why);
@@ -110,7 +117,7 @@ class member {
   const actors::replicator_actor& replicator_for(raft::node_id follower);
   void stop_replicators();
 
-  [[nodiscard]] clock::time_point next_deadline() const;
+  void set_timer(clock::time_point now);
   void wake_by(clock::time_point deadline);
 
   replica_parts replica_;
@@ -129,6 +136,7 @@ class member {
   std::optional<actors::tick_counter> ticks_;
   clock::time_point wakes_at_ = clock::time_point::max();  ///< the timer's pending deadline
   candidacy candidacy_{replica_.facts(), replica_.spec.id};
+  std::uint64_t link_event_ = 0;      ///< the latest that the core knows of
   raft::node_id last_leader_;         ///< kept while the group has none
   bool is_last_leader_gone_ = false;  ///< the connection to its node has closed since
 

@@ -35,6 +35,10 @@ class replica_status {
 
   /// Logs a follower that stays behind, or a long time without a leader.
   void log_delays(clock::time_point now);
+  /// When to call that again, even if the core has no timer.
+  [[nodiscard]] clock::time_point next_deadline(clock::time_point now) const {
+    return leadership_.long_without_at(now);
+  }
   /// Logs that this leader is transferring leadership because of its disk.
   void log_disk_transfer(raft::node_id successor, clock::time_point now);
   void log_conflict() const;

@@ -156,7 +156,7 @@ void snapshot_transfers::applied(clock::time_point now) {
   if (!compaction_.start_sweep(replica_.facts(), now)) return;
   // The node's logs are too large together, and idle groups would not notice.
   for (const auto& entry : replica_.node.groups->all()) {
-    if (const auto other = entry->actor()) actors::send(*other, actors::due{});
+    replica_.node.wake_in_turn(entry);
   }
 }
 

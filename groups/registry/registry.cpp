@@ -13,7 +13,6 @@
 #include "actors/ticker.hpp"
 #include "groups/member/group_actor.hpp"
 #include "groups/registry/link_plan.hpp"
-#include "groups/registry/start_queue.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/tables/peer_names.hpp"
@@ -27,10 +26,6 @@ namespace {
 constexpr std::uint32_t restarts_without_pause = 5;
 constexpr std::chrono::milliseconds restart_pause{500};
 constexpr std::chrono::seconds failures_forgotten_after{10};
-
-/// A starting group frees its place in the start_queue after so many election timeouts, even if it
-/// has found no leader.
-constexpr int timeouts_to_settle = 2;
 
 struct registered_group {
   group_spec spec;
@@ -49,7 +44,6 @@ struct registry_state {
   services shared;  ///< each new group actor gets a copy
   std::vector<shared_actor> table;
   std::map<raft::group_id, registered_group> groups;
-  std::optional<start_queue> starts;
   link_plan links;
   std::map<caf::actor_addr, exit_handler> on_exit;
 };
@@ -264,15 +258,7 @@ void start_group(registry_self self, registered_group& group) {
         [self, id](const caf::error& why) { group_exited(self, id, why); });
   group.started = self->clock().now();
   group.entry->set_actor(member);
-  // Others wake a replica through its entry, so it may have missed a `due` until now.
-  actors::send(member, actors::due{});
-  self->delayed_send(registry_actor(self), timeouts_to_settle * shared.facts->election_timeout(),
-                     group_settled{id});
-}
-
-void start_waiting_groups(registry_self self) {
-  auto& state = self->state;
-  while (const auto id = state.starts->next()) start_group(self, state.groups.at(*id));
+  shared.wake_in_turn(group.entry);
 }
 
 error register_group(registry_self self, const group_spec& spec) {
@@ -297,11 +283,10 @@ error register_group(registry_self self, const group_spec& spec) {
   }
   if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id, spec.app);
   entry->describe(spec);
-  state.groups.emplace(spec.id, registered_group{spec, entry});
+  auto& group = state.groups.emplace(spec.id, registered_group{spec, entry}).first->second;
   state.shared.groups->put(entry);
   state.options.after_group_added(spec);
-  state.starts->add(spec.id);
-  start_waiting_groups(self);
+  start_group(self, group);
   return {};
 }
 
@@ -311,7 +296,6 @@ error register_group(registry_self self, const group_spec& spec) {
 void unregister_group(registry_self self, raft::group_id id, const promise_ptr& done) {
   auto& state = self->state;
   state.groups.erase(id);
-  state.starts->remove(id);
   state.shared.groups->remove(id);
   self->request(state.shared.log_writer, caf::infinite, actors::load_job{id, {}})
       .then(
@@ -321,7 +305,6 @@ void unregister_group(registry_self self, raft::group_id id, const promise_ptr& 
                 actors::content_job{{}, [done](const auto&) { done->answer(response{}); }});
           },
           [](const caf::error&) {});  // dropping `done` reports the failure
-  start_waiting_groups(self);
 }
 
 void stop_replica(registry_self self, const stop_group& asked) {
@@ -334,25 +317,19 @@ void stop_replica(registry_self self, const stop_group& asked) {
 }
 
 void group_exited(registry_self self, raft::group_id id, const caf::error& why) {
-  auto& starts = *self->state.starts;
   auto& group = self->state.groups.at(id);
   group.entry->set_actor(std::nullopt);
   if (const auto done = group.stopped) return unregister_group(self, id, done);
-  starts.make_room(id);
   if (self->clock().now() - group.started > failures_forgotten_after) group.failures = 0;
+  // It has asked to be restarted, as it does after installing a snapshot.
   if (why == caf::exit_reason::user_shutdown) {
-    // It has asked to be restarted, as it does after installing a snapshot.
-    starts.add_again(id);
-  } else {
-    actors::log_warning("group {} exited ({}); restarting it", group.spec.name,
-                        self->system().render(why));
-    if (++group.failures <= restarts_without_pause) {
-      starts.add(id);
-    } else {
-      self->delayed_send(registry_actor(self), restart_pause, restart_group{id});
-    }
+    start_group(self, group);
+    return wake_now(*group.entry);  // it has had its turn
   }
-  start_waiting_groups(self);
+  actors::log_warning("group {} exited ({}); restarting it", group.spec.name,
+                      self->system().render(why));
+  if (++group.failures <= restarts_without_pause) return start_group(self, group);
+  self->delayed_send(registry_actor(self), restart_pause, restart_group{id});
 }
 
 // ---- the actor ---------------------------------------------------------------------------------
@@ -377,7 +354,6 @@ registry_actor::behavior_type make_registry(registry_self self, node_parts node,
   state.options = std::move(options);
   state.shared = services(std::move(node));
   state.shared.registry = registry_actor(self);
-  state.starts.emplace(state.options.groups_starting_max);
   self->set_down_handler([=](const caf::down_msg& down) { child_exited(self, down); });
   start_children(self);
   return {
@@ -389,12 +365,7 @@ registry_actor::behavior_type make_registry(registry_self self, node_parts node,
       [=](const restart_group& r) {
         const auto found = self->state.groups.find(r.id);
         if (found == self->state.groups.end() || found->second.entry->actor()) return;
-        self->state.starts->add(r.id);
-        start_waiting_groups(self);
-      },
-      [=](const group_settled& s) {
-        self->state.starts->make_room(s.id);
-        start_waiting_groups(self);
+        start_group(self, found->second);
       },
       [=](const stop_group& s) { stop_replica(self, s); },
       [=](nodes_changed) {

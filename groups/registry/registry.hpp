@@ -7,11 +7,10 @@
 //            stop_group     for a replica that leaves this node
 //            resolve_peer   replies with resolved_peer
 //            nodes_changed  the peer table has changed: opens and closes peer links
-//            group_settled  from a group that has found its leader; from itself after a timeout
 //            restart_group  from itself, after a pause
-//   sends    due to a new group actor; load_job and content_job to learn that a stopped one is done
+//   sends    load_job and content_job, to learn that a stopped group actor is done
 //   blocks   no
-//   limit    one record for each group; at most groups_starting_max start at once, and others wait
+//   limit    one record for each group. The replica waker decides when a new replica loads
 //   exits    only if it is killed. The node then kills its children, and starts a new registry
 #pragma once
 
@@ -94,7 +93,6 @@ struct registry_options {
     return persistence::status{};
   };
   std::function<actors::peer_link_actor(raft::node_id, const actors::ticker_actor&)> make_link;
-  std::size_t groups_starting_max = 512;
   std::vector<group_spec> specs;  ///< the groups to start at once: those of the previous registry
 
   /// Further rows for the registry's table, which start after the engine's own.

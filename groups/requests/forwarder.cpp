@@ -342,6 +342,10 @@ void attempt(self_pointer self, const routed_ptr& p) {
       if (!p->serve_here(*entry, left)) wait(self, p);
       return;
     }
+    // A shard's replica that is still waiting for its turn to load is needed now.
+    if (entry && entry->is_dormant() && entry->serves() == group_entry::service::none) {
+      wake_now(*entry);
+    }
   }
   // It may be another node's, and must not go on. The backend routes those of this program.
   if (p->from == request_source::replica) return give_up(*p);

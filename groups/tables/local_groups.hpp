@@ -51,7 +51,11 @@ class group_entry {
   /// Until the core has taken a request, losing it means that it surely did not happen.
   [[nodiscard]] const actors::shared_error& not_taken() const { return not_taken_; }
   void set_actor(std::optional<group_actor> a) {
-    if (!a) set_serves(service::none);
+    if (!a) {
+      set_serves(service::none);
+      set_dormant(true);
+      set_leads(false);
+    }
     actor_.set(std::move(a));
   }
   [[nodiscard]] clock::time_point added_at() const { return added_at_; }
@@ -59,6 +63,11 @@ class group_entry {
   enum class service : std::uint8_t { none, local_reads, all };
   [[nodiscard]] service serves() const { return serves_.load(); }
   void set_serves(service s) { serves_.store(s); }
+  /// The replica has no timer, or is not loaded yet, so it does nothing until it is woken.
+  [[nodiscard]] bool is_dormant() const { return is_dormant_.load(); }
+  void set_dormant(bool is) { is_dormant_.store(is); }
+  [[nodiscard]] bool leads() const { return leads_.load(); }
+  void set_leads(bool does) { leads_.store(does); }
   [[nodiscard]] newest_batch& proposals() { return proposals_; }
   /// What its members have agreed on; applied here.
   void agreed(codec::group_level level) { level_.store(level); }
@@ -128,6 +137,8 @@ class group_entry {
   std::string app_;
   clock::time_point added_at_ = clock::now();
   std::atomic<service> serves_{service::none};
+  std::atomic<bool> is_dormant_{true};
+  std::atomic<bool> leads_{false};
   actors::shared_error not_taken_;
   std::atomic<std::uint32_t> waiting_{0};
   std::atomic<std::uint64_t> waiting_bytes_{0};
@@ -166,6 +177,11 @@ inline std::string held_up(const group_entry& g) {
 }
 
 using group_entry_ptr = std::shared_ptr<group_entry>;
+
+/// Has the replica look at the tables that it reads, and load if it has not yet.
+inline void wake_now(const group_entry& entry) {
+  if (const auto replica = entry.actor()) actors::send_urgent(*replica, actors::due{});
+}
 
 /// Whether a request that `needs` this much stays on this node. `entry` may be null.
 inline bool is_served(const group_entry_ptr& entry, group_entry::service needs) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "actors/links/peer_links.hpp"
 #include "groups/group_placement.hpp"
 #include "groups/peers/peer_table.hpp"
+#include "groups/tables/link_events.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_figures.hpp"
 #include "groups/tables/role_list.hpp"
@@ -63,6 +65,9 @@ struct node_parts {
   std::shared_ptr<const node_facts> facts;
   std::shared_ptr<local_groups> groups = std::make_shared<local_groups>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
+  std::shared_ptr<link_events> link_changes = std::make_shared<link_events>();
+  /// Like wake_now(), but may wait until the node has time for it; see replica_waker.
+  std::function<void(const group_entry_ptr&)> wake_in_turn = [](const auto& e) { wake_now(*e); };
   /// None while it starts.
   std::shared_ptr<actors::published<cluster_keeper_actor>> keeper =
       std::make_shared<actors::published<cluster_keeper_actor>>();

@@ -201,7 +201,6 @@ inline actors::member_actor spawn_member(test_system& t, std::shared_ptr<told_me
                   hear->order.emplace_back("lost");
                   hear->lost.push_back(p.peer);
                 },
-                [=](const actors::peer_gone&) { hear->order.emplace_back("gone"); },
                 [=](const actors::level_agreed& a) { hear->levels.push_back(a.on.level); }};
       },
       std::move(told)));

@@ -299,11 +299,13 @@ TEST_CASE("the forwarder hears when another node leads, and whether the former o
   CHECK(heard[0].leader == raft::node_id{3});
   CHECK_FALSE(heard[0].former_is_gone);
   // Silence alone is no news, nor is the same leader in another term.
-  actors::send(*g.member, actors::peer_gone{raft::node_id{3}});
+  g.node.link_changes->gone(raft::node_id{3});
+  actors::send(*g.member, actors::due{});
   g.from(3, raft::term{5}, raft::heartbeat_request{});
   g.t.run();
   CHECK(heard.size() == 1);
-  actors::send(*g.member, actors::peer_gone{raft::node_id{3}});
+  g.node.link_changes->gone(raft::node_id{3});
+  actors::send(*g.member, actors::due{});
   g.t.run();
   g.lead();
   REQUIRE(heard.size() == 2);

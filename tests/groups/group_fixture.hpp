@@ -119,6 +119,7 @@ class scripted_group {
          .make_processor = [this](caf::actor_system& s,
                                   const auto& /*state*/) { return spawn_yes(s, applied); },
          .gate = std::move(gate)}));
+    actors::send(*member, actors::due{});
     t.run();
   }
   /// Says that everything written so far is durable, and lets the replies go.

@@ -259,12 +259,13 @@ TEST_CASE("after a shared role ended no more groups start at a time than when th
   std::vector<std::string> names;
   for (int i = 0; i < 20; ++i) names.push_back("g" + std::to_string(i));
   virtual_cluster c(3, names);
-  c.groups_starting_max = 3;
+  c.groups_woken_max = 3;
+  c.quiesce_after_ticks = 10;
   c.start_all();
   for (const auto& name : names) c.await_leader(name);
   const auto running = [&] {
-    return std::count_if(names.begin(), names.end(),
-                         [&](const auto& name) { return c.member(one, name).has_value(); });
+    return std::ranges::count_if(
+        names, [&](const auto& name) { return !c.status(one, name).core.peers.voters.empty(); });
   };
   c.t.pass(5s);
   REQUIRE(running() == 20);
@@ -273,7 +274,9 @@ TEST_CASE("after a shared role ended no more groups start at a time than when th
   c.end_role(one, "log_writer");
   c.t.run();
   CHECK(running() == 3);
-  c.t.pass(601ms);
+  c.t.pass(590ms);
+  CHECK(running() == 3);
+  c.t.pass(100ms);
   CHECK(running() == 6);
   c.heal();
   CHECK(c.t.pass_until([&] { return running() == 20; }));

@@ -11,6 +11,7 @@
 #include "codec/group_name.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/registry/registry.hpp"
+#include "groups/registry/replica_waker.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "tests/actors/memory_disk.hpp"
 #include "tests/groups/virtual_link.hpp"
@@ -47,6 +48,7 @@ struct virtual_node : groups::node_parts, groups::registry_options {
   std::shared_ptr<groups::local_backend> backend;
   std::vector<std::string> fatal_errors;
   std::optional<groups::registry_actor> registry;
+  groups::replica_waker waker;
 };
 
 class virtual_cluster {
@@ -80,8 +82,11 @@ class virtual_cluster {
     n.make_link = [this, id, &n](raft::node_id peer, const actors::ticker_actor&) {
       return link_between(id, n, peer);
     };
-    n.groups_starting_max = groups_starting_max;
     n.shared_actors = shared_actors;
+    n.waker.start(*t.system, n, groups_woken_max);
+    for (auto& [other, node] : nodes_) {
+      if (has_stopped_.contains(id)) node.link_changes->set_connected(id, true);
+    }
     n.registry = groups::spawn_registry(*t.system, n, n);
     n.facts->nodes->on_change([&n] {
       if (n.registry) actors::send(*n.registry, groups::nodes_changed{});
@@ -111,13 +116,14 @@ class virtual_cluster {
     for (const auto& child : n.children->take()) test_system::end(child);
     n.links->clear();
     n.queries->stop();
+    n.waker.stop();
     t.run();
     nodes_.erase(id);
     for (auto& [other, node] : nodes_) {
-      for (const auto& entry : node.groups->all()) {
-        if (const auto member = entry->actor()) actors::send(*member, actors::peer_gone{id});
-      }
+      node.link_changes->set_connected(id, false);
+      node.link_changes->gone(id);
     }
+    has_stopped_.insert(id);
   }
   /// Silently: connections stay, nothing arrives.
   void isolate(raft::node_id id) {
@@ -217,7 +223,7 @@ class virtual_cluster {
   std::uint32_t requests_max = 65536;
   std::uint32_t quiesce_after_ticks = 0;
   raft::core_options core;  ///< limits
-  std::size_t groups_starting_max = 512;
+  std::size_t groups_woken_max = groups::replica_waker::default_places;
   std::vector<groups::shared_actor> shared_actors;
   std::vector<std::string> heard;
   std::map<std::string, raft::term> terms;  ///< in which each proposal was applied
@@ -253,6 +259,7 @@ class virtual_cluster {
   std::vector<std::string> groups_;
   std::map<raft::node_id, std::string> members_;
   std::map<raft::node_id, virtual_node> nodes_;
+  std::set<raft::node_id> has_stopped_;
   std::uint64_t starts_ = 0;
 };
 

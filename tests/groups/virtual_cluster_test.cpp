@@ -126,10 +126,10 @@ TEST_CASE(
     if (id != gone) left.push_back(id);
   }
   c.isolate(gone);
-  actors::send(*c.member(left[0]), actors::peer_gone{gone});
+  c.nodes().at(left[0]).link_changes->gone(gone);
   c.t.pass(100ms);
   CHECK(c.leader() == gone);
-  actors::send(*c.member(left[1]), actors::peer_gone{gone});
+  c.nodes().at(left[1]).link_changes->gone(gone);
   // The first was not answered, and its election timeout is 300 to 600 ms.
   REQUIRE(c.t.pass_until([&] { return c.leader() != gone; }, 400ms));
 }

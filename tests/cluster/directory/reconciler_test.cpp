@@ -2,6 +2,7 @@
 #include "actors/fsm_caller.hpp"
 #include "cluster/directory/directory_placement.hpp"
 #include "codec/configuration_context.hpp"
+#include "groups/registry/replica_waker.hpp"
 #include "tests/cluster/directory/told_directory.hpp"
 #include "tests/groups/group_fixture.hpp"
 
@@ -27,6 +28,8 @@ std::vector<node_id> ids(std::initializer_list<std::uint64_t> numbers) {
 
 /// Node 1 leads nodes 1, 2 and 3 at level 2. Its state was left by generation 10.
 struct reconciled_group : scripted_group {
+  groups::replica_waker waker;
+
   reconciled_group() {
     auto facts = std::make_shared<groups::node_facts>(*node.facts);
     facts->quiesce_after_ticks = 20;
@@ -49,11 +52,12 @@ struct reconciled_group : scripted_group {
     restored.hard.term = point.term;
     restored.last = restored.applied = point.index;
     writer->load = actors::loaded_member{{}, std::move(restored), data};
+    waker.start(*t.system, node);
     start();
     term = lead();
     // Another group has the level, and no node is connected.
     node.facts->nodes->agreed(codec::group_level::level_2);
-    actors::send(*member, actors::peer_lost{node_id{4}});
+    node.link_changes->look_again();
     run_for(200ms);
     REQUIRE(status().level == codec::group_level::level_2);
   }
@@ -183,7 +187,7 @@ TEST_CASE("an idle group stays quiescent when the directory changes or an outsid
     return g.status().core.quiesced;
   }));
   g.desire(ids({1, 2, 3}), 10, true);
-  actors::send(*g.member, actors::peer_lost{node_id{4}});
+  g.node.link_changes->set_connected(node_id{4}, false);
   g.t.pass(1s);
   const auto reads = g.directory->reads;
   g.t.pass(10s);

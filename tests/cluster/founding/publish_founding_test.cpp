@@ -31,7 +31,7 @@ TEST_CASE("a replica that starts while its founding is being published is loaded
   const auto founding = g.node.facts->nodes->founding_of(id);
   g.node.facts->nodes->set_founding(id, {});
   overtaken_table table{&g};
-  groups::publish_founding(table, *g.node.groups, id, founding);
+  groups::publish_founding(table, g.node, id, founding);
   g.t.run();
   CHECK(g.status().core.peers.voters.size() == 3);
 }

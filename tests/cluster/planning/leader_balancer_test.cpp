@@ -40,7 +40,6 @@ groups::group_actor spawn_told_group(test_system& t, std::shared_ptr<told_group>
                 [](const actors::log_compacted&) {},
                 [](actors::due) {},
                 [](const actors::peer_lost&) {},
-                [](const actors::peer_gone&) {},
                 [](const actors::level_agreed&) {},
                 [](groups::rescue_request&) {},
                 [](const groups::found_groups&) {},
