@@ -4,6 +4,7 @@
 #include "cluster/founding/cluster_keeper.hpp"
 #include "cluster/founding/roster_keeper.hpp"
 #include "cluster/planning/leader_balancer.hpp"
+#include "cluster/planning/node_reports.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -25,8 +26,15 @@ void add_cluster_actors(node::internals& node) {
     return caf::actor_cast<caf::actor>(spawn_address_finder(system, node));
   };
   const auto start_leader_balancer = [&node](caf::actor_system& system) {
-    return caf::actor_cast<caf::actor>(spawn_leader_balancer(
-        system, {.facts = node.facts, .groups = node.groups, .cluster = node.cluster}));
+    balancer_options options{.facts = node.facts, .groups = node.groups, .cluster = node.cluster};
+    options.ask_priorities = [&node](const auto& done) {
+      collect_reports(node, *node.others, [done](const placement::cluster_reports& reports) {
+        election_priorities found;
+        for (const auto& [id, report] : reports.nodes) found[id] = report.election_priority;
+        done(std::move(found));
+      });
+    };
+    return caf::actor_cast<caf::actor>(spawn_leader_balancer(system, std::move(options)));
   };
   node.shared_actors = {
       {.name = "roster_keeper", .start = start_peer_table_keeper},

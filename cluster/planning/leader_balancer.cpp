@@ -17,19 +17,36 @@ struct balancer_state {
   balancer_options options;
   std::vector<group_entry_ptr> left;  ///< of this round
   std::uint32_t rounds = 0;
+  /// Of this round; set by whoever responds last.
+  std::shared_ptr<actors::published<election_priorities>> priorities =
+      std::make_shared<actors::published<election_priorities>>();
   /// Groups of this round that are led elsewhere; counted by whoever answers.
   std::shared_ptr<std::atomic<std::size_t>> away = std::make_shared<std::atomic<std::size_t>>(0);
 };
 
 using balancer_self = actors::woken_actor::stateful_pointer<balancer_state>;
 
+bool is_preferred(raft::group_id group, raft::configuration peers, raft::node_id self,
+                  const election_priorities& priorities) {
+  const auto priority_of = [&](raft::node_id node) {
+    const auto found = priorities.find(node);
+    return found == priorities.end() ? priority_of_leaders : found->second;
+  };
+  const auto own = priority_of(self);
+  std::erase_if(peers.voters, [&](raft::node_id voter) { return priority_of(voter) < own; });
+  return std::ranges::all_of(peers.voters, [&](auto voter) { return priority_of(voter) == own; }) &&
+         leading_rank(group, peers, self) == 0;
+}
+
 /// Led by another node, though we should lead it and, as far as we know, hold its log.
-bool should_come_here(const group_status& s, raft::group_id group) {
+bool should_come_here(const group_status& s, raft::group_id group,
+                      const election_priorities& priorities) {
   const auto& c = s.core;
   const auto is_fault = [](const auto& p) { return impairs_replica(p.kind); };
   if (std::any_of(s.problems.begin(), s.problems.end(), is_fault)) return false;
   return !c.soft.leader.is_none() && c.soft.leader != c.self && c.peers.is_voter(c.self) &&
-         !c.peers.is_joint() && c.applied == c.last && leading_rank(group, c.peers, c.self) == 0;
+         !c.peers.is_joint() && c.applied == c.last &&
+         is_preferred(group, c.peers, c.self, priorities);
 }
 
 void ask_for(const group_entry_ptr& entry, raft::node_id self, clock::time_point deadline) {
@@ -45,8 +62,10 @@ void look_at(const balancer_state& state, const group_entry_ptr& entry,
              clock::time_point deadline) {
   const auto member = entry->actor();
   if (!member) return;
-  auto judge = [entry, deadline, away = state.away](const group_status& s, const std::string&) {
-    if (!should_come_here(s, entry->id())) return;
+  auto judge = [entry, deadline, away = state.away,
+                priorities = state.priorities->get().value_or(election_priorities{})](
+                   const group_status& s, const std::string&) {
+    if (!should_come_here(s, entry->id(), priorities)) return;
     away->fetch_add(1);
     ask_for(entry, s.core.self, deadline);
   };
@@ -60,6 +79,16 @@ void wake_after(balancer_self self, std::chrono::milliseconds pause) {
   self->delayed_send(actors::woken_actor(self), pause, actors::woken{});
 }
 
+void ask_priorities(balancer_self self) {
+  const auto& state = self->state;
+  state.options.ask_priorities([me = actors::woken_actor(self), facts = state.options.facts,
+                                known = state.priorities](election_priorities found) {
+    found[facts->self] = facts->election_priority;
+    known->set(std::move(found));
+    actors::send(me, actors::woken{});
+  });
+}
+
 void look_on(balancer_self self) {
   auto& state = self->state;
   const auto& o = state.options;
@@ -70,6 +99,7 @@ void look_on(balancer_self self) {
     if (is_done || state.rounds == o.rounds_max) return;
     ++state.rounds;
     state.left = o.groups->all();
+    return ask_priorities(self);
   }
   const auto deadline = self->clock().now() + transfer_within;
   for (std::size_t i = 0; i < o.groups_at_once && !state.left.empty(); ++i) {
@@ -81,10 +111,7 @@ void look_on(balancer_self self) {
 
 actors::woken_actor::behavior_type make_balancer(balancer_self self, balancer_options options) {
   self->state.options = std::move(options);
-  // A node that is to lead last takes nothing from others.
-  if (self->state.options.facts->election_priority == priority_of_leaders) {
-    wake_after(self, self->state.options.first_look_after);
-  }
+  wake_after(self, self->state.options.first_look_after);
   return {[=](actors::woken) { look_on(self); }};
 }
 

@@ -1,6 +1,7 @@
 // leader_balancer: after its node has come up, takes over the groups that should rather be led here
-// (leader_preference.hpp), a few at a time. Then it rests: what an operator moves later stays where
-// it was put. Knows nothing of load. Once placement is enabled, the planner balances leaders.
+// (leader_preference.hpp, among the voters with the highest election priority), a few at a time.
+// Then it rests: what an operator moves later stays where it was put. Knows nothing of load. Once
+// placement is enabled, the planner balances leaders.
 //
 //   accepts  woken              from itself, a second later
 //   sends    status_request     to group actors, at most groups_at_once a second
@@ -10,6 +11,8 @@
 //   bound    groups_at_once questions a second; rounds_max rounds over all groups
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 
 #include "cluster/cluster_parts.hpp"
@@ -17,6 +20,9 @@
 #include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
+
+/// A node that is not listed counts as having the default, which is the highest.
+using election_priorities = std::map<raft::node_id, std::uint8_t>;
 
 struct balancer_options {
   std::shared_ptr<const node_facts> facts;
@@ -27,6 +33,9 @@ struct balancer_options {
   std::size_t groups_at_once = 50;
   std::uint32_t rounds_max = 10;
   std::shared_ptr<const cluster_directory> cluster{};  ///< null: the node has no directory
+  /// Asks the other nodes before each round, and calls its argument once.
+  std::function<void(std::function<void(election_priorities)>)> ask_priorities =
+      [](const auto& done) { done({}); };
 };
 
 actors::woken_actor spawn_leader_balancer(caf::actor_system& system, balancer_options options);

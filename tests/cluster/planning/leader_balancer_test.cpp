@@ -216,7 +216,35 @@ TEST_CASE("a node that is to lead last takes nothing from others") {
   r.add(3, true);
   r.start();
   r.t.pass(600s);
-  CHECK(r.looks() == 0);
+  CHECK(r.transfers() == 0);
+}
+
+TEST_CASE("the voter with the highest election priority takes over every group") {
+  const auto own = GENERATE(std::uint8_t{4}, std::uint8_t{2});
+  balancer_rig r(own);
+  r.options.ask_priorities = [](const auto& done) {
+    done({{raft::node_id{2}, 1}, {raft::node_id{3}, 1}});
+  };
+  r.add(2, true);
+  r.add(3, false);
+  r.start();
+  r.t.pass(10'500ms);
+  CHECK(r.transfers() == 5);
+}
+
+TEST_CASE("voters with the same highest priority share the groups") {
+  balancer_rig r;
+  r.options.groups_at_once = 40;
+  r.options.ask_priorities = [](const auto& done) { done({{raft::node_id{2}, 1}}); };
+  r.add(40, false);
+  r.start();
+  r.t.pass(10'500ms);
+  const auto rivals = raft::make_configuration({here, raft::node_id{3}});
+  for (const auto& [name, group] : r.told) {
+    const bool is_ours = groups::leading_rank(codec::group_id_of(name), rivals, here) == 0;
+    CHECK(group->transfers == (is_ours ? 1 : 0));
+  }
+  CHECK(r.transfers() > 0);
 }
 
 TEST_CASE("once placement is enabled, the balancer leaves the leaders to the planner") {
