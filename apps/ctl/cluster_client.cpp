@@ -303,7 +303,8 @@ raft::expected<http_answer, failure> cluster_client::send(const http_request& re
     if (answer) return answer;
     if (!answer.error().may_pass) return raft::unexpected<failure>(explained(answer.error()));
     // What is sent too late to be answered has an unknown outcome.
-    const auto needed = request.tells_patience ? 2 * on_the_way : milliseconds{0};
+    const bool needs_time = request.tells_patience || may_change_data(request);
+    const auto needed = needs_time ? 2 * on_the_way : milliseconds{0};
     if (clock::now() + pause_between_rounds + needed >= deadline) {
       return raft::unexpected<failure>(explained(answer.error()));
     }
