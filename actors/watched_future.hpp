@@ -10,6 +10,7 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "raft/expected.hpp"
@@ -22,7 +23,8 @@ namespace troupe {
 /// Internal.
 class watched_future {
  public:
-  /// `start` gets the callback that fulfils the future. `Result` is an expected<T, error>.
+  /// `start` gets the callback that fulfils the future. `Result` is an expected<T, error> or
+  /// an error.
   template <class Result, class Start>
   static std::future<Result> of(const Start& start) {
     struct once {
@@ -36,7 +38,13 @@ class watched_future {
     };
     start(fulfil);
     if (is_on_io_thread()) {
-      fail_if_blocked([fulfil](const error& why) { fulfil(raft::unexpected(why)); });
+      fail_if_blocked([fulfil](const error& why) {
+        if constexpr (std::is_same_v<Result, error>) {
+          fulfil(why);
+        } else {
+          fulfil(raft::unexpected(why));
+        }
+      });
     }
     return future;
   }

@@ -121,7 +121,7 @@ void report_status(const node::internals& node, const std::vector<groups::group_
   const auto& states = *node.states;
   s.queues.push_back({"unwritten_state_bytes", states.held_bytes(), states.held_bytes_max()});
   for (const auto& [id, address] : node.facts->nodes->addresses()) {
-    s.members.push_back({id, address});
+    s.members.push_back({id, address, id == s.id || node.facts->nodes->is_connected(id)});
   }
   s.unregistered = node.stored->unregistered();
   s.unaccounted = node.replicas->unaccounted();
@@ -282,6 +282,10 @@ void node::readiness(std::function<void(std::vector<std::string>)> done) {
             std::sort(reasons.begin(), reasons.end());
             done(std::move(reasons));
           });
+}
+
+void node::watch_nodes(std::function<void(const node_address&)> changed) {
+  internals_->watchers.add(std::move(changed));
 }
 
 bool node::takes_part_in(const std::string& group) const {

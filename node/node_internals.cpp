@@ -133,6 +133,7 @@ std::optional<start_failure> node::internals::start() {
   groups::serve_reports(*others, *this, *system_, options.data_directory);
   start_io();
   replica_waker_.start(*system_, *this);
+  watchers.start(*system_, facts);
   start_content_checker();
   if (auto failed = listen()) return failed;
   groups::add_cluster_actors(*this);
@@ -416,6 +417,7 @@ void node::internals::stop() {
   if (checker_) checker_->stop();
   planner_.stop_and_wait();
   replica_waker_.stop();
+  watchers.stop();
   disk.stop();
   if (backend) backend->stop_timer();
   if (replicas) replicas->stop();

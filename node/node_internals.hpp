@@ -21,6 +21,7 @@
 #include "groups/requests/inbound_service.hpp"
 #include "node/disk_keeper.hpp"
 #include "node/node_simulator.hpp"
+#include "node/node_watchers.hpp"
 #include "node/stored_groups.hpp"
 #include "persistence/data_directory.hpp"
 #include "troupe/node.hpp"
@@ -85,6 +86,7 @@ class node::internals : public groups::cluster_parts,
   std::shared_ptr<groups::directory_keeper> upkeep;
   std::shared_ptr<groups::inbound_service> inbound;
   groups::disk_keeper disk;
+  groups::node_watchers watchers;
   std::unique_ptr<actors::peer_listener> listener;
   const std::size_t threads;
   boost::asio::io_context io;

@@ -157,16 +157,19 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
     groups::adopt_level_of(*this, peer, reply);
     refused_by(peer, reply);
   };
-  link.opened = [nodes = nodes_, events = link_changes, peer](const auto& reply) {
+  const auto tell_watchers = watchers.reporter_for(peer);
+  link.opened = [nodes = nodes_, events = link_changes, tell_watchers, peer](const auto& reply) {
     nodes->connected(peer, reply.level);
     events->set_connected(peer, true);
+    tell_watchers();
   };
   link.closed = [nodes = nodes_, events = link_changes, peer] {
     nodes->disconnected(peer);
     events->set_connected(peer, false);
   };
-  link.attempt_ended = [nodes = nodes_, has_responded, peer] {
+  link.attempt_ended = [nodes = nodes_, has_responded, tell_watchers, peer] {
     if (!std::exchange(*has_responded, false)) nodes->reached(peer, reach::unreachable);
+    tell_watchers();
   };
 }
 

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <string>
@@ -106,6 +107,13 @@ struct node_options {
   std::uint64_t node_log_bytes_max = std::uint64_t{4} << 30U;
 };
 
+/// For node::enable_placement(). See docs/concepts/scale-out.md.
+struct placement_options {
+  std::uint32_t replicas = 3;  ///< of each shard: 3 or 5
+  /// A node that is down for this long is lost, and its replicas are rebuilt; 1 s to 30 days.
+  std::chrono::milliseconds repair_after{300'000};
+};
+
 /// Why node::open() failed.
 struct start_failure {
   std::string setting;  ///< the option at fault, spelled like its flag
@@ -191,6 +199,43 @@ class node : public cluster_view {
   /// Reports one reason per group that is not ready. A group is ready when it knows its leader and
   /// has applied everything that was committed when it started.
   void readiness(std::function<void(std::vector<std::string>)> done) override;
+
+  /// Calls `changed` whenever another node becomes unreachable from this one, or reachable, and
+  /// first for each whose state is known. A process that ends is noticed at once, and a silent
+  /// one after 4 s. An outage of a few milliseconds may go unreported. The calls come one at a
+  /// time on an I/O thread, so they must not block, and end with stop().
+  void watch_nodes(std::function<void(const node_address& changed)> changed);
+
+  // The nodes of the cluster. Call these on any node, and all but the first only with placement
+  // enabled. Each continues through elections and moves until it is done or `timeout` has passed.
+  // Then the error is change_pending, and says what is awaited; the cluster may go on with the
+  // change, and a repeated call resumes it. Other errors: invalid_argument, refused, shutting_down.
+
+  static constexpr std::chrono::minutes change_timeout{1};
+
+  /// Lets the cluster choose each group's voters, place shards, and repair them. Calling it again
+  /// changes the options. It cannot be undone.
+  void enable_placement(const placement_options& options, std::chrono::milliseconds timeout,
+                        std::function<void(error)> done);
+  std::future<error> enable_placement(const placement_options& options = {},
+                                      std::chrono::milliseconds timeout = change_timeout);
+  /// Makes the node at `address` (host:port) a member. Open it with `join`, before or afterwards.
+  void add_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
+                std::function<void(error)> done);
+  std::future<error> add_node(raft::node_id id, const std::string& address,
+                              std::chrono::milliseconds timeout = change_timeout);
+  /// Moves the node's replicas to others, and removes it. It may be running or lost. Does not begin
+  /// while the other nodes cannot take its replicas. Succeeds for a node that is no member.
+  void remove_node(raft::node_id id, std::chrono::milliseconds timeout,
+                   std::function<void(error)> done);
+  std::future<error> remove_node(raft::node_id id,
+                                 std::chrono::milliseconds timeout = change_timeout);
+  /// Removes a node that has lost its data, and adds it again. An empty `address` means its last
+  /// one. Does nothing if the node runs with its data.
+  void replace_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
+                    std::function<void(error)> done);
+  std::future<error> replace_node(raft::node_id id, const std::string& address = {},
+                                  std::chrono::milliseconds timeout = change_timeout);
 
   /// False if this node was removed from the group or is not added yet, so its local state is
   /// stale. Thread-safe.

@@ -120,6 +120,8 @@ using content_result = raft::expected<group_content, error>;
 struct node_address {
   raft::node_id id;
   std::string peer_address;  ///< host:port for peers and native clients
+  /// Whether the reporting node is connected to it; true for that node itself.
+  bool is_reachable = false;
 };
 
 /// How long one stage of a write takes.

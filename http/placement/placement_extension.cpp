@@ -17,8 +17,6 @@ namespace {
 using source_ptr = std::shared_ptr<const placement_source>;
 using command_or_error = raft::expected<placement::command, error>;
 
-constexpr std::uint64_t repair_after_ms_min = 1'000;
-constexpr std::uint64_t repair_after_ms_max = 30ULL * 86'400'000;
 constexpr const char* bad_node_id = "id: must be a node id, from 1 to 9223372036854775807";
 
 raft::unexpected<error> bad_request(std::string message) {
@@ -133,7 +131,8 @@ command_or_error enable_command(const change_request& asked) {
     return bad_request("replicas: must be 3 or 5");
   }
   const auto after = body.value("repair_after_ms", nlohmann::json(asked.state.repair_after_ms));
-  if (!after.is_number_unsigned() || after < repair_after_ms_min || after > repair_after_ms_max) {
+  if (!after.is_number_unsigned() || after < placement::enable_placement::repair_after_ms_min ||
+      after > placement::enable_placement::repair_after_ms_max) {
     return bad_request("repair_after_ms: must be from 1000 (1 s) to 2592000000 (30 days)");
   }
   return placement::command(

@@ -93,6 +93,10 @@ struct remove_group {
 struct enable_placement {
   std::uint32_t replicas = 3;
   std::uint64_t repair_after_ms = 300'000;
+
+  /// For what users ask; `apply` accepts any time but 0.
+  static constexpr std::uint64_t repair_after_ms_min = 1'000;
+  static constexpr std::uint64_t repair_after_ms_max = 30ULL * 86'400'000;
 };
 
 struct set_paused {

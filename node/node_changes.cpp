@@ -1,0 +1,170 @@
+// The functions of troupe::node that change the cluster's nodes. Each repeats an idempotent step,
+// such as those of node_membership.hpp, until the change is complete.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "actors/callback.hpp"
+#include "actors/deadline.hpp"
+#include "actors/watched_future.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
+#include "cluster/placement/planner/node_checks.hpp"
+#include "cluster/placement/wording.hpp"
+#include "cluster/planning/node_reports.hpp"
+#include "cluster/planning/replica_keeper.hpp"
+#include "groups/requests/timed_backend.hpp"
+#include "node/node_internals.hpp"
+#include "node/node_membership.hpp"
+
+namespace troupe {
+namespace {
+
+using outcome_handler = std::function<void(error)>;
+using change_step = std::function<void(outcome_handler)>;
+
+bool is_final(error_code code) {
+  return code == error_code::ok || code == error_code::invalid_argument ||
+         code == error_code::refused || code == error_code::shutting_down;
+}
+
+/// A node that stops fails the step with shutting_down, so no step outlives its node.
+void repeat_until(const std::shared_ptr<groups::local_backend>& timer,
+                  actors::clock::time_point deadline, const change_step& step,
+                  const outcome_handler& done) {
+  step([timer, deadline, step, done](error why) {
+    constexpr std::chrono::milliseconds pause{200};
+    if (is_final(why.code)) return actors::call_back(done, std::move(why));
+    if (actors::clock::now() + pause >= deadline) {
+      return actors::call_back(done, error{error_code::change_pending, std::move(why.message), {}});
+    }
+    groups::call_after(*timer, pause, [=] { repeat_until(timer, deadline, step, done); });
+  });
+}
+
+void repeat_for(node& via, std::chrono::milliseconds timeout, const change_step& step,
+                const outcome_handler& done) {
+  repeat_until(via.inside().backend, deadline_after(actors::clock::now(), timeout), step, done);
+}
+
+error check_options(const placement_options& options) {
+  using limits = placement::enable_placement;
+  if (options.replicas != 3 && options.replicas != 5) {
+    return {error_code::invalid_argument, "placement_options::replicas must be 3 or 5", {}};
+  }
+  if (std::cmp_less(options.repair_after.count(), limits::repair_after_ms_min) ||
+      std::cmp_greater(options.repair_after.count(), limits::repair_after_ms_max)) {
+    return {error_code::invalid_argument,
+            "placement_options::repair_after must be from 1 s to 30 days",
+            {}};
+  }
+  return {};
+}
+
+/// From then on the directory decides who is a member, so it must first have recorded them all.
+void enable_once(const node::internals& via, const placement::enable_placement& wanted,
+                 const outcome_handler& done) {
+  const auto level = groups::check_placement_level(*via.facts, "placement");
+  if (level.code == error_code::refused) return done(level);
+  via.cluster->catch_up([facts = via.facts, cluster = via.cluster, wanted, done](error why) {
+    if (why.code != error_code::ok) return done(std::move(why));
+    const auto members = facts->nodes->addresses();
+    bool is_ready = false;
+    cluster->read([&](const placement::directory& state) {
+      const auto is_recorded = [&](const auto& node) { return state.nodes.contains(node.first); };
+      is_ready = state.mode != placement::placement_mode::disabled ||
+                 (state.groups.contains(placement::directory_group) &&
+                  std::ranges::all_of(members, is_recorded));
+    });
+    if (!is_ready) return done({error_code::no_leader, "waits for the cluster to start", {}});
+    cluster->propose(wanted, std::nullopt, [cluster, done](const groups::directory_result& r) {
+      r.why.code == error_code::ok ? cluster->catch_up(done) : done(r.why);
+    });
+  });
+}
+
+/// Code ok unless a drain would have to begin, and could not finish.
+error obstacle_to_drain(const placement::directory& state,
+                        const placement::cluster_reports& reports, raft::node_id id,
+                        std::uint64_t now_ms) {
+  if (state.mode != placement::placement_mode::running) return {};
+  const auto drain = placement::check_drain(state, reports, id, now_ms);
+  if (!drain || drain->groups_left == 0 || drain->obstacles.empty()) return {};
+  return {error_code::change_pending,
+          "node " + to_string(id) +
+              " cannot leave its groups: " + placement::describe(drain->obstacles.front()),
+          {}};
+}
+
+/// A drain that cannot finish does not begin, because the node would stay without leaderships.
+void remove_once(node& via, raft::node_id id, const outcome_handler& done) {
+  const auto& inside = via.inside();
+  const auto decide = [&via, id, done](const placement::cluster_reports& reports) {
+    const auto& cluster = *via.inside().cluster;
+    const auto why = obstacle_to_drain(*cluster.snapshot(), reports, id, cluster.now_ms());
+    why.code == error_code::ok ? groups::remove_node(via, id, done) : done(why);
+  };
+  inside.cluster->catch_up([&inside, decide, done](error why) {
+    if (why.code != error_code::ok) return done(std::move(why));
+    groups::collect_reports(inside, *inside.others, [&inside, decide, done](auto reports) {
+      // On the keeper's thread, because it takes time proportional to the number of groups.
+      inside.replicas->after_step([decide, done, reports = std::move(reports)](const result& r) {
+        r ? decide(reports) : done(r.error());
+      });
+    });
+  });
+}
+
+}  // namespace
+
+void node::enable_placement(const placement_options& options, std::chrono::milliseconds timeout,
+                            std::function<void(error)> done) {
+  if (auto why = check_options(options); why.code != error_code::ok) return done(std::move(why));
+  const placement::enable_placement wanted{
+      options.replicas, static_cast<std::uint64_t>(options.repair_after.count())};
+  const auto step = [this, wanted](const auto& then) { enable_once(*internals_, wanted, then); };
+  repeat_for(*this, timeout, step, done);
+}
+
+void node::add_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
+                    std::function<void(error)> done) {
+  const auto step = [this, id, address](const auto& then) {
+    groups::add_node(*this, id, address, then);
+  };
+  repeat_for(*this, timeout, step, done);
+}
+
+void node::remove_node(raft::node_id id, std::chrono::milliseconds timeout,
+                       std::function<void(error)> done) {
+  const auto step = [this, id](const auto& then) { remove_once(*this, id, then); };
+  repeat_for(*this, timeout, step, done);
+}
+
+void node::replace_node(raft::node_id id, const std::string& address,
+                        std::chrono::milliseconds timeout, std::function<void(error)> done) {
+  const auto step = [this, id, address](const auto& then) {
+    groups::replace_node(*this, id, address, then);
+  };
+  repeat_for(*this, timeout, step, done);
+}
+
+std::future<error> node::enable_placement(const placement_options& options,
+                                          std::chrono::milliseconds timeout) {
+  return watched_future::of<error>([&](auto done) { enable_placement(options, timeout, done); });
+}
+
+std::future<error> node::add_node(raft::node_id id, const std::string& address,
+                                  std::chrono::milliseconds timeout) {
+  return watched_future::of<error>([&](auto done) { add_node(id, address, timeout, done); });
+}
+
+std::future<error> node::remove_node(raft::node_id id, std::chrono::milliseconds timeout) {
+  return watched_future::of<error>([&](auto done) { remove_node(id, timeout, done); });
+}
+
+std::future<error> node::replace_node(raft::node_id id, const std::string& address,
+                                      std::chrono::milliseconds timeout) {
+  return watched_future::of<error>([&](auto done) { replace_node(id, address, timeout, done); });
+}
+
+}  // namespace troupe
