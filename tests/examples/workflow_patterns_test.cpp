@@ -45,11 +45,17 @@ TEST_CASE("workflow patterns: children run in parallel, and are cancelled with t
 }
 
 TEST_CASE("workflow patterns: a restart empties the journal and bills each month once") {
-  // Each node reads the clock once per simulated second, which sanitizers make 80 times as slow.
-  simulation sim(app_with_effects(), {.nodes = 1});
+  simulation sim(app_with_effects());
   const auto run = sim.ref<subscription>("ann");
   REQUIRE(sim.await(run.start(plan{11})));
-  sim.run_for(std::chrono::days{31});
+  sim.run_for(1h);
+  // A running node reads its clock every second, and a month of that takes minutes with sanitizers.
+  for (const int node : {1, 2, 3}) sim.kill(node);
+  sim.run_for(std::chrono::days{29});
+  sim.heal();
+  sim.run_for(12h);
+  CHECK(sim.effects<bill>().size() == 1);
+  sim.run_for(24h);
   REQUIRE(sim.effects<bill>().size() == 2);
   CHECK(sim.effects<bill>().at(1).request.month == 12);
   CHECK(sim.await(run.status()).value().steps == 2);

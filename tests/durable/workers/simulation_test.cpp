@@ -257,8 +257,8 @@ class simulated_workers : simulated_cluster {
 };
 
 bool finds(const std::string& rule, bool rolls_back, const planted_bug& bug) {
-  // Few seeds have a stale result after a rollback. These begin with two that do.
-  for (unsigned seed = 51; seed <= 150; ++seed) {
+  // Few seeds have a stale result after a rollback. These begin with one that does.
+  for (unsigned seed = 100; seed < 200; ++seed) {
     if (simulated_workers(seed, rolls_back, bug).run().contains(rule)) return true;
   }
   return false;
