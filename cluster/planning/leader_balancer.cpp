@@ -26,16 +26,19 @@ struct balancer_state {
 
 using balancer_self = actors::woken_actor::stateful_pointer<balancer_state>;
 
-bool is_preferred(raft::group_id group, raft::configuration peers, raft::node_id self,
+bool is_preferred(raft::group_id group, const raft::core_status& replica,
                   const election_priorities& priorities) {
   const auto priority_of = [&](raft::node_id node) {
     const auto found = priorities.find(node);
     return found == priorities.end() ? priority_of_leaders : found->second;
   };
-  const auto own = priority_of(self);
+  const auto own = priority_of(replica.self);
+  // A node with a lowered priority takes no share from its equals.
+  if (own < priority_of_leaders && own <= priority_of(replica.soft.leader)) return false;
+  auto peers = replica.peers;
   std::erase_if(peers.voters, [&](raft::node_id voter) { return priority_of(voter) < own; });
   return std::ranges::all_of(peers.voters, [&](auto voter) { return priority_of(voter) == own; }) &&
-         leading_rank(group, peers, self) == 0;
+         leading_rank(group, peers, replica.self) == 0;
 }
 
 /// Led by another node, though we should lead it and, as far as we know, hold its log.
@@ -45,8 +48,7 @@ bool should_come_here(const group_status& s, raft::group_id group,
   const auto is_fault = [](const auto& p) { return impairs_replica(p.kind); };
   if (std::any_of(s.problems.begin(), s.problems.end(), is_fault)) return false;
   return !c.soft.leader.is_none() && c.soft.leader != c.self && c.peers.is_voter(c.self) &&
-         !c.peers.is_joint() && c.applied == c.last &&
-         is_preferred(group, c.peers, c.self, priorities);
+         !c.peers.is_joint() && c.applied == c.last && is_preferred(group, c, priorities);
 }
 
 void ask_for(const group_entry_ptr& entry, raft::node_id self, clock::time_point deadline) {

@@ -232,6 +232,17 @@ TEST_CASE("the voter with the highest election priority takes over every group")
   CHECK(r.transfers() == 5);
 }
 
+TEST_CASE("nodes with the same lowered priority take nothing from each other") {
+  balancer_rig r(3);
+  r.options.ask_priorities = [](const auto& done) {
+    done({{raft::node_id{2}, 3}, {raft::node_id{3}, 3}});
+  };
+  r.add(3, true);
+  r.start();
+  r.t.pass(600s);
+  CHECK(r.transfers() == 0);
+}
+
 TEST_CASE("voters with the same highest priority share the groups") {
   balancer_rig r;
   r.options.groups_at_once = 40;
