@@ -31,8 +31,8 @@ bool is_final(error_code code) {
 /// A node that stops fails the step with shutting_down, so no step outlives its node.
 void repeat_until(const std::shared_ptr<groups::local_backend>& timer,
                   actors::clock::time_point deadline, const change_step& step,
-                  const outcome_handler& done) {
-  step([timer, deadline, step, done](error why) {
+                  outcome_handler done) {
+  step([timer, deadline, step, done = std::move(done)](error why) {
     constexpr std::chrono::milliseconds pause{200};
     if (is_final(why.code)) return actors::call_back(done, std::move(why));
     if (actors::clock::now() + pause >= deadline) {
@@ -43,8 +43,9 @@ void repeat_until(const std::shared_ptr<groups::local_backend>& timer,
 }
 
 void repeat_for(node& via, std::chrono::milliseconds timeout, const change_step& step,
-                const outcome_handler& done) {
-  repeat_until(via.inside().backend, deadline_after(actors::clock::now(), timeout), step, done);
+                outcome_handler done) {
+  const auto deadline = deadline_after(actors::clock::now(), timeout);
+  repeat_until(via.inside().backend, deadline, step, std::move(done));
 }
 
 error check_options(const placement_options& options) {
@@ -123,7 +124,7 @@ void node::enable_placement(const placement_options& options, std::chrono::milli
   const placement::enable_placement wanted{
       options.replicas, static_cast<std::uint64_t>(options.repair_after.count())};
   const auto step = [this, wanted](const auto& then) { enable_once(*internals_, wanted, then); };
-  repeat_for(*this, timeout, step, done);
+  repeat_for(*this, timeout, step, std::move(done));
 }
 
 void node::add_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
@@ -131,13 +132,13 @@ void node::add_node(raft::node_id id, const std::string& address, std::chrono::m
   const auto step = [this, id, address](const auto& then) {
     groups::add_node(*this, id, address, then);
   };
-  repeat_for(*this, timeout, step, done);
+  repeat_for(*this, timeout, step, std::move(done));
 }
 
 void node::remove_node(raft::node_id id, std::chrono::milliseconds timeout,
                        std::function<void(error)> done) {
   const auto step = [this, id](const auto& then) { remove_once(*this, id, then); };
-  repeat_for(*this, timeout, step, done);
+  repeat_for(*this, timeout, step, std::move(done));
 }
 
 void node::replace_node(raft::node_id id, const std::string& address,
@@ -145,26 +146,30 @@ void node::replace_node(raft::node_id id, const std::string& address,
   const auto step = [this, id, address](const auto& then) {
     groups::replace_node(*this, id, address, then);
   };
-  repeat_for(*this, timeout, step, done);
+  repeat_for(*this, timeout, step, std::move(done));
 }
 
 std::future<error> node::enable_placement(const placement_options& options,
                                           std::chrono::milliseconds timeout) {
-  return watched_future::of<error>([&](auto done) { enable_placement(options, timeout, done); });
+  return watched_future::of<error>(
+      [&](const auto& done) { enable_placement(options, timeout, done); });
 }
 
 std::future<error> node::add_node(raft::node_id id, const std::string& address,
                                   std::chrono::milliseconds timeout) {
-  return watched_future::of<error>([&](auto done) { add_node(id, address, timeout, done); });
+  return watched_future::of<error>(
+      [&](const auto& done) { add_node(id, address, timeout, done); });
 }
 
 std::future<error> node::remove_node(raft::node_id id, std::chrono::milliseconds timeout) {
-  return watched_future::of<error>([&](auto done) { remove_node(id, timeout, done); });
+  return watched_future::of<error>(
+      [&](const auto& done) { remove_node(id, timeout, done); });
 }
 
 std::future<error> node::replace_node(raft::node_id id, const std::string& address,
                                       std::chrono::milliseconds timeout) {
-  return watched_future::of<error>([&](auto done) { replace_node(id, address, timeout, done); });
+  return watched_future::of<error>(
+      [&](const auto& done) { replace_node(id, address, timeout, done); });
 }
 
 }  // namespace troupe
