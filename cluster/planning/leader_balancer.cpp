@@ -17,7 +17,7 @@ struct balancer_state {
   balancer_options options;
   std::vector<group_entry_ptr> left;  ///< of this round
   std::uint32_t rounds = 0;
-  /// Of this round; set by whoever responds last.
+  /// For this round; set once all nodes have responded.
   std::shared_ptr<actors::published<election_priorities>> priorities =
       std::make_shared<actors::published<election_priorities>>();
   /// Groups of this round that are led elsewhere; counted by whoever answers.

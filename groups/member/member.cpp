@@ -266,7 +266,7 @@ void member::flush(clock::time_point now) {
 
 void member::campaign_if_due(clock::time_point now) {
   if (!candidacy_.is_due(!core().soft().leader.is_none(), now)) return;
-  // An election that is under way gets the whole timeout, however slow the disks or processors are.
+  // An election in progress gets the whole timeout, because its votes may wait for a slow disk.
   if (!replica_.spec.is_stand_in && !core().awaits_election()) core().campaign();
 }
 

@@ -132,7 +132,7 @@ TEST_CASE("a program replaces a node that has lost its disk") {
   CHECK(eventually([&] { return cluster::group_of(c.at(1)).core.peers.is_voter(node_id{3}); }));
 }
 
-TEST_CASE("a change of nodes that is under way ends when its node stops") {
+TEST_CASE("a change of nodes in progress ends when its node stops") {
   cluster c(3);
   REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);
   auto pending = c.at(1).remove_node(node_id{3}, 1h);
