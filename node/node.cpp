@@ -121,7 +121,8 @@ void report_status(const node::internals& node, const std::vector<groups::group_
   const auto& states = *node.states;
   s.queues.push_back({"unwritten_state_bytes", states.held_bytes(), states.held_bytes_max()});
   for (const auto& [id, address] : node.facts->nodes->addresses()) {
-    s.members.push_back({id, address, id == s.id || node.facts->nodes->is_connected(id)});
+    s.members.push_back({id, address});
+    if (id != s.id && !node.facts->nodes->is_connected(id)) s.unreachable.push_back(id);
   }
   s.unregistered = node.stored->unregistered();
   s.unaccounted = node.replicas->unaccounted();
@@ -284,7 +285,7 @@ void node::readiness(std::function<void(std::vector<std::string>)> done) {
           });
 }
 
-void node::watch_nodes(std::function<void(const node_address&)> changed) {
+void node::watch_nodes(std::function<void(raft::node_id, bool)> changed) {
   internals_->watchers.add(std::move(changed));
 }
 

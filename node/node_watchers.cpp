@@ -34,8 +34,7 @@ void node_watchers::report_changes(const node_facts& facts) {
       const auto told = each.told.find(id);
       if (told != each.told.end() && told->second == is_reachable) continue;
       each.told[id] = is_reachable;
-      const node_address node{id, members.at(id), is_reachable};
-      actors::contained("a callback of watch_nodes()", [&] { each.changed(node); });
+      actors::contained("a callback of watch_nodes()", [&] { each.changed(id, is_reachable); });
     }
   }
 }

@@ -13,13 +13,12 @@
 
 #include "actors/loop_actor.hpp"
 #include "groups/tables/node_parts.hpp"
-#include "troupe/status.hpp"
 
 namespace troupe::groups {
 
 class node_watchers {
  public:
-  using callback = std::function<void(const node_address&)>;
+  using callback = std::function<void(raft::node_id id, bool is_reachable)>;
 
   void start(caf::actor_system& system, std::shared_ptr<const node_facts> facts);
   void add(callback changed);

@@ -204,7 +204,7 @@ class node : public cluster_view {
   /// first for each whose state is known. A process that ends is noticed at once, and a silent
   /// one after 4 s. An outage of a few milliseconds may go unreported. The calls come one at a
   /// time on an I/O thread, so they must not block, and end with stop().
-  void watch_nodes(std::function<void(const node_address& changed)> changed);
+  void watch_nodes(std::function<void(raft::node_id id, bool is_reachable)> changed);
 
   // The nodes of the cluster. Call these on any node, and all but the first only with placement
   // enabled. Each continues through elections and moves until it is done or `timeout` has passed.

@@ -120,8 +120,6 @@ using content_result = raft::expected<group_content, error>;
 struct node_address {
   raft::node_id id;
   std::string peer_address;  ///< host:port for peers and native clients
-  /// Whether the reporting node is connected to it; true for that node itself.
-  bool is_reachable = false;
 };
 
 /// How long one stage of a write takes.
@@ -145,6 +143,7 @@ struct node_status {
   std::vector<group_status::queue_fill> queues{};  ///< beside those of the groups
   std::vector<unregistered_group> unregistered{};  ///< sorted by name; not among `groups`
   std::vector<unaccounted_replica> unaccounted{};  ///< sorted by id
+  std::vector<raft::node_id> unreachable{};        ///< the members that it has no connection to
 };
 
 }  // namespace troupe

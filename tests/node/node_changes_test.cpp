@@ -18,9 +18,9 @@ namespace {
 class reported_changes {
  public:
   explicit reported_changes(node& watching) {
-    watching.watch_nodes([shared = shared_](const node_address& changed) {
+    watching.watch_nodes([shared = shared_](node_id id, bool is_reachable) {
       const std::lock_guard lock(shared->guard);
-      shared->changes[changed.id] += changed.is_reachable ? '+' : '-';
+      shared->changes[id] += is_reachable ? '+' : '-';
     });
   }
   [[nodiscard]] std::string of(std::uint64_t id) const {
@@ -38,8 +38,10 @@ class reported_changes {
 
 std::vector<node_id> reachable_from(node& asked) {
   std::vector<node_id> ids;
-  for (const auto& member : cluster::status_of(asked).members) {
-    if (member.is_reachable) ids.push_back(member.id);
+  const auto status = cluster::status_of(asked);
+  // Released programs may bind both fields like this, so the struct cannot get a third.
+  for (const auto& [id, address] : status.members) {
+    if (std::ranges::count(status.unreachable, id) == 0) ids.push_back(id);
   }
   return ids;
 }
