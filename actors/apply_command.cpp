@@ -89,7 +89,10 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   persistence::sessions known(
       write.own(), {},
       is_measured ? persistence::time_rule::measured : persistence::time_rule::greatest_stamp);
-  if (sent->header.client == 0) return to_reply(known.open(sent->header, c.index, c.term));
+  if (sent->header.client == 0) {
+    const auto offset = codec::supports(level, codec::feature::kinds) ? sent->header.sequence : 0;
+    return to_reply(known.open(sent->header, c.index + offset, c.term));
+  }
   auto header = sent->header;
   if (!codec::supports(level, codec::feature::ordered_sessions)) {
     header.ttl_ms = 0;  // see codec::session_in_order

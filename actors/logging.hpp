@@ -15,6 +15,10 @@ enum class severity : std::uint8_t { debug, info, warning, error, critical };
 void log_line(severity how, fmt::string_view format, fmt::format_args values);
 
 template <class... Values>
+void log_as(severity how, fmt::format_string<Values...> format, Values&&... values) {
+  log_line(how, format, fmt::make_format_args(values...));
+}
+template <class... Values>
 void log_debug(fmt::format_string<Values...> format, Values&&... values) {
   log_line(severity::debug, format, fmt::make_format_args(values...));
 }

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <map>
-#include <random>
 #include <thread>
 #include <utility>
 
+#include "backup/state_copies.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/queues/channel_check.hpp"
@@ -57,25 +57,39 @@ class app_views::attempt {
  public:
   attempt(const app_views& views, const placement::directory& cluster,
           const placement::app_record& app)
-      : views_(views) {
-    std::random_device random;
-    view.name = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
-    view.holders.resize(app.shard_count);
+      : attempt(views, saved_as::stopped_shard) {
     view.is_registered = std::ranges::any_of(
         cluster.nodes, [&](const auto& node) { return node.second.has_app(app); });
-    const auto reached = views.calls_.reached();
     for (std::uint32_t i = 0; i < app.shard_count; ++i) {
-      auto& shard = shards_.emplace_back();
-      shard.name = codec::shard_group_name(app.name, i, app.shard_count);
-      const auto* const id = placement::lookup(cluster.group_ids, shard.name);
-      if (id == nullptr) continue;
-      shard.id = *id;
-      for (const auto node : cluster.groups.at(*id).possible_voters) {
-        if (!placement::has(reached, node)) continue;
-        const bool is_local = node == views.calls_.self();
-        shard.candidates.insert(is_local ? shard.candidates.begin() : shard.candidates.end(), node);
-      }
+      const auto name = codec::shard_group_name(app.name, i, app.shard_count);
+      const auto* const id = placement::lookup(cluster.group_ids, name);
+      id == nullptr ? add(name, {}, {}) : add(name, *id, cluster.groups.at(*id).possible_voters);
     }
+  }
+  attempt(const app_views& views, saved_as form) : views_(views), form_(form) {
+    view.name = std::to_string(groups::draw_group_id().value());
+  }
+
+  void add(const std::string& name, raft::group_id id, const placement::node_list& holders) {
+    view.holders.emplace_back();
+    auto& candidates = shards_.emplace_back(wanted_shard{name, id}).candidates;
+    const auto reached = views_.calls_.reached();
+    for (const auto node : holders) {
+      if (!placement::has(reached, node)) continue;
+      candidates.insert(node == views_.calls_.self() ? candidates.begin() : candidates.end(), node);
+    }
+  }
+
+  /// For a view of one group. `address` is a name that no other group can take.
+  error pin_alone(const std::string& address) {
+    if (!view.is_registered) return pin_newest();
+    groups::awaited<result> reply;
+    views_.node_->inside().backend->barrier(address, shard_request_timeout, true, reply.taker());
+    const auto read = reply.wait(raft::unexpected(groups::no_response()));
+    if (!read && read.error().code == error_code::unknown_group) return read.error();
+    if (!read) return missing(0, read.error().message);
+    shards_.front().held_at = read->index;
+    return pin_all();
   }
 
   /// The channels that do not fit together.
@@ -112,8 +126,8 @@ class app_views::attempt {
   struct wanted_shard {
     std::string name;
     raft::group_id id;
-    placement::node_list candidates;  ///< not tried yet, best first
-    raft::log_index held_at;          ///< the replica must have applied this entry
+    placement::node_list candidates{};  ///< not tried yet, best first
+    raft::log_index held_at{};          ///< the replica must have applied this entry
   };
 
   [[nodiscard]] std::uint32_t count() const { return static_cast<std::uint32_t>(shards_.size()); }
@@ -190,13 +204,14 @@ class app_views::attempt {
       if (asked.empty()) return {};
       std::map<raft::node_id, groups::pending_call> calls;
       for (const auto& [node, shards] : asked) {
-        const call_message request{{{"ask", "pin"}, {"view", view.name}, {"shards", shards}}};
+        const auto* const ask = form_ == saved_as::it_is ? "pin_as_it_is" : "pin";
+        const call_message request{{{"ask", ask}, {"view", view.name}, {"shards", shards}}};
         calls.emplace(node, views_.calls_.start(node, request, pin_call_timeout));
       }
       for (auto& [node, call] : calls) {
         const auto reply = call.wait();
         if (!reply) continue;
-        for (const auto& i : reply->fields.at("pinned")) {
+        for (const auto& i : reply->fields.value("pinned", nlohmann::json::array())) {
           view.holders.at(i.get<std::size_t>()) = node;
         }
       }
@@ -204,10 +219,12 @@ class app_views::attempt {
   }
 
   [[nodiscard]] error missing(std::uint32_t shard, const std::string& why) const {
-    return {error_code::no_leader, "shard " + shards_[shard].name + " cannot be saved: " + why, {}};
+    const std::string what = form_ == saved_as::it_is ? "group " : "shard ";
+    return {error_code::no_leader, what + shards_[shard].name + " cannot be saved: " + why, {}};
   }
 
   const app_views& views_;
+  const saved_as form_;
   std::vector<wanted_shard> shards_;
 };
 
@@ -226,7 +243,8 @@ std::vector<codec::backup_app> app_views::apps() const {
   if (const auto& directory = node_->inside().cluster) {
     directory->read([&](const placement::directory& state) {
       for (const auto& [name, app] : state.apps) {
-        all.push_back({name, app.shard_count, 0, app.has_workers()});
+        all.push_back(
+            {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
       }
     });
   }
@@ -239,7 +257,7 @@ raft::expected<app_view, error> app_views::pin(const std::string& app) {
     const auto& directory = node_->inside().cluster;
     const auto cluster = directory ? directory->snapshot() : nullptr;
     const auto* const record = cluster ? placement::lookup(cluster->apps, app) : nullptr;
-    if (record == nullptr) {
+    if (record == nullptr || record->is_kind()) {
       return raft::unexpected(error{error_code::unknown_group, "there is no app " + app, {}});
     }
     attempt next(*this, *cluster, *record);
@@ -262,6 +280,55 @@ raft::expected<app_view, error> app_views::pin(const std::string& app) {
   }
 }
 
+std::map<std::string, raft::log_index> app_views::unapplied_commands() const {
+  std::map<std::string, raft::log_index> all;
+  for (const auto& [node, reply] : calls_.call_all({{{"ask", "unapplied"}, {"view", ""}}})) {
+    if (!reply) continue;
+    for (const auto& [group, index] : reply->fields.items()) {
+      all[group] = std::max(all[group], raft::log_index{index.get<std::uint64_t>()});
+    }
+  }
+  return all;
+}
+
+raft::expected<app_view, error> app_views::pin_group(const std::string& group) {
+  const auto& parts = node_->inside();
+  groups::awaited<error> caught_up;
+  parts.cluster->catch_up(caught_up.taker());
+  if (auto why = caught_up.wait(groups::no_response()); why.code != error_code::ok) {
+    return raft::unexpected(std::move(why));
+  }
+  attempt only(*this, saved_as::it_is);
+  const auto local = parts.groups->find(group);
+  only.view.is_registered = local && !local->is_stand_in();
+  std::string address;
+  error why{error_code::unknown_group, "there is no group " + group, {}};
+  parts.cluster->read([&](const placement::directory& state) {
+    const auto* const id = placement::lookup(state.group_ids, group);
+    if (id == nullptr) return;
+    const auto& record = state.groups.at(*id);
+    const auto* const app = placement::lookup(state.apps, record.app);
+    if (*id == placement::directory_group || (app != nullptr && app->shard_count > 1)) {
+      why = {error_code::refused, group + " cannot be saved by itself", {}};
+      return;
+    }
+    only.view.is_registered |= std::ranges::any_of(state.nodes, [&](const auto& node) {
+      return app ? node.second.has_app(*app) : node.second.description.supported.contains(group);
+    });
+    only.add(group, *id, record.possible_voters);
+    address = state.is_kind(record.app) ? codec::exact_group_name(group, *id) : group;
+  });
+  if (address.empty() && codec::is_valid_group_name(group)) {
+    // The directory lists a group only some time after a program has added it.
+    if (const auto id = stored_group_id(*node_, group)) {
+      only.add(address = group, *id, calls_.reached());
+    }
+  }
+  if (!address.empty()) why = only.pin_alone(address);
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  return std::move(only.view);
+}
+
 raft::expected<std::string, error> app_views::part(const std::string& view, raft::node_id holder,
                                                    std::uint32_t shard,
                                                    std::uint64_t number) const {
@@ -282,7 +349,8 @@ call_result app_views::answer(const call_message& request) {
   const auto& ask = fields.at("ask");
   const auto view = fields.at("view").get<std::string>();
   const error expired{error_code::invalid_argument, "the view does not exist or has expired", {}};
-  if (ask == "pin") return pin_here(view, fields.at("shards"));
+  if (ask == "pin") return pin_here(view, fields.at("shards"), saved_as::stopped_shard);
+  if (ask == "pin_as_it_is") return pin_here(view, fields.at("shards"), saved_as::it_is);
   call_message reply;
   if (ask == "part") {
     const auto shard = local_.find(view, fields.at("shard").get<std::uint32_t>());
@@ -301,6 +369,11 @@ call_result app_views::answer(const call_message& request) {
       const auto state = node_->inside().states->pin(raft::group_id{id});
       if (state) reply.fields[std::to_string(id)] = state->point.index.value();
     }
+  } else if (ask == "unapplied") {
+    reply.fields = nlohmann::json::object();
+    for (const auto& group : node_->inside().stored->unregistered()) {
+      reply.fields[group.stored.name] = group.last_command.value();
+    }
   } else if (ask == "keep") {
     local_.find(view, 0);
   } else {
@@ -309,7 +382,8 @@ call_result app_views::answer(const call_message& request) {
   return reply;
 }
 
-call_result app_views::pin_here(const std::string& view, const nlohmann::json& shards) {
+call_result app_views::pin_here(const std::string& view, const nlohmann::json& shards,
+                                saved_as form) {
   const auto& parts = node_->inside();
   const auto end = steady_clock::now() + pin_catch_up_timeout;
   auto pinned = nlohmann::json::array();
@@ -324,7 +398,7 @@ call_result app_views::pin_here(const std::string& view, const nlohmann::json& s
     }
     if (!state || state->point.index < held_at) continue;
     const auto number = shard.at("shard").get<std::uint32_t>();
-    auto saved = std::make_shared<pinned_group>(id, *std::move(state), saved_as::stopped_shard);
+    auto saved = std::make_shared<pinned_group>(id, *std::move(state), form);
     if (local_.add(view, number, std::move(saved))) pinned.push_back(number);
   }
   return call_message{{{"pinned", std::move(pinned)}}};

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <random>
 #include <set>
 #include <thread>
 #include <utility>
@@ -24,6 +23,7 @@ using placement::placement_mode;
 constexpr std::chrono::seconds directory_rescue_timeout{5};
 constexpr std::chrono::milliseconds directory_rescue_pause{100};
 constexpr std::size_t rescue_proposals_in_flight_max = 256;
+constexpr std::size_t rescued_groups_per_call = 256;
 
 raft::log_position log_end_in(const nlohmann::json& fields) {
   return {.term = raft::term{fields.at("term").get<std::uint64_t>()},
@@ -54,6 +54,10 @@ surviving_replica survivor_in(raft::node_id node, const nlohmann::json& r) {
       .log_end = log_end_in(r),
       .peers = raft::make_configuration(nodes_in(r.at("voters")), nodes_in(r.at("learners"))),
       .is_running = r.at("running").get<bool>()};
+  if (r.contains("created")) {
+    const auto entry = log_end_in(r.at("created"));
+    replica.created = placement::generation{entry.term, entry.index};
+  }
   if (r.contains("app")) {
     replica.app = {r.at("app").get<std::string>(), r.at("shards").get<std::uint32_t>(),
                    r.at("version").get<std::uint32_t>(), r.value("registration", std::uint64_t{0})};
@@ -71,8 +75,9 @@ cluster_rescue::cluster_rescue(std::shared_ptr<node> running)
     : node_(std::move(running)),
       directory_(node_->inside().cluster),
       calls_(*node_, "#rescue", [this](const call_message& m) {
-        return m.fields.at("ask") == "replicas" ? local_replicas()
-                                                : directory_view(m.fields.value("plan", ""));
+        const auto& ask = m.fields.at("ask");
+        if (ask == "groups") return local_views(m.fields.at("plans"));
+        return ask == "replicas" ? local_replicas() : directory_view(m.fields.value("plan", ""));
       }) {}
 
 // ---- one group ---------------------------------------------------------------------------------
@@ -147,6 +152,57 @@ call_result cluster_rescue::directory_view(const std::string& plan) const {
                        {"plan", view->plan}}};
 }
 
+// ---- many groups -------------------------------------------------------------------------------
+
+call_result cluster_rescue::local_views(const nlohmann::json& plans) const {
+  call_message reply;
+  for (const auto& [group, plan] : plans.items()) {
+    const auto view = rescue_here(group, plan.get<std::string>());
+    if (!view && view.error().code == error_code::unknown_group) continue;
+    if (!view) {
+      return raft::unexpected(error{view.error().code, group + ": " + view.error().message, {}});
+    }
+    reply.fields[group] = {{"quorum", view->quorum},
+                           {"term", view->last_term.value()},
+                           {"index", view->last_index.value()},
+                           {"reached", json_of(view->reached)},
+                           {"lost", json_of(view->lost)},
+                           {"plan", view->plan},
+                           {"copy", view->is_copy}};
+  }
+  return reply;
+}
+
+error cluster_rescue::ping(raft::node_id node) const {
+  const auto reply =
+      calls_.start(node, {{{"ask", "groups"}, {"plans", nlohmann::json::object()}}}).wait();
+  return reply ? error{} : reply.error();
+}
+
+raft::expected<std::map<std::string, rescue_view>, error> cluster_rescue::rescue_on(
+    raft::node_id node, const std::map<std::string, std::string>& plans) const {
+  std::map<std::string, rescue_view> views;
+  for (auto next = plans.begin(); next != plans.end();) {
+    auto batch = nlohmann::json::object();
+    for (; next != plans.end() && batch.size() < rescued_groups_per_call; ++next) {
+      batch[next->first] = next->second;
+    }
+    const auto reply = calls_.start(node, {{{"ask", "groups"}, {"plans", batch}}}).wait();
+    if (!reply) return raft::unexpected(reply.error());
+    for (const auto& [group, view] : reply->fields.items()) {
+      views[group] = {node,
+                      view.at("quorum").get<quorum_state>(),
+                      log_end_in(view).index,
+                      log_end_in(view).term,
+                      nodes_in(view.at("reached")),
+                      nodes_in(view.at("lost")),
+                      view.at("plan").get<std::string>(),
+                      view.at("copy").get<bool>()};
+    }
+  }
+  return views;
+}
+
 // ---- placement ---------------------------------------------------------------------------------
 
 call_result cluster_rescue::local_replicas() const {
@@ -178,8 +234,13 @@ call_result cluster_rescue::local_replicas() const {
   for (const auto& [id, record] : node_->inside().log->replicas()) {
     if (record->is_live()) idle.insert(id.value());
   }
-  for (const auto& listed_replica : replicas) {
-    idle.erase(listed_replica.at("id").get<std::uint64_t>());
+  for (auto& shown : replicas) {
+    const auto id = shown.at("id").get<std::uint64_t>();
+    idle.erase(id);
+    const auto record = node_->inside().log->replica(raft::group_id{id});
+    if (!record || !record->is_of_kind() || !record->created) continue;
+    shown["created"] = {{"term", record->created->term.value()},
+                        {"index", record->created->index.value()}};
   }
   call_message reply{{{"replicas", std::move(replicas)}, {"idle", idle}}};
   if (!built) return reply;
@@ -276,10 +337,8 @@ error cluster_rescue::reset_placement(const rescue_choices& chosen) {
   const auto state = directory_->snapshot();
   const auto found = remains(*state, chosen.recreated);
   if (!found) return found.error();
-  std::random_device random;
-  std::uniform_int_distribution<std::uint64_t> ids(placement::directory_group.value() + 1);
-  return propose_all(commands_after_rescue(*state, *found, chosen, calls_.reached(),
-                                           [&] { return raft::group_id{ids(random)}; }));
+  return propose_all(
+      commands_after_rescue(*state, *found, chosen, calls_.reached(), draw_group_id));
 }
 
 raft::expected<placement::node_list, error> cluster_rescue::remove(

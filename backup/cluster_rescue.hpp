@@ -4,6 +4,7 @@
 // Thread-safe. All functions block, and may be repeated.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -30,6 +31,11 @@ class cluster_rescue {
   /// need not know. While it is running, only the directory can be rescued.
   rescue_result rescue_group(const std::string& group, const std::string& plan);
 
+  /// Calls troupe::rescue() on `node` with each group and its plan. Leaves out the groups that the
+  /// node does not run.
+  raft::expected<std::map<std::string, rescue_view>, error> rescue_on(
+      raft::node_id node, const std::map<std::string, std::string>& plans) const;
+
   /// Asks every node that this one reaches. Needs no quorum.
   raft::expected<rescue_survey, error> survey();
   /// Once the directory has a quorum: pauses placement, and marks the nodes as down and draining.
@@ -39,6 +45,9 @@ class cluster_rescue {
   /// Returns the nodes that some group still counts on.
   raft::expected<placement::node_list, error> remove(const placement::node_list& lost);
 
+  [[nodiscard]] std::vector<raft::node_id> reached() const { return calls_.reached(); }
+  /// Error unknown_group: the node has no cluster_rescue.
+  [[nodiscard]] error ping(raft::node_id node) const;
   void stop() { calls_.stop(); }
 
  private:
@@ -52,6 +61,7 @@ class cluster_rescue {
   [[nodiscard]] error catch_up() const;
   [[nodiscard]] call_result directory_view(const std::string& plan) const;
   [[nodiscard]] call_result local_replicas() const;
+  [[nodiscard]] call_result local_views(const nlohmann::json& plans) const;
 
   std::shared_ptr<node> node_;
   std::shared_ptr<cluster_directory> directory_;

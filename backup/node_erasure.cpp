@@ -74,8 +74,9 @@ class erasure_run {
     for (const auto& [id, record] : replicas) {
       if (!record->created) continue;
       // The storage ID and the hard state do not decide whether a replica is kept.
-      const auto view = placement::view_of(**directory, id, self, 0);
-      const placement::stored_replica stored{record->created, {}, record->tombstone};
+      const placement::stored_replica stored{
+          record->created, {}, record->tombstone, record->is_of_kind()};
+      const auto view = placement::view_of(**directory, id, self, 0, stored);
       if (placement::decide_replica(self, view, stored) != placement::replica_action::keep) {
         return "its obsolete replica of " + record->name() + " is not deleted yet";
       }
@@ -84,7 +85,7 @@ class erasure_run {
   }
 
   bool is_deleting(const group_status& replica, replica_targets& targets) const {
-    if (!parts_.apps->find(codec::app_of_shard(replica.name))) return false;
+    if (replica.is_of_kind || !parts_.apps->find(codec::app_of_shard(replica.name))) return false;
     const auto entry = parts_.groups->find(replica.name);
     if (!entry) return true;
     const auto state = parts_.states->pin(entry->id());

@@ -136,13 +136,11 @@ raft::expected<std::vector<restored_group>, error> placed_restore::advance(
   }
   const auto state = directory();
   std::vector<restored_group> done;
-  if (state->mode != placement::placement_mode::paused) {
+  if (state->mode != placement::placement_mode::paused && !plan.groups.empty()) {
     if (auto why = set_paused(true); why.code != error_code::ok) return raft::unexpected(why);
     return done;
   }
-  std::vector<std::string> names;
-  names.reserve(plan.groups.size());
-  for (const auto& group : plan.groups) names.push_back(group.name);
+  const auto names = names_in(plan);
   const auto shares = share_out(*state, names, calls_.self());
   if (!shares) return raft::unexpected(shares.error());
   for (const auto& name : names) {
@@ -182,13 +180,11 @@ raft::expected<std::vector<restored_group>, error> placed_restore::advance(
 /// Uploads a backup that has only the share's groups.
 error placed_restore::send(raft::node_id to, const wanted_restore& share,
                            const std::string& file) const {
-  const std::set<std::string> names(share.groups.begin(), share.groups.end());
+  const auto names = by_saved_name(share.groups);
   auto reader = read_backup_file(file);
   auto head = reader.begin();
   if (!head) return unreadable_backup(head.error());
-  std::erase_if(head->groups, [&](const auto& saved) {
-    return std::ranges::none_of(names, [&](const auto& name) { return is_saved_as(name, saved); });
-  });
+  std::erase_if(head->groups, [&](const auto& saved) { return !names.contains(saved); });
   const auto ask = [&](nlohmann::json fields, std::string bytes = {}) {
     if (stopping_) return error{error_code::shutting_down, "the node is stopping", {}};
     return error_of(calls_.start(to, {std::move(fields), std::move(bytes)}).wait());

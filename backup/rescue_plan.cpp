@@ -1,16 +1,13 @@
 #include "backup/rescue_plan.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace troupe::groups {
 namespace {
 
 using placement::node_list;
-
-bool is_chosen(const std::vector<std::string>& names, const std::string& name) {
-  return std::ranges::find(names, name) != names.end();
-}
 
 /// Of a joint configuration, the voters of both halves stay voters.
 raft::configuration without_lost(const placement::directory& state,
@@ -45,7 +42,8 @@ cluster_remains find_remains(const placement::directory& state,
                              const std::vector<surviving_replica>& replicas) {
   std::map<raft::group_id, surviving_group> by_id;
   for (const auto& replica : replicas) {
-    if (state.removed.contains(replica.group) || !replica.peers.contains(replica.node)) continue;
+    if (state.removal_of(replica.group, replica.created)) continue;
+    if (!replica.peers.contains(replica.node)) continue;
     auto& group = by_id.try_emplace(replica.group, surviving_group{replica}).first->second;
     if (group.best.log_end < replica.log_end) group.best = replica;
     if (replica.is_running) group.nodes = placement::with(std::move(group.nodes), replica.node);
@@ -70,6 +68,8 @@ cluster_remains find_remains(const placement::directory& state,
 std::vector<placement::command> commands_after_rescue(
     const placement::directory& state, const cluster_remains& remains, const rescue_choices& chosen,
     const node_list& reached, const std::function<raft::group_id()>& new_id) {
+  const std::set<std::string_view> adopted(chosen.adopted.begin(), chosen.adopted.end());
+  const std::set<std::string_view> recreated(chosen.recreated.begin(), chosen.recreated.end());
   std::vector<placement::command> commands;
   const auto adopt = [&](const std::string& name, const surviving_replica& best) {
     auto peers = without_lost(state, best.peers, chosen.lost);
@@ -78,10 +78,10 @@ std::vector<placement::command> commands_after_rescue(
   };
   for (const auto& [name, group] : remains.known) adopt(name, group.best);
   for (const auto& [name, group] : remains.unknown) {
-    if (is_chosen(chosen.adopted, name)) adopt(name, group.best);
+    if (adopted.contains(name)) adopt(name, group.best);
   }
   for (const auto& [name, nodes] : remains.without_survivors) {
-    if (!is_chosen(chosen.recreated, name)) continue;
+    if (!recreated.contains(name)) continue;
     const auto& old = state.groups.at(state.group_ids.at(name));
     commands.emplace_back(placement::recreate_shard{
         old.id, {new_id(), voters_of_recreated(state, old.app, reached, commands.size())}});

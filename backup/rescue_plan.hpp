@@ -22,6 +22,7 @@ struct surviving_replica {
   raft::configuration peers;
   std::optional<placement::app_record> app{};  ///< of a shard
   bool is_running = true;                      ///< false: its processor is not registered
+  std::optional<placement::generation> created{};  ///< of the replica, if it is of a kind's group
 };
 
 struct surviving_group {

@@ -6,6 +6,7 @@
 
 #include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
+#include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
 #include "groups/index_margin.hpp"
 
@@ -15,15 +16,22 @@ namespace {
 
 using raft::change_kind;
 
-const group_status* find_group(const node_status& in, const std::string& name) {
-  const auto at = std::find_if(in.groups.begin(), in.groups.end(),
-                               [&](const group_status& g) { return g.name == name; });
-  return at == in.groups.end() ? nullptr : &*at;
+std::map<std::string_view, const group_status*> running_groups(const node_status& in) {
+  std::map<std::string_view, const group_status*> all;
+  for (const auto& group : in.groups) {
+    if (group.available) all.emplace(group.name, &group);
+  }
+  return all;
 }
 
 std::string objection_to_app(const placement::directory& cluster, const placement::app_record& app,
                              std::size_t shards_chosen, const codec::backup_app& saved,
                              std::uint32_t level) {
+  if (saved.is_kind() != app.is_kind()) {
+    return std::string("is a kind only in ") + (app.is_kind() ? "this cluster" : "the backup") +
+           ": use another cluster, or choose other groups with --group";
+  }
+  if (app.is_kind()) return objection_to_version(cluster, app.name, saved.version);
   if (cluster.is_resharding(app.name)) return "is being resharded: wait until that has ended";
   // An earlier troupectl saves a worker app without its mark, and records no level.
   if (level != 0 && saved.has_workers != app.has_workers()) {
@@ -64,7 +72,8 @@ error check_apps(const placement::directory& cluster, const std::vector<std::str
     const auto why =
         objection_to_app(cluster, *app, chosen.size(),
                          found == apps.end() ? codec::backup_app{name, 1} : *found, level);
-    if (!why.empty()) return {error_code::refused, ("app " + name + " ").append(why), {}};
+    const std::string what = app->is_kind() ? "kind " : "app ";
+    if (!why.empty()) return {error_code::refused, (what + name + " ").append(why), {}};
   }
   return {};
 }
@@ -76,7 +85,7 @@ std::vector<codec::backup_app> apps_to_reshard(const placement::directory& clust
   std::vector<codec::backup_app> apps;
   for (const auto& [name, app] : cluster.apps) {
     const auto found = shards.find(name);
-    if (found == shards.end() || found->second.size() == app.shard_count) continue;
+    if (app.is_kind() || found == shards.end() || found->second.size() == app.shard_count) continue;
     apps.push_back({name, app.shard_count, 0, app.has_workers()});
   }
   return apps;
@@ -123,7 +132,8 @@ raft::expected<restore_shares, error> share_out(const placement::directory& clus
 std::vector<std::string> shards_in(const restore_plan& plan) {
   std::vector<std::string> shards;
   for (const auto& group : plan.groups) {
-    if (codec::app_of_shard(group.name) != group.name) shards.push_back(group.name);
+    const std::string app(codec::app_of_shard(group.name));
+    if (app != group.name && !plan.kinds.contains(app)) shards.push_back(group.name);
   }
   return shards;
 }
@@ -146,29 +156,42 @@ std::string missing_voter(const std::vector<restored_group>& groups,
   return {};
 }
 
-bool is_saved_as(const std::string& group, const std::string& saved) {
-  return group == saved || (saved.starts_with(codec::unnamed_prefix) &&
-                            codec::unnamed_group(codec::group_id_of(group)) == saved);
+std::map<std::string, std::string> by_saved_name(const std::vector<std::string>& groups) {
+  std::map<std::string, std::string> all;
+  for (const auto& group : groups) {
+    all.emplace(group, group);
+    all.emplace(codec::unnamed_group(codec::group_id_of(group)), group);
+  }
+  return all;
+}
+
+std::vector<std::string> names_in(const restore_plan& plan) {
+  std::vector<std::string> names;
+  names.reserve(plan.groups.size());
+  for (const auto& group : plan.groups) names.push_back(group.name);
+  return names;
 }
 
 raft::expected<placed_groups, error> place_groups(const std::vector<std::string>& saved,
                                                   const std::vector<std::string>& optional,
                                                   const node_status& now) {
+  std::vector<std::string> registered;
+  registered.reserve(now.groups.size());
+  for (const auto& group : now.groups) registered.push_back(group.name);
+  const auto targets = by_saved_name(registered);
+  const std::set<std::string_view> dispensable(optional.begin(), optional.end());
   placed_groups placed;
   bool lacks_required = false;
   for (const auto& name : saved) {
-    const auto found = std::find_if(now.groups.begin(), now.groups.end(),
-                                    [&](const auto& g) { return is_saved_as(g.name, name); });
-    if (found != now.groups.end()) {
-      placed.groups.push_back(found->name);
+    if (const auto* target = placement::lookup(targets, name)) {
+      placed.groups.push_back(*target);
       continue;
     }
     placed.left_out.push_back(name);
-    if (std::find(optional.begin(), optional.end(), name) == optional.end()) lacks_required = true;
+    lacks_required = lacks_required || !dispensable.contains(name);
   }
   if (placed.left_out.empty() || (!lacks_required && !placed.groups.empty())) return placed;
-  std::string names;
-  for (const auto& name : placed.left_out) names += (names.empty() ? "" : ", ") + name;
+  const auto names = codec::list_of_groups(placed.left_out);
   return raft::unexpected(
       error{error_code::unknown_group,
             "the backup has groups that this cluster has no processor for: " + names +
@@ -190,6 +213,8 @@ std::string encode_plan(const restore_plan& plan) {
     all.update({{"attempt", plan.attempt}, {"resumes_placement", plan.resumes_placement}});
   }
   if (plan.number != 0) all["number"] = plan.number;
+  if (!plan.kinds.empty()) all["kinds"] = plan.kinds;
+  for (const auto& [name, id] : plan.ids) all["ids"][name] = id.value();
   for (const auto& shard : plan.new_shards) {
     all["new_shards"].push_back(
         {{"name", shard.name}, {"records", shard.records}, {"hash", shard.hash}});
@@ -204,6 +229,10 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
     plan.backup = read.at("backup").get<std::string>();
     plan.attempt = read.value("attempt", "");
     plan.number = read.value("number", std::uint64_t{0});
+    plan.kinds = read.value("kinds", std::set<std::string>{});
+    for (const auto& [name, id] : read.value("ids", std::map<std::string, std::uint64_t>{})) {
+      plan.ids.emplace(name, id);
+    }
     plan.resumes_placement = !plan.attempt.empty() && read.at("resumes_placement").get<bool>();
     for (const auto& each : read.at("groups")) {
       restored_group g{each.at("name").get<std::string>(),
@@ -246,27 +275,29 @@ std::vector<due_step> next_steps(const restore_plan& plan, const node_status& no
   // One stage, because a sole voter may have to become leader again.
   const auto stage = [](restore_step s) { return std::max(s, restore_step::stand_alone); };
   std::vector<due_step> due;
+  const auto running = running_groups(now);
   for (const auto& wanted : plan.groups) {
-    const auto* const group = find_group(now, wanted.name);
-    if (group == nullptr || !group->available) {
+    const auto found = running.find(wanted.name);
+    if (found == running.end()) {
       return {};
     }
-    const auto step = step_of(wanted, *group);
+    const auto step = step_of(wanted, *found->second);
     if (step == restore_step::none || (!due.empty() && stage(step) > stage(due.front().step))) {
       continue;
     }
     if (!due.empty() && stage(step) < stage(due.front().step)) {
       due.clear();
     }
-    due.push_back({step, *group});
+    due.push_back({step, *found->second, wanted});
   }
   return due;
 }
 
 bool is_carried_out(const restore_plan& plan, const node_status& now) {
-  return std::all_of(plan.groups.begin(), plan.groups.end(), [&](const restored_group& wanted) {
-    const auto* const group = find_group(now, wanted.name);
-    return group != nullptr && group->available && step_of(wanted, *group) == restore_step::none;
+  const auto running = running_groups(now);
+  return std::ranges::all_of(plan.groups, [&](const restored_group& wanted) {
+    const auto found = running.find(wanted.name);
+    return found != running.end() && step_of(wanted, *found->second) == restore_step::none;
   });
 }
 
@@ -280,16 +311,11 @@ codec::membership_request standing_alone(const group_status& now) {
   return wanted;
 }
 
-codec::membership_request bringing_back(const restore_plan& plan, const group_status& group,
+codec::membership_request bringing_back(const restored_group& wanted, const group_status& group,
                                         const node_status& now) {
-  const auto wanted = std::find_if(plan.groups.begin(), plan.groups.end(),
-                                   [&](const restored_group& g) { return g.name == group.name; });
   codec::membership_request change;
   for (const auto& member : now.members) {
-    const bool voted =
-        wanted != plan.groups.end() &&
-        std::find(wanted->voters.begin(), wanted->voters.end(), member.id) != wanted->voters.end();
-    if (voted && !group.core.peers.is_voter(member.id)) {
+    if (placement::has(wanted.voters, member.id) && !group.core.peers.is_voter(member.id)) {
       change.changes.push_back({change_kind::add_voter, member.id, member.peer_address});
     }
   }

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,6 +50,9 @@ struct restore_plan {
   /// With which the shards are marked (restore_marks.hpp); 0 if they are not.
   std::uint64_t number = 0;
   std::vector<new_shard> new_shards{};
+  std::set<std::string> kinds{};  ///< that some of the groups belong to
+  /// Of those groups. A later group of the same name must not get the data.
+  std::map<std::string, raft::group_id> ids{};
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
 };
 
@@ -63,8 +67,9 @@ raft::log_index restored_index(raft::log_index last, std::uint64_t now_ms);
 std::string missing_voter(const std::vector<restored_group>& groups,
                           const std::vector<raft::node_id>& reached);
 
-/// Whether a backup's group `saved` is `group`; a backup may know a group only by its id.
-bool is_saved_as(const std::string& group, const std::string& saved);
+/// The groups by each name that they may have in a backup, which may know one only by its id.
+std::map<std::string, std::string> by_saved_name(const std::vector<std::string>& groups);
+std::vector<std::string> names_in(const restore_plan& plan);
 
 struct placed_groups {
   std::vector<std::string> groups;    ///< by their names in the cluster
@@ -77,8 +82,8 @@ raft::expected<placed_groups, error> place_groups(const std::vector<std::string>
                                                   const node_status& now);
 
 /// Checks that the groups include all or none of the shards of each of the cluster's apps, and that
-/// the versions and the places of the handlers fit. `apps` and `level` are those of the backup's
-/// head. Error: refused.
+/// the versions and the places of the handlers fit, and that kinds are kinds in both.
+/// `apps` and `level` are those of the backup's head. Error: refused.
 error check_apps(const placement::directory& cluster, const std::vector<std::string>& saved,
                  const std::vector<codec::backup_app>& apps, std::uint32_t level = 0);
 
@@ -116,6 +121,7 @@ restore_step step_of(const restored_group& wanted, const group_status& now);
 struct due_step {
   restore_step step = restore_step::none;
   group_status group;
+  restored_group wanted;
 };
 /// The next steps of the groups that are furthest behind; empty if there are none, or while a group
 /// is being loaded.
@@ -125,7 +131,7 @@ bool is_carried_out(const restore_plan& plan, const node_status& now);
 /// Demotes every voter except this node.
 codec::membership_request standing_alone(const group_status& now);
 /// Promotes each former voter again, as soon as it has the state.
-codec::membership_request bringing_back(const restore_plan& plan, const group_status& group,
+codec::membership_request bringing_back(const restored_group& wanted, const group_status& group,
                                         const node_status& now);
 
 }  // namespace troupe::groups

@@ -5,8 +5,9 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <iterator>
+#include <map>
 #include <random>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "backup/resharded_backup.hpp"
 #include "backup/restore_marks.hpp"
 #include "backup/restored_apps.hpp"
+#include "backup/restored_kinds.hpp"
 #include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/database/cluster_records.hpp"
@@ -326,14 +328,21 @@ placement::placement_mode restorer::mode() const {
   return placed_ ? placed_->directory()->mode : placement::placement_mode::disabled;
 }
 
-raft::expected<std::vector<restored_group>, error> restorer::new_shards(
+raft::expected<std::vector<restored_group>, error> restorer::new_groups(
     const wanted_restore& wanted) {
   const auto apps = worker_apps_in(wanted.apps, wanted.groups);
-  if (apps.empty()) return std::vector<restored_group>{};
-  if (auto why = check_level(codec::backup_level_min); !why.empty()) {
+  const bool has_kinds = std::ranges::any_of(wanted.apps, &codec::backup_app::is_kind);
+  if (apps.empty() && !has_kinds) return std::vector<restored_group>{};
+  const auto needed = has_kinds ? static_cast<std::uint32_t>(codec::feature::kinds)
+                                : codec::backup_level_min;
+  if (auto why = check_level(needed); !why.empty()) {
     return raft::unexpected(error{error_code::refused, std::move(why), {}});
   }
-  return shards_to_create(*node_, apps);
+  auto shards = shards_to_create(*node_, apps);
+  if (!shards) return shards;
+  auto all = groups_to_create(*node_, wanted.apps, wanted.groups);
+  if (all) (*all).insert(all->end(), shards->begin(), shards->end());
+  return all;
 }
 
 raft::expected<placed_groups, error> restorer::admit(
@@ -364,16 +373,18 @@ raft::expected<placed_groups, error> restorer::admit(
   if (!placed) return placed;
   if (!is_placed) {
     std::vector<restored_group> groups;
+    const std::set<std::string_view> chosen(placed->groups.begin(), placed->groups.end());
     for (const auto& g : known.groups) {
-      if (std::ranges::find(placed->groups, g.name) == placed->groups.end()) continue;
-      groups.push_back({g.name, {}, g.core.peers.voters});
+      if (chosen.contains(g.name)) groups.push_back({g.name, {}, g.core.peers.voters});
     }
     if (auto down = check_voters(groups); !down.empty()) {
       return raft::unexpected(error{error_code::refused, std::move(down), {}});
     }
   }
   auto existing = placed->groups;
-  for (const auto& shard : created) std::erase(existing, shard.name);
+  std::set<std::string_view> absent;
+  for (const auto& group : created) absent.insert(group.name);
+  std::erase_if(existing, [&](const auto& name) { return absent.contains(name); });
   auto why = is_placed ? placed_->objection_to(existing, wanted.replace)
                        : objection_to(existing, wanted.replace);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
@@ -402,9 +413,11 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     }
     return raft::unexpected(busy);
   }
-  const auto created = new_shards(wanted);
+  const auto created = new_groups(wanted);
   if (!created) return raft::unexpected(created.error());
-  if (!wanted.replace && created->empty() && last_restored(directory_) == wanted.backup) {
+  const auto last = last_plan();
+  const bool is_intact = created->empty() && !(last && has_removed_groups(*node_, *last));
+  if (!wanted.replace && is_intact && last_restored(directory_) == wanted.backup) {
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }
@@ -496,33 +509,52 @@ raft::expected<restore_plan, std::string> restorer::with_number(restore_plan pla
   return plan;
 }
 
-raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_groups() {
+raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_groups(
+    restore_plan& plan) {
   auto reader = read_backup_file(file_in(incoming()));
   const auto head = reader.begin();
   if (!head) return raft::unexpected(head.error());
   if (auto why = check_level(head->level); !why.empty()) return raft::unexpected(std::move(why));
+  const auto targets = by_saved_name(wanted_);
   std::vector<codec::backup_group> groups;
+  std::vector<std::string> of_kinds;
   for (;;) {
     const auto saved = reader.next_group();
     if (!saved) return raft::unexpected(saved.error());
     if (!*saved) break;
-    const auto target = std::find_if(wanted_.begin(), wanted_.end(),
-                                     [&](const auto& g) { return is_saved_as(g, (*saved)->name); });
-    if (target != wanted_.end()) groups.push_back({*target, (*saved)->index, (*saved)->term});
+    const auto* const target = placement::lookup(targets, (*saved)->name);
+    if (target == nullptr) continue;
+    if (codec::is_of_kind(head->apps, *target)) {
+      if ((*saved)->index.is_none()) continue;
+      of_kinds.push_back(*target);
+      plan.kinds.emplace(codec::app_of_shard(*target));
+    }
+    groups.push_back({*target, (*saved)->index, (*saved)->term});
   }
-  if (!placed_) return groups;  // a share, whose apps are registered
-  if (auto why = check_not_resharded(*node_, wanted_); !why.empty()) return raft::unexpected(why);
-  auto why = register_apps(*node_, worker_apps_in(head->apps, wanted_), [this] { return pause(); });
+  error why;
+  if (placed_) {  // otherwise this is a share, whose groups exist
+    if (auto text = check_not_resharded(*node_, wanted_); !text.empty()) {
+      return raft::unexpected(text);
+    }
+    const auto wait = [this] { return pause(); };
+    why = register_apps(*node_, worker_apps_in(head->apps, wanted_), wait);
+    if (why.code == error_code::ok) why = create_groups(*node_, head->apps, of_kinds, wait);
+  }
+  if (why.code == error_code::ok) why = note_group_ids(*node_, of_kinds, plan);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why.message));
   return groups;
 }
 
 raft::expected<restore_plan, std::string> restorer::make_plan() {
-  const auto groups = prepare_groups();
+  restore_plan plan{progress().backup, {}};
+  const auto groups = prepare_groups(plan);
   if (!groups) return raft::unexpected(groups.error());
   const auto now_ms = median_time_ms(*node_);
   const auto now = status_now();
-  restore_plan plan{progress().backup, {}};
+  std::map<std::string_view, const raft::core_status*> running;
+  for (const auto& g : now.groups) {
+    if (g.available) running.emplace(g.name, &g.core);
+  }
   if (const auto placing = mode(); placing != placement::placement_mode::disabled) {
     // Two uploads may have begun together. The other's pause would also pass for an operator's.
     if (auto why = placed_->other_restore(); why.code != error_code::ok) {
@@ -538,16 +570,14 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
       plan.groups.push_back({name, {}, {}});
       continue;
     }
-    const auto found = std::find_if(now.groups.begin(), now.groups.end(),
-                                    [&](const auto& g) { return g.name == name && g.available; });
-    if (found == now.groups.end() || found->core.peers.is_joint() ||
-        !found->core.peers.is_voter(now.id)) {
+    const auto* const core = running.contains(name) ? running.at(name) : nullptr;
+    if (core == nullptr || core->peers.is_joint() || !core->peers.is_voter(now.id)) {
       return raft::unexpected("group " + name + " is being loaded, its members are changing, or " +
                               "node " + to_string(now.id) +
                               " is not a voter of it, as during a restore on another node");
     }
-    const auto at = restored_index(std::max(saved.index, found->core.last), now_ms);
-    plan.groups.push_back({name, at, found->core.peers.voters});
+    const auto at = restored_index(std::max(saved.index, core->last), now_ms);
+    plan.groups.push_back({name, at, core->peers.voters});
   }
   if (auto why = check_voters(plan.groups); !why.empty()) return raft::unexpected(std::move(why));
   return with_number(std::move(plan), now_ms);
@@ -604,9 +634,7 @@ bool restorer::load_plan() {
   actors::log_info("restoring a backup of {} groups", plan->groups.size());
   plan_ = *std::move(plan);
   phase_ = phase::marking;
-  std::vector<std::string> names;
-  std::ranges::transform(plan_->groups, std::back_inserter(names), &restored_group::name);
-  if (placed_) placed_->set_groups(names);
+  if (placed_) placed_->set_groups(names_in(*plan_));
   const std::lock_guard lock(guard_);
   progress_.backup = plan_->backup;
   progress_.groups = plan_->groups.size();
@@ -616,6 +644,7 @@ bool restorer::load_plan() {
 milliseconds restorer::advance(restore_plan& plan) {
   if (phase_ == phase::marking && mark_shards(plan, false)) phase_ = phase::restoring;
   if (phase_ == phase::restoring) {
+    drop_removed_groups(*node_, plan);
     return !plan.attempt.empty() && placed_ ? carry_out_placed(plan) : carry_out_here(plan);
   }
   if (phase_ == phase::unmarking && mark_shards(plan, true)) finish(plan);
@@ -723,7 +752,7 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
     return;
   }
   if (due.front().step == restore_step::take_state) {
-    if (const auto why = take_states(plan, due); !why.empty()) {
+    if (const auto why = take_states(due); !why.empty()) {
       actors::log_warning("restoring a backup: {}; retrying", why);
     }
     return;
@@ -733,13 +762,13 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
     const bool is_last = due.front().step == restore_step::bring_back;
     progress_.restored = is_last ? plan.groups.size() - due.size() : 0;
   }
-  for (const auto& [step, group] : due) {
+  for (const auto& [step, group, wanted] : due) {
     awaited<error> answer;
     if (step == restore_step::lead) {
       node_->transfer(group.name, to_string(now.id), answer.taker());
     } else {
       auto change = step == restore_step::stand_alone ? standing_alone(group)
-                                                      : bringing_back(plan, group, now);
+                                                      : bringing_back(wanted, group, now);
       if (change.changes.empty()) {
         continue;  // the current configuration is not committed yet
       }
@@ -752,7 +781,11 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
   }
 }
 
-std::string restorer::take_states(const restore_plan& plan, const std::vector<due_step>& due) {
+std::string restorer::take_states(const std::vector<due_step>& due) {
+  std::map<std::string, const due_step*> steps;
+  for (const auto& step : due) {
+    for (const auto& [saved, name] : by_saved_name({step.wanted.name})) steps.emplace(saved, &step);
+  }
   auto reader = read_backup_file(file_in(accepted()));
   const auto head = reader.begin();
   if (!head) {
@@ -766,17 +799,10 @@ std::string restorer::take_states(const restore_plan& plan, const std::vector<du
     if (!*saved) {
       return {};
     }
-    const auto& name = (*saved)->name;
-    const auto step = std::find_if(due.begin(), due.end(),
-                                   [&](const auto& d) { return is_saved_as(d.group.name, name); });
-    const auto wanted = std::find_if(plan.groups.begin(), plan.groups.end(),
-                                     [&](const auto& g) { return is_saved_as(g.name, name); });
-    if (step == due.end() || wanted == plan.groups.end()) {
-      continue;
-    }
-    if (auto why = take_state(*wanted, step->group, **saved, head->level, reader); !why.empty()) {
-      return why;
-    }
+    const auto step = steps.find((*saved)->name);
+    if (step == steps.end()) continue;
+    auto why = take_state(step->second->wanted, step->second->group, **saved, head->level, reader);
+    if (!why.empty()) return why;
   }
   return {};
 }
@@ -789,6 +815,8 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
     return copy ? wanted.name + ": has applied nothing yet" : copy.error().message;
   }
   const auto& exported = (*copy)->manifest;
+  const auto* const id = placement::lookup(plan_->ids, wanted.name);
+  if (id != nullptr && *id != exported.group) return wanted.name + ": has been removed";
   std::optional<dependent_rows> dependent;
   const auto keys = persistence::dependent_keys_of(exported.group);
   if (keys && codec::supports(agreed_level(*node_), codec::feature::tokens)) {

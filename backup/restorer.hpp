@@ -101,8 +101,8 @@ class restorer {
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
   [[nodiscard]] placement::placement_mode mode() const;
-  /// Those of the wanted worker apps that the cluster does not have.
-  [[nodiscard]] raft::expected<std::vector<restored_group>, error> new_shards(
+  /// Those of the wanted worker apps and kinds that the cluster does not have.
+  [[nodiscard]] raft::expected<std::vector<restored_group>, error> new_groups(
       const wanted_restore& wanted);
   [[nodiscard]] raft::expected<placed_groups, error> admit(
       const wanted_restore& wanted, const std::vector<restored_group>& created,
@@ -113,9 +113,10 @@ class restorer {
   void report(restore_state state, std::string why = {});
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string accept();
-  /// Verifies the whole file, and then registers its worker apps. Returns the wanted groups, by
-  /// their names in this cluster.
-  [[nodiscard]] raft::expected<std::vector<codec::backup_group>, std::string> prepare_groups();
+  /// Verifies the whole file, and then creates its worker apps and the groups of its kinds. Returns
+  /// the wanted groups, by their names in this cluster, and notes their kinds in `plan`.
+  [[nodiscard]] raft::expected<std::vector<codec::backup_group>, std::string> prepare_groups(
+      restore_plan& plan);
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string check_level(std::uint32_t needed);
@@ -137,7 +138,7 @@ class restorer {
   void discard_accepted();
   void carry_out(const restore_plan& plan, const std::vector<due_step>& due,
                  const node_status& now);
-  [[nodiscard]] std::string take_states(const restore_plan& plan, const std::vector<due_step>& due);
+  [[nodiscard]] std::string take_states(const std::vector<due_step>& due);
   [[nodiscard]] std::string take_state(const restored_group& wanted, const group_status& now,
                                        const codec::backup_group& saved, std::uint32_t level_min,
                                        codec::backup_reader& from);

@@ -4,11 +4,12 @@
 #include <nlohmann/json.hpp>
 
 #include "bench/named_key_value.hpp"
+#include "processors/key_value_messages.hpp"
 
 namespace troupe::bench {
 
-std::string load_group_name(std::size_t number) {
-  return "load-" + std::to_string(number);
+std::string load_group_name(std::size_t number, bool is_of_kind) {
+  return (is_of_kind ? "load:" : "load-") + std::to_string(number);
 }
 
 raft::expected<std::unique_ptr<bench_node>, std::string> bench_node::start(node_options options,
@@ -20,7 +21,37 @@ raft::expected<std::unique_ptr<bench_node>, std::string> bench_node::start(node_
     const auto added = started->node_->add(std::make_shared<named_key_value>(load_group_name(i)));
     if (added.code != error_code::ok) return raft::unexpected(added.message);
   }
+  if (groups > 0) return started;
+  const auto added = started->node_->add_kind(
+      "load", [](const std::string& group) { return std::make_shared<named_key_value>(group); });
+  if (added.code != error_code::ok) return raft::unexpected(added.message);
   return started;
+}
+
+std::string bench_node::change(const std::string& verb, std::size_t first, std::size_t count) {
+  constexpr std::chrono::minutes timeout{10};
+  constexpr std::size_t changes_max = 10'000;
+  namespace kv = processors::kv;
+  const std::string value(256, 'v');
+  const std::string command = kv::encode(kv::put{"key", value, {}});
+  std::string failure;
+  for (const auto end = first + count; first < end && failure.empty();) {
+    std::vector<std::future<error>> changes;
+    std::vector<std::future<result>> writes;
+    for (const auto batch_end = std::min(end, first + changes_max); first < batch_end; ++first) {
+      const auto group = load_group_name(first, true);
+      if (verb == "create") changes.push_back(node_->create_group(group, timeout));
+      if (verb == "remove") changes.push_back(node_->remove_group(group, timeout));
+      if (verb == "write") writes.push_back(node_->group(group).propose(command, {timeout, {}}));
+    }
+    for (auto& each : changes) {
+      if (const auto why = each.get(); why.code != error_code::ok) failure = why.message;
+    }
+    for (auto& each : writes) {
+      if (const auto written = each.get(); !written) failure = written.error().message;
+    }
+  }
+  return failure;
 }
 
 bool bench_node::is_ready() {

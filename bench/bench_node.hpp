@@ -14,8 +14,8 @@
 
 namespace troupe::bench {
 
-/// The groups are load-0, load-1, …
-[[nodiscard]] std::string load_group_name(std::size_t number);
+/// The groups are load-0, load-1, …, and those of the kind are load:0, load:1, …
+[[nodiscard]] std::string load_group_name(std::size_t number, bool is_of_kind = false);
 
 /// How the groups of one node stand.
 struct groups_summary {
@@ -29,9 +29,12 @@ struct groups_summary {
 
 class bench_node {
  public:
-  /// All groups exist when it returns; else why not.
+  /// All groups exist when it returns; else why not. With 0 `groups`, it adds the kind instead.
   static raft::expected<std::unique_ptr<bench_node>, std::string> start(node_options options,
                                                                         std::size_t groups);
+
+  /// Creates, writes to or removes `count` groups of the kind at once. Returns an error or "".
+  [[nodiscard]] std::string change(const std::string& verb, std::size_t first, std::size_t count);
 
   /// Whether every group has a leader and has applied what was committed when it started.
   [[nodiscard]] bool is_ready();

@@ -6,6 +6,7 @@
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
 #include "codec/group_name.hpp"
+#include "codec/unnamed_group.hpp"
 
 namespace troupe::codec {
 namespace {
@@ -84,7 +85,12 @@ std::string at_byte(std::uint64_t at) {
 bool has_valid_names(const backup_head& head) {
   constexpr std::uint32_t shard_count_max = 256;
   std::set<std::string> shards;
+  std::set<std::string_view> kinds;
   for (const auto& app : head.apps) {
+    if (app.is_kind() && is_valid_kind(app.name)) {
+      kinds.insert(app.name);
+      continue;
+    }
     if (!is_valid_group_name(app.name) || app.shard_count < (app.has_workers ? 1U : 2U) ||
         app.shard_count > shard_count_max || shards.size() > backup_groups_max) {
       return false;
@@ -94,11 +100,28 @@ bool has_valid_names(const backup_head& head) {
     }
   }
   return std::ranges::all_of(head.groups, [&](const auto& group) {
-    return is_valid_group_name(group) || shards.contains(group);
+    return is_valid_group_name(group) || shards.contains(group) ||
+           kinds.contains(kind_named_by(group));
   });
 }
 
+std::uint32_t version_for(const backup_head& head) {
+  if (std::ranges::any_of(head.apps, &backup_app::is_kind)) return 4;
+  if (head.level != 0) return 3;
+  return head.apps.empty() ? 1 : 2;
+}
+
 }  // namespace
+
+bool is_of_kind(const std::vector<backup_app>& apps, std::string_view name) {
+  const auto found = std::ranges::find(apps, app_of_shard(name), &backup_app::name);
+  return found != apps.end() && found->is_kind();
+}
+
+bool selects(const backup_head& head, const std::string& name, const std::string& group) {
+  if (name == group && is_of_kind(head.apps, group)) return true;
+  return stored_id_of(name) == stored_id_of(app_of_shard(group));
+}
 
 void content_sum::add(const backup_record& r) {
   before_.clear();
@@ -126,6 +149,23 @@ std::string backup_writer::frame(char kind, std::string_view body) {
   return out;
 }
 
+std::optional<std::string> backup_writer::part(const std::string& group, std::string_view bytes,
+                                               backup_part& seen) {
+  backup_fields fields(bytes);
+  const auto kind = static_cast<char>(fields.number<std::uint8_t>());
+  if (kind == kind_records && !fields.is_over()) return records(bytes.substr(1));
+  const auto first = fields.number<std::uint64_t>();
+  const auto second = fields.number<std::uint64_t>();
+  if (!fields.ok() || !fields.is_over()) return std::nullopt;
+  if (kind == kind_group) {
+    seen.group = {group, raft::log_index{first}, raft::term{second}};
+    return begin_group(seen.group);
+  }
+  if (kind != kind_group_end) return std::nullopt;
+  seen = {seen.group, first, second, true};
+  return end_group(first, second);
+}
+
 std::string backup_writer::begin(const backup_head& head) {
   std::string body;
   add_number(body, head.made_ms);
@@ -138,13 +178,14 @@ std::string backup_writer::begin(const backup_head& head) {
   for (const auto& group : head.groups) {
     add_text(body, group);
   }
-  const std::uint32_t version = head.level != 0 ? 3 : (head.apps.empty() ? 1 : 2);
+  const auto version = version_for(head);
   if (version >= 2) add_number(body, static_cast<std::uint32_t>(head.apps.size()));
   for (const auto& app : head.apps) {
     add_text(body, app.name);
     add_number(body, app.shard_count);
     add_number(body, app.version);
-    if (version >= 3) add_number(body, static_cast<std::uint8_t>(app.has_workers));
+    const bool flag = app.is_kind() ? app.is_partial : app.has_workers;
+    if (version >= 3) add_number(body, static_cast<std::uint8_t>(flag));
   }
   if (version >= 3) add_number(body, head.level);
   std::string out(backup_magic);
@@ -253,14 +294,16 @@ backup_reader::understood<backup_head> backup_reader::begin() {
   }
   const auto apps = version == 1 ? 0 : fields.number<std::uint32_t>();
   for (std::uint32_t i = 0; fields.ok() && i < std::min(apps, backup_groups_max); ++i) {
-    head_.apps.push_back({std::string(fields.text()), fields.number<std::uint32_t>(),
-                          fields.number<std::uint32_t>(),
-                          version >= 3 && fields.number<std::uint8_t>() != 0});
+    backup_app app{std::string(fields.text()), fields.number<std::uint32_t>(),
+                   fields.number<std::uint32_t>()};
+    const bool flag = version >= 3 && fields.number<std::uint8_t>() != 0;
+    (app.is_kind() ? app.is_partial : app.has_workers) = flag;
+    head_.apps.push_back(std::move(app));
   }
   if (version >= 3) head_.level = fields.number<std::uint32_t>();
   const bool fits = first->kind == kind_begin && fields.ok() && fields.is_over() &&
                     groups <= backup_groups_max && head_.cluster.size() <= backup_text_bytes_max &&
-                    head_.apps.size() == apps && (version != 2 || apps > 0) &&
+                    head_.apps.size() == apps && version == version_for(head_) &&
                     (version < 3 || head_.level >= backup_level_min) && has_valid_names(head_);
   if (!fits) {
     return fail("has an invalid header");

@@ -15,21 +15,24 @@
 
 namespace troupe::codec {
 
-/// The newest version, for backups with a `level`. Others have version 2 if they have apps of
-/// several shards, and otherwise version 1.
-constexpr std::uint32_t backup_version = 3;
+/// The newest version, for backups with a kind. Others have version 3 if they have a `level`, 2 if
+/// they have apps of several shards, and otherwise 1.
+constexpr std::uint32_t backup_version = 4;
 /// From this feature level on, a backup needs a cluster that has its level.
 constexpr std::uint32_t backup_level_min = 3;
 /// A record frame ends after this many bytes; only a larger record makes a larger frame.
 constexpr std::size_t backup_frame_bytes = 1U << 20U;
 
-/// A worker app, or an app with several shards. Each shard is a group of the backup, named by
-/// shard_group_name().
+/// A kind, a worker app, or an app with several shards. Each shard is a group of the backup, named
+/// by shard_group_name().
 struct backup_app {
   std::string name;
-  std::uint32_t shard_count = 0;
+  std::uint32_t shard_count = 0;  ///< 0 for a kind
   std::uint32_t version = 0;  ///< the highest that is active in a shard; 0 with only one shard
   bool has_workers = false;   ///< only in a backup with a `level`
+  bool is_partial = false;    ///< of a kind: only some of its groups were selected
+
+  [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   friend bool operator==(const backup_app&, const backup_app&) = default;
 };
 
@@ -49,7 +52,14 @@ inline std::string_view app_of_shard(std::string_view group) {
   return group.substr(0, group.find(':'));
 }
 
-/// The group's state after the entry at this index was applied.
+/// Whether `name` is one of the kinds among `apps`, or that of one of their groups.
+bool is_of_kind(const std::vector<backup_app>& apps, std::string_view name);
+
+/// Whether `name` selects the group. That of an app or a kind selects all of its groups.
+bool selects(const backup_head& head, const std::string& name, const std::string& group);
+
+/// The group's state after the entry at this index was applied. A kind's group that was removed
+/// while the backup was made has no index and no records, and is not restored.
 struct backup_group {
   std::string name;
   raft::log_index index;
@@ -79,9 +89,21 @@ class content_sum {
 
 void append_record(std::string& out, const backup_record& r);
 
+/// What the parts of one group's export have said so far; see backup/pinned_views.hpp.
+struct backup_part {
+  backup_group group{};
+  std::uint64_t records = 0;
+  std::uint64_t hash = 0;
+  bool is_last = false;
+};
+
 /// Produces the bytes of a backup, one piece per call.
 class backup_writer {
  public:
+  /// Calls the function below that fits a part of the group's export. None if it is malformed.
+  std::optional<std::string> part(const std::string& group, std::string_view bytes,
+                                  backup_part& seen);
+
   std::string begin(const backup_head& head);
   std::string begin_group(const backup_group& group);
   /// Encoded by append_record(); at least one.

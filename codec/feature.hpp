@@ -57,6 +57,8 @@ enum class feature : std::uint8_t {
   restore_marks = 3,
   /// An app's shard count can change, in a running cluster or after a restore.
   resharding = 5,
+  /// Groups of a kind are created and removed at run time. Their session IDs differ between groups.
+  kinds = 6,
 
   // ---- durable actors ---------------------------------------------------------------------------
   /// Groups can be the shards of an app or of the key-value store.

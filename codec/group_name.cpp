@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <charconv>
 
 namespace troupe::codec {
 namespace {
@@ -25,6 +26,37 @@ bool is_valid_group_name(std::string_view name) {
 
 std::string shard_group_name(std::string_view app, std::uint32_t shard, std::uint32_t shard_count) {
   return shard_count == 1 ? std::string(app) : std::string(app) + ':' + std::to_string(shard);
+}
+
+bool is_valid_kind(std::string_view kind) {
+  return is_valid_group_name(kind) && kind != "cluster";
+}
+
+std::string_view kind_named_by(std::string_view name) {
+  const auto colon = name.find(':');
+  if (colon == std::string_view::npos) return {};
+  const auto kind = name.substr(0, colon);
+  const auto key = name.substr(colon + 1);
+  const bool is_key =
+      !key.empty() && key.size() <= group_key_bytes_max && std::ranges::all_of(key, [](char c) {
+        return is_letter(c) || is_digit(c) || c == '.' || c == '_' || c == '-';
+      });
+  return is_key && is_valid_kind(kind) ? kind : std::string_view{};
+}
+
+std::string exact_group_name(std::string_view name, raft::group_id id) {
+  return std::string(name) + '@' + std::to_string(id.value());
+}
+
+name_and_id split_exact_name(std::string_view text) {
+  const auto at = text.find('@');
+  if (at == std::string_view::npos) return {text, {}};
+  const auto* const end = text.data() + text.size();
+  std::uint64_t id = 0;
+  const auto read = std::from_chars(text.data() + at + 1, end, id);
+  const auto name = text.substr(0, at);
+  if (read.ptr != end || id == 0 || kind_named_by(name).empty()) return {text, {}};
+  return {name, raft::group_id{id}};
 }
 
 raft::group_id group_id_of(std::string_view name) {

@@ -48,8 +48,10 @@ raft::expected<session_command, decode_error> decode_session(const raft::bytes& 
   return c;
 }
 
-raft::bytes stamped(const raft::bytes& data, std::uint64_t stamp_ms) {
+raft::bytes stamped(const raft::bytes& data, std::uint64_t stamp_ms, std::uint64_t id_offset) {
   std::string copy(data.view());
+  const bool registers = load_big_endian<std::uint64_t>(copy.data() + 1) == 0;
+  if (registers) store_big_endian(id_offset, copy.data() + 1 + sizeof(std::uint64_t));
   store_big_endian(stamp_ms, copy.data() + stamp_offset);
   return raft::bytes(std::move(copy));
 }

@@ -13,7 +13,8 @@
 namespace troupe::codec {
 
 struct session_header {
-  std::uint64_t client = 0;    ///< the session's id; 0 registers one, whose id is the entry's index
+  /// The session's id. 0 registers one, whose id is the entry's index, plus `sequence` at level 6.
+  std::uint64_t client = 0;
   std::uint64_t sequence = 0;  ///< from 1; each command of the session has its own
   std::uint64_t acked = 0;     ///< the client has the answers of all sequences below this one
   std::uint64_t stamp_ms = 0;  ///< since 1970, by the leader that proposed the entry
@@ -36,7 +37,8 @@ struct session_command {
 /// A version byte, the five numbers in big-endian order, the command. On disk: do not change.
 std::string encode_session(const session_header& header, std::string_view command);
 raft::expected<session_command, decode_error> decode_session(const raft::bytes& data);
-/// The same command with another stamp; `data` must be one that decodes.
-raft::bytes stamped(const raft::bytes& data, std::uint64_t stamp_ms);
+/// The same command with another stamp, and if it is a registration, with `id_offset` as its
+/// `sequence`. `data` must be one that decodes.
+raft::bytes stamped(const raft::bytes& data, std::uint64_t stamp_ms, std::uint64_t id_offset = 0);
 
 }  // namespace troupe::codec

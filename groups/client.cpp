@@ -12,6 +12,7 @@
 #include "actors/own_thread.hpp"
 #include "actors/result.hpp"
 #include "actors/ticker.hpp"
+#include "codec/catalog.hpp"
 #include "codec/frame.hpp"
 #include "groups/address.hpp"
 #include "groups/requests/client_router.hpp"
@@ -224,6 +225,22 @@ raft::expected<std::unique_ptr<client>, error> client::connect(client_options op
 
 troupe::group client::group(const std::string& name) {
   return {name, internals_->backend};
+}
+
+void client::ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                         completion done) {
+  codec::request r;
+  const bool reads = request.action == codec::catalog_action::list;
+  r.kind = reads ? codec::request_kind::query : codec::request_kind::propose;
+  r.group = codec::catalog_name;
+  r.data = raft::bytes(codec::encode_catalog_request(request));
+  internals_->backend->ask(std::move(r), timeout, [done = std::move(done)](result replied) {
+    const bool is_older = !replied && replied.error().code == error_code::unknown_group &&
+                          replied.error().message.ends_with(codec::catalog_name);
+    if (!is_older) return done(std::move(replied));
+    done(raft::unexpected(
+        error{error_code::refused, "the node runs a release without kinds; upgrade it", {}}));
+  });
 }
 
 void client::transfer(const std::string& group, const std::string& peer, completion done) {

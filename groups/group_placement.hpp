@@ -3,7 +3,7 @@
 // implements this interface. Independent of its rules and of where it keeps its decisions.
 //
 // Without an implementation, every group is on every node, and only operators change its members.
-// A group that is placed on only some nodes is called a shard.
+// A group that is placed on only some nodes is called a shard here, also if it belongs to a kind.
 #pragma once
 
 #include <chrono>
@@ -35,6 +35,7 @@ struct name_check {
   std::optional<result> outcome{};  ///< none: the group exists, so the request goes to its nodes
   /// The name is unknown here, but may be new. `outcome` holds only after catch_up().
   bool may_be_new = false;
+  std::string exact_name{};  ///< of a kind's group that exists; see codec::exact_group_name()
 };
 
 /// The members that one group should have, and the way there. Only its group actor uses it.
@@ -97,6 +98,8 @@ class group_placement {
   /// Whether a decision that is newer than `recorded` has taken the group from `node`.
   [[nodiscard]] virtual bool has_moved_from(raft::group_id group, codec::generation recorded,
                                             raft::node_id node) const = 0;
+  /// False if the group has been removed, or is newer than this node's view.
+  [[nodiscard]] virtual bool may_exist(raft::group_id /*group*/) const { return true; }
   /// The processor version that a shard with these members should activate; 0 if there is none.
   [[nodiscard]] virtual std::uint32_t version_for(raft::group_id shard,
                                                   const raft::configuration& members) const = 0;

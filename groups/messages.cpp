@@ -6,6 +6,10 @@ TROUPE_GROUP_MESSAGES(TROUPE_DEFINE_MESSAGE)
 
 namespace troupe::groups {
 
+std::string group_spec::exact_name() const {
+  return is_of_kind ? codec::exact_group_name(name, id) : name;
+}
+
 error check_name(const group_spec& spec) {
   const bool is_internal = spec.is_shard() || spec.name == codec::directory_group_name;
   if (is_internal || codec::is_valid_group_name(spec.name)) return {};

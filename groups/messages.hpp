@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/logging.hpp"
 #include "actors/messages.hpp"
 #include "codec/control.hpp"
 #include "codec/membership.hpp"
@@ -39,6 +40,8 @@ struct query_request {
   troupe::consistency consistency = consistency::linearizable;
   clock::time_point deadline;
   promise_ptr done;
+  /// The response is only the read index, and the processor is not asked. Must be linearizable.
+  bool is_barrier = false;
 };
 
 class open_batch;
@@ -178,8 +181,15 @@ struct group_spec {
   std::shared_ptr<request_gate> gate{};  ///< null for most groups
   /// Set by the replica keeper for a shard; empty for a group that is on every node.
   std::string app{};
+  bool is_of_kind = false;  ///< `app` is a kind
 
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
+  /// A name that no later group can have: that of codec::exact_group_name() for a kind's group.
+  [[nodiscard]] std::string exact_name() const;
+  /// For ordinary events. A kind may have thousands of groups, which would flood the log.
+  [[nodiscard]] actors::severity routine() const {
+    return is_of_kind ? actors::severity::debug : actors::severity::info;
+  }
 };
 
 /// Fails with invalid_argument for a name that a program may not give a group.

@@ -1,4 +1,5 @@
 // Liveness and readiness, docs/reference/http.md.
+#include "http/admin/kind_sums.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 
@@ -73,7 +74,8 @@ void add_health_routes(router& routes, const view_ptr& view, const extensions_pt
             for (const auto& e : *extensions) {
               if (e.check_readiness) e.check_readiness(reasons);
             }
-            view->status([call, reasons](const node_status& node) {
+            view->status([call, reasons](node_status node) {
+              drop_ordinary_groups(node);
               call->post(
                   [call, answer = readiness_answer(reasons, node)] { call->respond(answer); });
             });

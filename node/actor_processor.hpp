@@ -12,5 +12,7 @@ namespace troupe {
 using groups::processor_maker;
 
 error add_actor_processor(node& on, std::string name, processor_maker maker);
+error add_actor_processor_kind(node& on, const std::string& kind,
+                               std::function<processor_maker(const std::string& group)> make);
 
 }  // namespace troupe

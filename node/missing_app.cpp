@@ -26,6 +26,7 @@ error missing_app_in(const cluster_directory& cluster, raft::node_id self,
                      const std::string& name) {
   bool exists = false;
   cluster.read([&](const placement::directory& state) {
+    if (state.is_kind(name)) return;
     exists = state.apps.contains(name) || std::ranges::any_of(state.nodes, [&](const auto& node) {
                return !node.second.is_down() && node.second.description.shard_counts.contains(name);
              });
@@ -64,6 +65,13 @@ error explain_missing_app_locally(node& on, const std::string& name) {
     return {error_code::no_leader, "this node is starting, and has no app '" + name + "' yet", {}};
   }
   return missing_app_in(*inside.cluster, inside.facts->self, name);
+}
+
+bool is_kind_on(node& on, const std::string& name) {
+  const auto added = on.inside().apps->find(name);
+  bool is_kind = added && added->is_kind();
+  on.inside().cluster->read([&](const auto& state) { is_kind = is_kind || state.is_kind(name); });
+  return is_kind;
 }
 
 }  // namespace troupe::groups

@@ -22,4 +22,7 @@ void explain_missing_app(node& on, const std::string& name, std::function<void(e
 /// started.
 error explain_missing_app_locally(node& on, const std::string& name);
 
+/// By the node's program, or by its view of the directory.
+bool is_kind_on(node& on, const std::string& name);
+
 }  // namespace troupe::groups

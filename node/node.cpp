@@ -9,6 +9,7 @@
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/directory_gate.hpp"
 #include "cluster/directory/directory_keeper.hpp"
+#include "cluster/planning/group_changer.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "codec/feature.hpp"
@@ -94,6 +95,7 @@ void collect(const node::internals& node, const std::vector<groups::group_entry_
       away.name = entry->name();
       away.id = entry->id();
       away.app = entry->app();
+      away.is_of_kind = entry->is_of_kind();
       away.available = false;
       groups::describe_processor(*entry->monitor(), away);
       const auto why = groups::held_up(*entry);
@@ -135,6 +137,7 @@ void report_status(const node::internals& node, const std::vector<groups::group_
 
 void stop_and_wait(node::internals& node) {
   node.states->begin_closing();
+  node.end_backups();
   if (node.upkeep) node.upkeep->stop();
   node.stored->stop();
   node.stop();
@@ -190,12 +193,34 @@ error node::add(std::shared_ptr<processor> p, bool needed) {
                           followers_may_lag});
 }
 
+error node::add_kind(const std::string& kind, processor_factory make) {
+  if (!make) return {error_code::invalid_argument, "kind '" + kind + "' has no factory", {}};
+  return internals_->add_kind(
+      kind, [make = std::move(make), queries = internals_->queries](const std::string& group) {
+        groups::group_spec spec;
+        if (auto made = make(group)) {
+          spec.followers_may_lag = made->followers_may_lag();
+          spec.make_processor = groups::host_maker(std::move(made), queries);
+        }
+        return spec;
+      });
+}
+
 void node::finish_adding() {
   internals_->stored->finish_adding();
 }
 
-void node::remove_group(const std::string& group, std::function<void(error)> done) {
-  groups::remove_everywhere(removal_parts_of(*internals_), group, std::move(done));
+void node::ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                       completion done) {
+  const bool is_fixed_group = request.name.find(':') == std::string::npos;
+  if (request.action != codec::catalog_action::remove || !is_fixed_group) {
+    return internals_->changer->ask(request, timeout, std::move(done));
+  }
+  groups::remove_everywhere(removal_parts_of(*internals_), request.name,
+                            [done = std::move(done)](error why) {
+                              if (why.code == error_code::ok) return done(response{});
+                              done(raft::unexpected(std::move(why)));
+                            });
 }
 
 error node::versions(const std::string& group, std::uint32_t lowest, std::uint32_t highest) {
@@ -207,8 +232,15 @@ error node::versions(const std::string& group, std::uint32_t lowest, std::uint32
                  " is not a range of versions; they start at 1");
   }
   const bool has_stand_in = internals_->monitors->declared(codec::group_id_of(group)).highest == 0;
-  if (internals_->groups->find(group) && !has_stand_in)
+  if (internals_->groups->find(group) && !has_stand_in) {
     return wrong("declare them before the group is added");
+  }
+  if (const auto app = internals_->apps->find(group); app && app->is_kind()) {
+    return wrong("declare them before the kind is added");
+  }
+  if (const auto kind = codec::kind_named_by(group); !kind.empty()) {
+    return wrong("declare them for all of '" + std::string(kind) + "'");
+  }
   internals_->monitors->declare(codec::group_id_of(group), {lowest, highest});
   return {};
 }
@@ -277,11 +309,12 @@ void node::readiness(std::function<void(std::vector<std::string>)> done) {
     });
   }
   collect(*internals_, scope.replicas,
-          [done = std::move(done), missing = std::move(scope.missing)](replica_statuses found) {
+          [done = std::move(done), missing = std::move(scope.missing),
+           apps = internals_->apps](replica_statuses found) {
             auto& reasons = found.not_ready;
             reasons.insert(reasons.end(), missing.begin(), missing.end());
             std::sort(reasons.begin(), reasons.end());
-            done(std::move(reasons));
+            done(groups::summed_up(*apps, std::move(reasons)));
           });
 }
 

@@ -20,6 +20,7 @@
 #include "cluster/directory/directory_placement.hpp"
 #include "cluster/founding/address_finder.hpp"
 #include "cluster/founding/cluster_keeper.hpp"
+#include "cluster/planning/group_changer.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/planner_actor.hpp"
 #include "cluster/planning/replica_keeper.hpp"
@@ -135,10 +136,12 @@ std::optional<start_failure> node::internals::start() {
   replica_waker_.start(*system_, *this);
   watchers.start(*system_, facts);
   start_content_checker();
+  changer = std::make_shared<groups::group_changer>(*this, backend, others);
   if (auto failed = listen()) return failed;
   groups::add_cluster_actors(*this);
   start_registry();
   start_replica_keeper();
+  changer->start(*system_, replicas);
   start_disk_keeper();
   groups::start_planner(planner_, *system_, *this, others);
   return std::nullopt;
@@ -301,7 +304,9 @@ error node::internals::add(groups::group_spec spec) {
     if (app->registration != 0) {
       return {error_code::duplicate_group, groups::describe_name_conflict(spec.name), {}};
     }
-    return {error_code::duplicate_group, "this node already has an app '" + spec.name + "'", {}};
+    const std::string what = app->is_kind() ? "a kind" : "an app";
+    return {
+        error_code::duplicate_group, "this node already has " + what + " '" + spec.name + "'", {}};
   }
   if (monitors->declared(spec.id).highest == 0) monitors->declare(spec.id, {});  // had a stand-in
   return add_to_registry(std::move(spec), std::move(turn));
@@ -408,11 +413,18 @@ void node::internals::end_registry() {
   waiting->wait_for(*last);
 }
 
+void node::internals::end_backups() {
+  const std::lock_guard lock(backups_guard);
+  if (const auto stop_them = std::exchange(stop_backups, {})) stop_them();
+  backups.reset();
+}
+
 void node::internals::stop() {
   {
     std::lock_guard lock(guard_);
     if (std::exchange(stopped_, true)) return;
   }
+  if (changer) changer->stop();
   if (backend) backend->stop();
   if (checker_) checker_->stop();
   planner_.stop_and_wait();

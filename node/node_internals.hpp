@@ -34,8 +34,10 @@ struct app_record;
 
 namespace groups {
 struct app_spec;
+class backup_services;
 class content_checker;
 class directory_keeper;
+class group_changer;
 class replica_keeper;
 }  // namespace groups
 
@@ -57,6 +59,9 @@ class node::internals : public groups::cluster_parts,
   /// Registers an app. The directory then decides which of its shards this node holds. Errors:
   /// invalid_argument, duplicate_group.
   error add_app(groups::app_spec app);
+  /// The same for a kind; `make` is its app_spec::make_group.
+  error add_kind(const std::string& kind,
+                 std::function<groups::group_spec(const std::string& group)> make);
   /// From now on the node runs the worker apps of the directory. Call it once, after the program
   /// has added its own groups and apps.
   void host_worker_apps(std::function<groups::app_spec(const placement::app_record&)> make);
@@ -64,6 +69,8 @@ class node::internals : public groups::cluster_parts,
   error forget_group(raft::group_id group);
   void hand_over_leadership(std::chrono::milliseconds patience);
   void finish_requests(std::chrono::milliseconds patience);
+  /// Stops and drops `backups`, if there are any. Blocks.
+  void end_backups();
   void stop();
   /// Leaves the stores as a stopped node does, so that the next start replays little. The node may
   /// go on.
@@ -79,11 +86,15 @@ class node::internals : public groups::cluster_parts,
   std::set<std::string> dispensable;  ///< the groups that readiness ignores
   bool is_stop_called = false;
   std::shared_future<void> background_stop;  ///< valid if an own thread called stop() first
+  std::mutex backups_guard;  ///< of the next two; see backup/backup_services.hpp
+  std::shared_ptr<groups::backup_services> backups;
+  std::function<void()> stop_backups;
   std::shared_ptr<groups::local_backend> backend;
   std::shared_ptr<groups::neighbours> others;
   std::shared_ptr<groups::stored_groups> stored;
   std::shared_ptr<groups::replica_keeper> replicas;  ///< null without a directory
   std::shared_ptr<groups::directory_keeper> upkeep;
+  std::shared_ptr<groups::group_changer> changer;
   std::shared_ptr<groups::inbound_service> inbound;
   groups::disk_keeper disk;
   groups::node_watchers watchers;

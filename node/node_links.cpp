@@ -5,6 +5,7 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
 #include "cluster/founding/roster_keeper.hpp"
+#include "cluster/planning/group_changer.hpp"
 #include "codec/cluster_name.hpp"
 #include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
@@ -79,6 +80,7 @@ std::optional<start_failure> node::internals::listen() {
   l.client_memory = options.client_memory;
   inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, snapshotter,
                                                       others);
+  inbound->serve_catalog(std::bind_front(&groups::group_changer::ask, changer));
   if (simulator_ != nullptr) {
     simulator_->listen(l.identity, inbound);
     return std::nullopt;

@@ -1,9 +1,10 @@
-// How a node registers apps, and runs the shards that its replica keeper asks for.
+// How a node registers apps and kinds, and runs the shards that its replica keeper asks for.
 
 #include <algorithm>
 #include <future>
 #include <iterator>
 
+#include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
@@ -29,6 +30,22 @@ void replace_app(groups::app_table& table, const groups::app_spec& former, group
   former.stop();
 }
 
+/// The error is what went wrong in the program's factory.
+raft::expected<groups::group_spec, std::string> spec_from(const groups::app_spec& app,
+                                                          const persistence::replica_record& shard,
+                                                          raft::group_id id) {
+  if (!app.is_kind()) return app.make_replica(shard.shard, id);
+  try {
+    auto spec = app.make_group(shard.name());
+    if (spec.make_processor) return spec;
+    return raft::unexpected(std::string("returned no processor"));
+  } catch (const std::exception& e) {
+    return raft::unexpected("threw an exception: " + std::string(e.what()));
+  } catch (...) {
+    return raft::unexpected(std::string("threw an exception"));
+  }
+}
+
 }  // namespace
 
 error node::internals::add_app(groups::app_spec app) {
@@ -49,6 +66,27 @@ error node::internals::add_app(groups::app_spec app) {
   replicas->app_added();
   if (const auto to = keeper->get()) actors::send(*to, groups::groups_added{});
   return {};
+}
+
+error node::internals::add_kind(const std::string& kind,
+                                std::function<groups::group_spec(const std::string&)> make) {
+  if (!codec::is_valid_kind(kind)) {
+    return {error_code::invalid_argument,
+            "'" + kind + "' is not a valid name for a kind: use a letter, then letters, digits, " +
+                "'_' or '-', at most 64 bytes, and not 'cluster'",
+            {}};
+  }
+  groups::app_spec app;
+  app.name = kind;
+  app.shard_count = 0;
+  const auto versions = monitors->declared(codec::group_id_of(kind));
+  app.versions = {versions.lowest, versions.highest};
+  app.make_group = std::move(make);
+  for (const auto& [id, record] : log->replicas()) {
+    if (record->app != kind || !record->is_live()) continue;
+    app.stored_through = std::max(app.stored_through, *record->created);
+  }
+  return add_app(std::move(app));
 }
 
 void node::internals::host_worker_apps(groups::app_table::worker_app_maker make) {
@@ -143,7 +181,12 @@ void node::internals::start_replica_keeper() {
              app->registration == shard.registration;
     }
     persistence::status raise_level() override {
-      return node_.raise_level(level_of(codec::feature::shards));
+      // The node has seen the kind in the directory, perhaps in a snapshot, so the level is agreed.
+      bool has_kinds = false;
+      read_directory([&](const placement::directory& state) {
+        has_kinds = std::ranges::any_of(state.apps, [](auto& app) { return app.second.is_kind(); });
+      });
+      return node_.raise_level(level_of(has_kinds ? codec::feature::kinds : codec::feature::shards));
     }
     bool start(raft::group_id id, const persistence::replica_record& shard) override {
       if (node_.groups->find(shard.name())) return false;
@@ -153,17 +196,26 @@ void node::internals::start_replica_keeper() {
       if (has_unknown_shards()) mark_as_copies({id});
       const auto start = start_of_shard(shard.initial, is_copy(id));
       node_.nodes_->set_founding(id, {.start = start, .is_founded = true, .is_shard = true});
-      auto spec = app->make_replica(shard.shard, id);
-      spec.name = shard.name();
-      spec.id = id;
-      spec.app = shard.app;
-      node_.start_shard(std::move(spec));
+      auto spec = spec_from(*app, shard, id);
+      if (!spec) {
+        if (failed_.insert(id).second) {
+          actors::log_error("group {}: the factory {}; trying again", shard.name(), spec.error());
+        }
+        return false;
+      }
+      failed_.erase(id);
+      spec->name = shard.name();
+      spec->id = id;
+      spec->app = shard.app;
+      spec->is_of_kind = shard.is_of_kind();
+      node_.start_shard(*std::move(spec));
       return true;
     }
     bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
     void erased(raft::group_id id) override {
       node_.nodes_->forget(id);
-      node_.monitors->faults().forget(id);
+      node_.monitors->forget(id);
+      failed_.erase(id);
     }
     bool has_unknown_shards() override { return is_copy(groups::unknown_shards); }
     void resolve_unknown_shards(const groups::group_ids& ids) override {
@@ -180,6 +232,7 @@ void node::internals::start_replica_keeper() {
     }
 
     internals& node_;
+    groups::group_ids failed_;  ///< the failure of their factory is logged
   };
   replicas = std::make_shared<groups::replica_keeper>(
       *system_,

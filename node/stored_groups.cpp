@@ -34,10 +34,14 @@ group_problem unregistered_problem(const std::string& name, raft::group_id group
   return {problem_kind::unregistered, message};
 }
 
-group_problem unregistered_shard_problem(const std::string& app) {
-  return {problem_kind::unregistered,
-          "this node stores the shard, but its app is not registered. Register the app again" +
-              persistence::worded(", or delete the data with troupectl app remove " + app, "")};
+group_problem unregistered_shard_problem(const persistence::replica_record& shard) {
+  const std::string what =
+      shard.is_of_kind()
+          ? "this node stores the group, but its kind is not added. Add the kind again"
+          : "this node stores the shard, but its app is not registered. Register the app again";
+  return {
+      problem_kind::unregistered,
+      what + persistence::worded(", or delete the data with troupectl app remove " + shard.app, "")};
 }
 
 error stopping_error() {
@@ -120,7 +124,8 @@ unregistered_group stored_groups::describe(raft::group_id group) {
   if (const auto shard = log_.replica(group)) {
     shown.name = shard->name();
     shown.app = shard->app;
-    shown.problems.push_back(unregistered_shard_problem(shard->app));
+    shown.is_of_kind = shard->is_of_kind();
+    shown.problems.push_back(unregistered_shard_problem(*shard));
   } else {
     shown.name = name_of(group);
     shown.problems.push_back(unregistered_problem(shown.name, group));
@@ -147,13 +152,16 @@ void stored_groups::finish_adding() {
   if (!is_adding()) return;  // without waiting for an erasure
   const std::lock_guard turn(disk_);
   if (!is_adding()) return;
+  std::set<std::string> logged;  // one line for each kind
   for (const auto group : log_.groups_with_history()) {
     const auto shard = log_.replica(group);
     if (shard && shard->registration != 0) continue;  // no program registers a worker app
     const busy_with reading(*this, shard ? codec::group_id_of(shard->app) : group);
     if (reading.is_claimed) continue;
     auto found = describe(group);
-    actors::log_warning("group {}: {}", found.stored.name, found.stored.problems.front().message);
+    if (const auto& shown = found.stored; !shown.is_of_kind || logged.insert(shown.app).second) {
+      actors::log_warning("group {}: {}", shown.name, shown.problems.front().message);
+    }
     const std::lock_guard lock(guard_);
     unregistered_.emplace(group, std::move(found));
   }
@@ -177,7 +185,7 @@ std::vector<unregistered_group> stored_groups::unregistered() const {
   // The replica keeper may have deleted a shard since it was listed.
   std::erase_if(all, [this](const auto& group) {
     const auto shard = log_.replica(group.id);
-    return shard && !shard->is_live();
+    return shard ? !shard->is_live() : group.stored.is_of_kind;
   });
   std::sort(all.begin(), all.end(),
             [](const auto& a, const auto& b) { return a.stored.name < b.stored.name; });

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <random>
 #include <string>
 #include <utility>
 
@@ -87,11 +86,9 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
   /// On the keeper's thread, because it takes time proportional to the number of groups.
   void plan(placement::cluster_reports reports) {
     after_keeper([this, reports = std::move(reports)] {
-      std::random_device random;
-      std::uniform_int_distribution<std::uint64_t> ids(placement::directory_group.value() + 1);
       auto& cluster = *parts_.cluster;
-      const auto asked = plan_worker_app(*cluster.snapshot(), reports, wanted_, cluster.now_ms(),
-                                         [&] { return raft::group_id{ids(random)}; });
+      const auto asked =
+          plan_worker_app(*cluster.snapshot(), reports, wanted_, cluster.now_ms(), draw_group_id);
       if (!asked) return fail(asked.error());
       cluster.propose(*asked, std::nullopt,
                       [self = shared_from_this()](const auto& r) { self->proposed(r); });

@@ -331,7 +331,10 @@ status log_store::impl::reset_replicas(const replica_records& records) {
   return shrink([&]() -> status {
     if (records.empty()) return {};
     if (auto begun = start_frame(0); !begun.ok()) return begun;
-    for (const auto& [group, record] : records) staging_.add_reset(group, log_of(group), record);
+    for (const auto& [group, record] : records) {
+      auto& log = log_of(group);
+      record ? staging_.add_reset(group, log, record) : staging_.add_erasure(group, {});
+    }
     return commit_shrinking();
   });
 }

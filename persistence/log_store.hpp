@@ -84,8 +84,8 @@ class log_store {
   /// `initial`.
   status erase(raft::group_id group, const raft::configuration& initial);
   /// Gives each group this record, an empty log, and the term and vote of the record's tombstone,
-  /// all or nothing, with one sync. The groups must not be running. Fails like append(). Programs
-  /// below feature level 2 cannot read the log afterwards.
+  /// all or nothing, with one sync. A null record erases the group. The groups must not be running.
+  /// Fails like append(). Programs below feature level 2 cannot read the log afterwards.
   status reset_replicas(const replica_records& records);
   /// Null if the group never was a shard on this node. Does not wait for the disk.
   [[nodiscard]] std::shared_ptr<const replica_record> replica(raft::group_id group) const;

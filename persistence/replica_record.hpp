@@ -21,9 +21,11 @@ struct replica_record {
   raft::configuration initial;  ///< empty: the replica waits to be added
   std::optional<codec::tombstone> tombstone;
   std::uint64_t registration = 0;  ///< tells apps of the same name apart; 0 unless workers run it
+  std::string key{};               ///< only of a kind's group; `app` is the kind, without shards
 
+  [[nodiscard]] bool is_of_kind() const { return !key.empty(); }
   [[nodiscard]] std::string name() const {
-    return codec::shard_group_name(app, shard, shard_count);
+    return is_of_kind() ? app + ':' + key : codec::shard_group_name(app, shard, shard_count);
   }
   /// Whether the replica exists and its deletion has not begun.
   [[nodiscard]] bool is_live() const {

@@ -58,7 +58,7 @@ class sessions {
                     time_rule rule = time_rule::greatest_stamp)
       : records_(records), limits_(limits), rule_(rule) {}
 
-  /// The entry at `index` is a registration: opens a session called after it. Always an answer.
+  /// Handles a registration: opens a session whose id is `index`, and returns that as the index.
   session_answer open(const codec::session_header& h, raft::log_index index, raft::term term);
   /// Whether the command is to be applied, which stands in an entry of `term`; brings the session's
   /// time and acknowledgements up to date. Forgets sessions that were not used for their time to

@@ -336,7 +336,8 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
             const auto app = durable::find_app(on, name);
             return app ? app->active_schema(0) : nullptr;
           };
-          auto why = http::check_client_request(who->accounts(), user, request, schema_of);
+          const auto is_kind = [&on](const auto& name) { return groups::is_kind_on(on, name); };
+          auto why = http::check_client_request(who->accounts(), user, request, schema_of, is_kind);
           if (why.code != error_code::unknown_group) return why;
           return groups::explain_missing_app_locally(
               on, std::string(groups::app_named_by(request.group)));
@@ -377,6 +378,13 @@ server& server::add(std::shared_ptr<processor> p, std::optional<text_form> form)
   auto name = p->group();
   auto make = [p = std::move(p)](node& on, const std::string&) { return on.add(p); };
   return add(std::move(name), std::move(make), std::move(form));
+}
+
+server& server::add_kind(std::string kind, processor_factory make, std::optional<text_form> form) {
+  auto add_to = [make = std::move(make)](node& on, const std::string& name) {
+    return on.add_kind(name, make);
+  };
+  return add(std::move(kind), std::move(add_to), std::move(form));
 }
 
 server& server::add(const app& added) {

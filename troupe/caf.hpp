@@ -64,6 +64,11 @@ using groups::processor_maker;
 /// Like node::add(), with the same waiting and errors, for a group whose processor is an actor.
 error add_actor_processor(node& on, std::string name, processor_maker maker);
 
+/// Like node::add_kind(), for groups whose processors are actors. `make` is called like a
+/// processor_factory, and its result each time that replica restarts.
+error add_actor_processor_kind(node& on, const std::string& kind,
+                               std::function<processor_maker(const std::string& group)> make);
+
 /// Internal: compiles only for a signature of CAF 0.17.
 template <class Signature>
 struct checked_caf_signature : std::true_type {
@@ -139,6 +144,29 @@ error add_actor(node& on, std::string name, Make make) {
     };
   }
   return add_actor_processor(on, std::move(name), std::move(maker));
+}
+
+/// Like add_actor(), for the groups of a kind: `make(Actor::pointer, replica, group)` also gets the
+/// group's name. It may be called on several threads at once.
+template <class Actor, class Make>
+error add_actor_kind(node& on, const std::string& kind, Make make) {
+  constexpr bool is_callable = requires(const Make& f, typename Actor::pointer self) {
+    f(self, replica(nullptr), kind);
+  };
+  static_assert(is_callable,
+                "troupe: give add_actor_kind a processor_actor<...> and a function with the "
+                "parameters (Actor::pointer, troupe::replica, const std::string& group)");
+  if constexpr (is_callable) {
+    return add_actor_processor_kind(on, kind, [make](const std::string& group) -> processor_maker {
+      return [make, group](caf::actor_system& system,
+                           const std::shared_ptr<persistence::group_state>& data) {
+        return actors::processor_actor(
+            system.spawn([make, group, data](typename Actor::pointer self) ->
+                         typename Actor::behavior_type { return make(self, replica(data), group); }));
+      };
+    });
+  }
+  return {};
 }
 
 /// Like group::propose().

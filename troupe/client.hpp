@@ -12,6 +12,7 @@
 
 #include "raft/expected.hpp"
 #include "troupe/group.hpp"
+#include "troupe/kinds.hpp"
 #include "troupe/tls.hpp"
 
 namespace troupe {
@@ -27,8 +28,8 @@ struct client_options {
   tls_ptr tls{};
 };
 
-/// Thread-safe. Only the destructor blocks.
-class client {
+/// Thread-safe. Only the destructor blocks. Its base creates, removes and lists groups.
+class client : public group_catalog {
  public:
   /// Returns at once and connects in the background; requests wait for a connection until their
   /// timeout. Fails with invalid_argument if there is no endpoint or one is not host:port. If the
@@ -36,7 +37,7 @@ class client {
   static raft::expected<std::unique_ptr<client>, error> connect(client_options options);
   /// Completes every request in flight, possibly with outcome_unknown, and joins the threads. In a
   /// completion it cannot, and aborts the process with a message.
-  ~client();
+  ~client() override;
   client(const client&) = delete;
   client& operator=(const client&) = delete;
 
@@ -51,6 +52,9 @@ class client {
 
  private:
   explicit client(std::shared_ptr<internals> parts);
+  void ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                   completion done) override;
+
   std::shared_ptr<internals> internals_;
 };
 

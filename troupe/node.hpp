@@ -18,6 +18,7 @@
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 #include "troupe/group.hpp"
+#include "troupe/kinds.hpp"
 #include "troupe/processor.hpp"
 #include "troupe/status.hpp"
 #include "troupe/tls.hpp"
@@ -125,12 +126,13 @@ inline void report_missing_value(const start_failure& why) {
 }
 
 /// Open it, add() the same processors on every node, then send requests through group(). Each
-/// `done` is called once, from any thread, and must not block.
+/// `done` is called once, from any thread, and must not block. For groups that come and go, see
+/// add_kind(), and group_catalog for create_group(), remove_group() and list_groups().
 ///
 /// A function does not block unless its comment says so. Any thread may call any function: where
 /// waiting would stall the node, it starts the work and returns. The node's *own threads* are those
 /// that run handlers of io(), HTTP routes, completions, processors, effects and on_fatal.
-class node : public cluster_view {
+class node : public cluster_view, public group_catalog {
  public:
   /// For change_members(): a `transition` and a list of `changes`. An empty list ends a joint
   /// configuration.
@@ -159,17 +161,18 @@ class node : public cluster_view {
   /// Starts an app of durable actors (actor.hpp) as a group with the app's name and versions. Link
   /// troupe::durable. Appends the name to a file. Errors: duplicate_group, invalid_argument.
   error add(const app& added);
+  /// Lets this node hold groups named `KIND:KEY`, which create_group() makes at run time. Call it
+  /// on every node at each start: stored groups then run again by themselves. Kinds, apps and
+  /// groups share one namespace. Appends the name to a file. Errors: duplicate_group,
+  /// invalid_argument.
+  error add_kind(const std::string& kind, processor_factory make);
   /// Declares that all processors are added, so stored groups without one are reported as
   /// unregistered. Without this call, that happens 10 s after the last add(). Groups may still be
   /// added later. Blocks on the disk while it reads the unregistered groups.
   void finish_adding();
-  /// Erases an unregistered group's log and state on every node. Nothing was changed after refused
-  /// (a node registers the group or does not respond), unknown_group or invalid_argument. After
-  /// outcome_unknown, call it again.
-  void remove_group(const std::string& group, std::function<void(error)> done);
   /// Declares the processor versions that this program supports; the default is 1 to 1. Call it
-  /// before add(). The highest version that all members support becomes active, and apply() reads
-  /// it from command::version. Error: invalid_argument.
+  /// before add(), or with a kind's name before add_kind(). The highest version that all members
+  /// support becomes active, and apply() reads it from command::version. Error: invalid_argument.
   error versions(const std::string& group, std::uint32_t lowest, std::uint32_t highest);
 
   /// A handle to the group. Any node accepts any request and forwards it to the leader if needed.
@@ -268,6 +271,9 @@ class node : public cluster_view {
 
  private:
   explicit node(std::shared_ptr<internals> parts);
+  void ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                   completion done) override;
+
   std::shared_ptr<internals> internals_;
 };
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "troupe/kinds.hpp"
 #include "troupe/test_cluster.hpp"
 
 namespace troupe::testing {
@@ -24,12 +25,14 @@ struct processes_options {
   /// Chooses the faults of random_faults(). Real timing differs between runs all the same.
   random_seed seed{};
   std::vector<std::string> flags{};  ///< for every node, such as {"--log-level", "debug"}
+  /// With `replicas`: a node that is down for this long has its replicas rebuilt on the others.
+  std::chrono::milliseconds repair_after{300'000};
 };
 
 class processes final : public test_cluster {
  public:
   /// `program` is the path of an executable that calls server::run(), and `group` the name of its
-  /// app or processor. Returns when all nodes are ready and the replicas are placed.
+  /// app, processor or kind. Returns when all nodes are ready and the replicas are placed.
   processes(const std::string& program, std::string group, const processes_options& options = {});
   /// Kills the nodes and deletes their directories. They are also killed if this thread ends.
   ~processes() override;
@@ -45,6 +48,11 @@ class processes final : public test_cluster {
   [[nodiscard]] troupe::group group(const std::string& name);
   /// Like leader(), for any group of the program, or a shard of any app. Both ignore paused nodes.
   [[nodiscard]] int leader(const std::string& name, int shard = 0);
+  /// The nodes that vote in the group, once they have its data. Empty if no running node knows it.
+  [[nodiscard]] std::vector<int> replicas_of(const std::string& name);
+
+  /// Creates, removes and lists the groups of kinds. Pass its futures to await().
+  [[nodiscard]] group_catalog& catalog();
 
   /// Stops a running node with SIGSTOP, until resume(), kill() or an upgrade. Its connections stay
   /// open. As in a simulation, heal() does not resume it.
@@ -75,7 +83,7 @@ class processes final : public test_cluster {
   /// `health` is "live" or "ready".
   void wait_until_node_is(int node, const std::string& health);
   void find_shards(const std::string& program);
-  void enable_placement(int replicas);
+  void enable_placement(const processes_options& options);
 
   struct parts;
   std::unique_ptr<parts> parts_;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "troupe/kinds.hpp"
 #include "troupe/module.hpp"
 
 namespace troupe {
@@ -46,14 +47,16 @@ class server {
   server& add(std::shared_ptr<processor> p, std::optional<text_form> form = {});
   /// Adds an app of durable actors; see actor.hpp.
   server& add(const app& added);
-  /// Adds a group that is created in another way, such as by add_actor_processor().
+  /// See node::add_kind(). Groups are then created over HTTP, by troupectl, a client or a module.
+  server& add_kind(std::string kind, processor_factory make, std::optional<text_form> form = {});
+  /// Adds a group or kind in another way, such as by add_actor_processor() or add_actor_kind().
   server& add(std::string name, group_maker make, std::optional<text_form> form = {});
   /// Adds settings, HTTP routes, metrics or hooks. Modules start in the order in which they were
   /// added and stop in reverse order.
   server& add_module(std::shared_ptr<server_module> module);
   /// Declares the versions that a group's processor supports, 1 to 1 unless declared. A version
   /// becomes active, as command::version, once all nodes support it. run() fails if the range is
-  /// empty or add() was not called for the group.
+  /// empty, or if no group or kind of that name was added.
   server& versions(std::string group, std::uint32_t lowest, std::uint32_t highest);
   server& describe(program_info program);
 

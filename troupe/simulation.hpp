@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "troupe/app.hpp"
+#include "troupe/kinds.hpp"
 #include "troupe/processor.hpp"
 #include "troupe/test_cluster.hpp"
 
@@ -73,11 +74,15 @@ struct recorded_effect {
 
 class simulation final : public test_cluster {
  public:
-  /// Both return when every shard has a leader.
+  /// All return when every shard has a leader.
   explicit simulation(const app& tested, const simulation_options& options = {});
   /// For a plain processor. `make` must return a new object whenever a node starts.
   explicit simulation(std::function<std::shared_ptr<processor>()> make,
                       const simulation_options& options = {});
+  /// For one group of a kind, named `KIND:KEY`. Groups do not affect each other, so one stands for
+  /// all. To create and remove them, use testing::processes.
+  simulation(const processor_factory& make, const std::string& group,
+             const simulation_options& options = {});
   ~simulation() override;
 
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;

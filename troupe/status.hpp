@@ -88,7 +88,8 @@ struct group_status {
   group_versions versions{};
   std::uint64_t processor_exceptions = 0;  ///< thrown by apply, queries and hooks since the start
   raft::group_id id{};
-  std::string app{};  ///< of a shard; empty for a group that is on every node
+  std::string app{};        ///< of a shard, or the kind; empty for a group that is on every node
+  bool is_of_kind = false;  ///< `app` is a kind
 };
 
 /// A replica of a shard that the directory does not place on this node. It is kept until the

@@ -289,7 +289,8 @@ export const cluster = {
   nodes: async () => (await json("GET", "/nacos/v1/core/cluster/nodes")).data,
   /** @returns {Promise<string>} */
   metrics: async () => (await request("GET", "/metrics", {}, {})).text(),
-  groups: () => json("GET", "/admin/v1/groups"),
+  /** @param {string} [name] of a kind's group that must be listed */
+  groups: (name = "") => json("GET", "/admin/v1/groups", { kinds: "summary", with: name }),
   /** @returns {Promise<{name: string, help: string, state_query: string | null}[]>} */
   calls: async () => (await json("GET", "/admin/v1/calls")).groups,
   /**

@@ -46,6 +46,12 @@ version_range apply_monitors::declared(raft::group_id group) const {
   return found == declared_.end() ? version_range{} : found->second;
 }
 
+void apply_monitors::forget(raft::group_id group) {
+  faults_.forget(group);
+  const std::scoped_lock lock(guard_);
+  declared_.erase(group);
+}
+
 void apply_monitors::add_changed(raft::group_id group) {
   const std::scoped_lock lock(guard_);
   changed_.push_back(group);

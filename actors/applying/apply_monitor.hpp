@@ -106,6 +106,8 @@ class apply_monitors {
   [[nodiscard]] fault_log& faults() { return faults_; }
   void declare(raft::group_id group, version_range supported);
   [[nodiscard]] version_range declared(raft::group_id group) const;
+  /// For a replica that was deleted.
+  void forget(raft::group_id group);
 
   void add_changed(raft::group_id group);
   /// The groups whose monitors changed since the last call; each is listed once.

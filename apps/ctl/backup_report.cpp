@@ -7,9 +7,11 @@
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
+#include <map>
 
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "codec/short_listing.hpp"
 
 namespace troupe::apps {
 
@@ -71,9 +73,7 @@ void print_warning(const std::string& text) {
 }
 
 std::string names_text(const std::vector<std::string>& names) {
-  std::string text;
-  for (const auto& name : names) text.append(text.empty() ? "" : ", ").append(name);
-  return text;
+  return codec::list_of_groups(names);
 }
 
 std::string bytes_text(std::uint64_t bytes) {
@@ -100,6 +100,7 @@ void report_groups(const session& s, std::ostream& out, const std::vector<saved_
   if (s.output == output_format::json) {
     auto shown = json::array();
     for (const auto& g : groups) {
+      if (g.was_removed()) continue;
       shown.push_back({{"group", g.group.name},
                        {"index", g.group.index.value()},
                        {"records", g.records},
@@ -112,9 +113,20 @@ void report_groups(const session& s, std::ostream& out, const std::vector<saved_
     return;
   }
   table lines({"GROUP", "INDEX", "RECORDS", "HASH"});
+  std::map<std::string, std::pair<std::size_t, std::uint64_t>> kinds;  // groups and records
   for (const auto& g : groups) {
+    if (g.is_of_kind) {
+      auto& [count, records] = kinds[std::string(codec::app_of_shard(g.group.name))];
+      count += g.was_removed() ? 0 : 1;
+      records += g.records;
+      continue;
+    }
     lines.add(
         {g.group.name, to_string(g.group.index), std::to_string(g.records), hash_text(g.hash)});
+  }
+  for (const auto& [kind, sum] : kinds) {
+    const auto count = std::to_string(sum.first) + (sum.first == 1 ? " group" : " groups");
+    lines.add({(kind + ": ").append(count), "-", std::to_string(sum.second), "-"});
   }
   lines.print(out);
   out << summary << '\n';

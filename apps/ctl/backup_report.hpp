@@ -36,11 +36,15 @@ struct saved_group {
   std::uint64_t records = 0;
   std::uint64_t hash = 0;
   bool is_unchanged = false;  ///< copied from an earlier backup
+  bool is_of_kind = false;
+
+  /// While the backup was being made.
+  [[nodiscard]] bool was_removed() const { return is_of_kind && group.index.is_none(); }
 };
 
 /// Prints a line to stderr, replacing the progress line.
 void print_warning(const std::string& text);
-/// "a, b, c"
+/// "a, b, c"; see codec::list_of_groups().
 std::string names_text(const std::vector<std::string>& names);
 /// "1.5 MiB"
 std::string bytes_text(std::uint64_t bytes);

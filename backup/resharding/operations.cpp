@@ -1,12 +1,12 @@
 #include "backup/resharding/operations.hpp"
 
 #include <algorithm>
-#include <random>
 #include <utility>
 #include <vector>
 
 #include "backup/cluster_survey.hpp"
 #include "backup/resharding/frozen_shards.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
 #include "codec/feature.hpp"
@@ -29,7 +29,7 @@ raft::expected<std::shared_ptr<const placement::directory>, error> directory_wit
         app, "that needs feature level 5. Upgrade every node, then run troupectl finish-upgrade");
   }
   auto state = current_directory(on);
-  if (!state || (*state)->apps.contains(app)) return state;
+  if (!state || ((*state)->apps.contains(app) && !(*state)->is_kind(app))) return state;
   return raft::unexpected(error{
       error_code::unknown_group, "there is no app '" + app + "'; see troupectl app list", {}});
 }
@@ -48,9 +48,7 @@ placement::begin_resharding new_attempt(node& on, const placement::directory& st
   if (const auto* last = placement::lookup(state.reshardings, app)) {
     asked.number = std::max(asked.number, last->number + 1);
   }
-  std::random_device random;
-  std::uniform_int_distribution<std::uint64_t> ids(placement::directory_group.value() + 1);
-  while (asked.shards.size() < count) asked.shards.emplace_back(ids(random));
+  while (asked.shards.size() < count) asked.shards.push_back(draw_group_id());
   return asked;
 }
 

@@ -13,6 +13,7 @@ from . import clusters
 
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 ANSWER_SECONDS = 60
+CHANGE_SECONDS = 900
 POLL_SECONDS = 0.05
 
 
@@ -63,6 +64,14 @@ class GroupNode:
         if line is None:
             raise SystemExit(f"process {self.pid} does not respond")
         return json.loads(line)
+
+    def change(self, verb: str, first: int, count: int) -> None:
+        """Creates, writes to or removes groups of the kind."""
+        self.process.stdin.write(f"{verb} {first} {count}\n".encode())
+        self.process.stdin.flush()
+        line = self.line(time.monotonic() + CHANGE_SECONDS)
+        if line != "{}":
+            raise SystemExit(f"{verb} has failed: {line}")
 
     def kill(self):
         self.process.kill()

@@ -1,6 +1,6 @@
 // troupe-bench-node: one node with many key-value groups, for measurements. Prints `ready` with the
-// time that it took, as JSON; then `status` on its input is answered with one line of JSON. Ends by
-// SIGTERM or SIGINT.
+// time that it took, as JSON; then `status` on its input is answered with one line of JSON. So are
+// `create`, `write` and `remove`, followed by a first group and a count. Ends by SIGTERM or SIGINT.
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
@@ -53,8 +53,8 @@ void describe(CLI::App& app, arguments& given) {
       ->delimiter(',')
       ->required();
   app.add_option("--data-dir", given.node.data_directory, "data directory")->required();
-  app.add_option("--groups", given.groups, "number of groups (default 1)")
-      ->check(CLI::Range(1, 1'000'000));
+  app.add_option("--groups", given.groups, "number of groups (default 1); 0 adds the kind load")
+      ->check(CLI::Range(0, 1'000'000));
   describe_times(app, given.node);
   app.add_option("--log-entries-max", given.node.log_entries_max,
                  "compact a group's log beyond this many entries");
@@ -120,13 +120,22 @@ class service {
           if (failed) return;  // nobody will ask
           const auto command = given_.substr(0, size - 1);
           given_.erase(0, size);
-          if (command == "status") {
-            std::cout << troupe::bench::as_json(node_.summary()) << std::endl;
-          } else {
-            std::cout << R"({"error": "the only command is: status"})" << std::endl;
-          }
+          std::cout << response_to(command) << std::endl;
           read_command();
         });
+  }
+
+  std::string response_to(const std::string& command) {
+    if (command == "status") return troupe::bench::as_json(node_.summary());
+    std::istringstream words(command);
+    std::string verb;
+    std::size_t first = 0;
+    std::size_t count = 0;
+    const bool is_valid = words >> verb >> first >> count &&
+                          (verb == "create" || verb == "write" || verb == "remove");
+    const auto failure = is_valid ? node_.change(verb, first, count)
+                                  : "use status, or create, write or remove with FIRST COUNT";
+    return (failure.empty() ? nlohmann::json::object() : nlohmann::json{{"error", failure}}).dump();
   }
 
   bench_node& node_;

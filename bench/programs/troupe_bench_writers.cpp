@@ -26,6 +26,7 @@ constexpr std::size_t command_bytes_max = 1024;
 struct arguments {
   std::vector<std::string> endpoints;
   std::size_t groups = 1000;
+  bool is_kind = false;
   bench::writers_options writers;
 };
 
@@ -37,6 +38,7 @@ void describe(CLI::App& app, arguments& given) {
       ->required();
   app.add_option("--groups", given.groups, "number of groups (default 1000)")
       ->check(CLI::Range(1, 1'000'000));
+  app.add_flag("--kind", given.is_kind, "the groups are those of the kind");
   app.add_option_function<std::int64_t>(
          "--pause-ms",
          [&given](std::int64_t ms) { given.writers.pause = std::chrono::milliseconds(ms); },
@@ -104,7 +106,7 @@ int main(int argc, char** argv) {
   }
   std::vector<group> targets;
   for (std::size_t i = 0; i < given.groups; ++i) {
-    targets.push_back((*connected)->group(bench::load_group_name(i)));
+    targets.push_back((*connected)->group(bench::load_group_name(i, given.is_kind)));
   }
   bench::group_writers writers(io, given.writers, std::move(targets));
   writers.start([] { std::cout << "writing" << std::endl; });

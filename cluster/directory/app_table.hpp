@@ -1,6 +1,6 @@
-// app_table: the apps that this program has added or workers have registered, and how to make a
-// replica of one of their shards. The directory decides which shards this node holds. Independent
-// of what an app is. Thread-safe.
+// app_table: the apps and kinds that this program has added or workers have registered, and how to
+// make a replica of one of their groups. The directory decides which groups this node holds.
+// Independent of what an app is. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -21,7 +21,7 @@ namespace troupe::groups {
 
 struct app_spec {
   std::string name;
-  std::uint32_t shard_count = 1;
+  std::uint32_t shard_count = 1;  ///< 0 for a kind
   placement::version_range versions;
   /// Called off the I/O threads each time this node starts to hold the shard. The gate of the
   /// result gets stop() when the replica is deleted or the node stops.
@@ -40,8 +40,15 @@ struct app_spec {
   std::function<app_spec(std::uint32_t shard_count)> with_shard_count{};
   /// When it replaced an app with another count, unless the node was starting.
   std::optional<clock::time_point> resharded_at{};
+  /// A kind has this in place of `make_replica`. It may throw.
+  std::function<group_spec(const std::string& group)> make_group{};
+  /// Of a kind: the newest of the replicas that the node had stored when the kind was added.
+  /// Readiness ignores later groups, or every creation would make the node unready for a moment.
+  placement::generation stored_through{};
 
+  [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   [[nodiscard]] bool allows(std::uint32_t count) const {
+    if (is_kind() || count == 0) return count == shard_count;
     return registration != 0 || count == shard_count || count <= shard_count_max;
   }
 };

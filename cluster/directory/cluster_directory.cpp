@@ -1,6 +1,7 @@
 #include "cluster/directory/cluster_directory.hpp"
 
 #include <algorithm>
+#include <random>
 #include <utility>
 
 #include "cluster/directory/directory_processor.hpp"
@@ -48,9 +49,10 @@ class replicated_directory final : public cluster_directory {
 
   [[nodiscard]] std::optional<group_route> route(const std::string& group) const override {
     std::optional<group_route> found;
+    const auto wanted = codec::split_exact_name(group);
     view_->read([&](const placement::directory& state) {
-      const auto* id = placement::lookup(state.group_ids, group);
-      if (id == nullptr) return;
+      const auto* id = wanted.id.is_none() ? placement::lookup(state.group_ids, group) : &wanted.id;
+      if (id == nullptr || !state.groups.contains(*id)) return;
       found = {*id, state.groups.at(*id).possible_voters};
       std::ranges::stable_partition(found->nodes, [&](raft::node_id voter) {
         const auto* node = placement::lookup(state.nodes, voter);
@@ -86,12 +88,13 @@ class replicated_directory final : public cluster_directory {
                      });
   }
 
-  void catch_up(std::function<void(error)> done) override {
+  void catch_up(std::function<void(error)> done, std::chrono::milliseconds timeout) override {
     const auto backend = backend_.lock();
     if (!backend) return done(stopped());
-    backend->query(name_, {}, {}, [view = view_, done = std::move(done)](const result& replied) {
-      done(result_of_catch_up(*view, replied));
-    });
+    backend->query(name_, {}, {timeout},
+                   [view = view_, done = std::move(done)](const result& replied) {
+                     done(result_of_catch_up(*view, replied));
+                   });
   }
 
  private:
@@ -103,6 +106,12 @@ class replicated_directory final : public cluster_directory {
 };
 
 }  // namespace
+
+raft::group_id draw_group_id() {
+  thread_local std::random_device random;
+  std::uniform_int_distribution<std::uint64_t> ids(placement::directory_group.value() + 1);
+  return raft::group_id{ids(random)};
+}
 
 std::shared_ptr<cluster_directory> make_cluster_directory(std::weak_ptr<group_backend> backend) {
   return std::make_shared<replicated_directory>(std::move(backend));

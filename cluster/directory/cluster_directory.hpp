@@ -5,6 +5,7 @@
 // old.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -67,8 +68,12 @@ class cluster_directory {
   virtual void propose(const placement::command& command, std::optional<raft::term> expected_term,
                        std::function<void(directory_result)> done) = 0;
   /// After code ok, the view has everything that was committed before this call.
-  virtual void catch_up(std::function<void(error)> done) = 0;
+  virtual void catch_up(std::function<void(error)> done,
+                        std::chrono::milliseconds timeout = query_options{}.timeout) = 0;
 };
+
+/// For a new placed group. A random id is new even to a directory that a rescue has rolled back.
+raft::group_id draw_group_id();
 
 /// `backend` takes the proposals and queries of the directory's group.
 std::shared_ptr<cluster_directory> make_cluster_directory(std::weak_ptr<group_backend> backend);

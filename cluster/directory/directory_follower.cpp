@@ -54,7 +54,11 @@ group_entry_ptr reference_of(const peer_table& nodes, const local_groups& groups
   group_entry_ptr first;
   cluster.read([&](const placement::directory& state) {
     for (const auto& [name, app] : state.apps) {
-      if (!first) first = groups.find(codec::shard_group_name(name, 0, app.shard_count));
+      if (first || app.is_kind()) continue;
+      first = groups.find(codec::shard_group_name(name, 0, app.shard_count));
+    }
+    for (auto next = state.groups.begin(); !first && next != state.groups.end(); ++next) {
+      if (state.is_kind(next->second.app)) first = groups.find(next->first);
     }
   });
   return first;

@@ -1,6 +1,7 @@
 #include "cluster/directory/directory_placement.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <utility>
 
@@ -40,6 +41,11 @@ name_check rejected_name(error_code code, std::string message) {
   return {.outcome = result(raft::unexpected(error{code, std::move(message), {}}))};
 }
 
+name_check unknown_name(std::string_view group) {
+  return rejected_name(error_code::unknown_group,
+                       "No corresponding Raft Group found : " + std::string(group));
+}
+
 class directory_placement final : public group_placement {
  public:
   explicit directory_placement(const cluster_parts& node)
@@ -57,6 +63,7 @@ class directory_placement final : public group_placement {
   }
 
   [[nodiscard]] name_check check_name(const std::string& group, bool is_remote) const override {
+    if (auto checked = check_kind(group, is_remote)) return *std::move(checked);
     const std::string app(app_named_by(group));
     // Clients and other nodes reach a starting node before it has its groups and the directory.
     const bool is_adding = apps_->is_adding();
@@ -92,14 +99,21 @@ class directory_placement final : public group_placement {
       return rejected_name(error_code::no_leader,
                            "this node has not started group '" + group + "' yet");
     }
-    auto unknown =
-        rejected_name(error_code::unknown_group, "No corresponding Raft Group found : " + group);
+    auto unknown = unknown_name(group);
     unknown.may_be_new =
         shard_count == 0 && has_directory && !is_listed && codec::is_valid_group_name(app);
     return unknown;
   }
 
-  void catch_up(std::function<void(error)> done) override { directory_->catch_up(std::move(done)); }
+  void catch_up(std::function<void(error)> done) override {
+    directory_->catch_up([has_read = has_read_, done = std::move(done)](error why) {
+      // Without a quorum in the directory, the view is the best that this node can have.
+      const bool is_down =
+          why.code == error_code::no_leader || why.code == error_code::read_timed_out;
+      if (why.code == error_code::ok || is_down) *has_read = true;
+      done(std::move(why));
+    });
+  }
 
   [[nodiscard]] bool may_wait(const std::string& group, std::string_view query) const override {
     const auto app = apps_->find(app_named_by(group));
@@ -126,6 +140,14 @@ class directory_placement final : public group_placement {
     return has_moved;
   }
 
+  [[nodiscard]] bool may_exist(raft::group_id group) const override {
+    bool is_possible = true;
+    directory_->read([&](const placement::directory& state) {
+      is_possible = state.last_removals.empty() || state.groups.contains(group);
+    });
+    return is_possible;
+  }
+
   [[nodiscard]] std::uint32_t version_for(raft::group_id shard,
                                           const raft::configuration& members) const override {
     std::uint32_t version = 0;
@@ -143,6 +165,46 @@ class directory_placement final : public group_placement {
   }
 
  private:
+  /// None unless the name is, or may be, that of a kind's group.
+  [[nodiscard]] std::optional<name_check> check_kind(const std::string& group,
+                                                     bool is_remote) const {
+    const auto wanted = codec::split_exact_name(group);
+    const std::string kind(codec::kind_named_by(wanted.name));
+    if (kind.empty()) return std::nullopt;
+    const auto added = apps_->find(kind);
+    bool is_kind = added && added->is_kind();
+    bool is_app = added && !is_kind;
+    raft::group_id id;
+    directory_->read([&](const placement::directory& state) {
+      if (!state.apps.contains(kind)) return;
+      is_kind = state.is_kind(kind);
+      is_app = !is_kind;
+      const auto* named = placement::lookup(state.group_ids, std::string(wanted.name));
+      if (named != nullptr) id = *named;
+    });
+    if (is_app) return std::nullopt;
+    if (id.is_none()) {
+      auto why = check_level(*facts_, codec::feature::kinds, "kind '" + kind + "'");
+      const bool has_no_kinds = why.code == error_code::refused;
+      if (is_kind && has_no_kinds) return rejected_name(why.code, std::move(why.message));
+      // These may name an app that this node does not know yet.
+      const bool may_be_app = app_named_by(group) != group || (is_remote && apps_->is_adding());
+      if (!is_kind && (has_no_kinds || may_be_app)) return std::nullopt;
+    }
+    // After a restart, the view may still show an earlier group of that name.
+    if (!id.is_none() && (wanted.id.is_none() ? has_read_->load() : wanted.id == id)) {
+      return name_check{.exact_name = codec::exact_group_name(wanted.name, id)};
+    }
+    auto unknown = id.is_none() ? unknown_name(wanted.name)
+                                : rejected_name(error_code::unknown_group,
+                                                "group '" + std::string(wanted.name) +
+                                                    "' was removed and created again; repeat the "
+                                                    "request if it is meant for the new group");
+    unknown.may_be_new = true;
+    return unknown;
+  }
+
+  const std::shared_ptr<std::atomic<bool>> has_read_ = std::make_shared<std::atomic<bool>>(false);
   const std::shared_ptr<const node_facts> facts_;
   const std::shared_ptr<const local_groups> groups_;
   const std::shared_ptr<cluster_directory> directory_;

@@ -35,16 +35,19 @@ bool follows_rescue(const placement::log_clock& last, raft::term term) {
   return term.value() >= last.position.term.value() + raft::rescue_term_leap;
 }
 
-bool needs_worker_apps(const placement::command& asked) {
-  if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->has_workers;
-  const auto* adopted = std::get_if<placement::adopt_group>(&asked);
-  return adopted != nullptr && adopted->app && adopted->app->has_workers();
-}
-
-/// The other commands of resharding act only on what these have stored.
-bool needs_resharding(const placement::command& asked) {
-  if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->is_restored;
-  return std::holds_alternative<placement::begin_resharding>(asked);
+/// The newest feature that a command uses. Those that are not listed act only on what these store.
+std::optional<codec::feature> feature_needed_by(const placement::command& asked) {
+  if (const auto* created = std::get_if<placement::create_app>(&asked)) {
+    if (created->shards.empty()) return codec::feature::kinds;
+    if (created->is_restored) return codec::feature::resharding;
+    if (created->has_workers) return codec::feature::worker_apps;
+  }
+  if (const auto* adopted = std::get_if<placement::adopt_group>(&asked); adopted && adopted->app) {
+    if (adopted->app->is_kind()) return codec::feature::kinds;
+    if (adopted->app->has_workers()) return codec::feature::worker_apps;
+  }
+  if (std::holds_alternative<placement::begin_resharding>(asked)) return codec::feature::resharding;
+  return std::nullopt;
 }
 
 class directory_processor final : public processor {
@@ -60,13 +63,10 @@ class directory_processor final : public processor {
     if (entry.index <= std::exchange(applied_, entry.index)) discard_batch();
     const auto decoded = placement::decode_entry(entry.data.view());
     if (!decoded) return reply::refused(decoded.error().what);
-    if (!codec::supports(entry.level, codec::feature::worker_apps) &&
-        needs_worker_apps(decoded->command)) {
-      return reply::refused("the directory is not at feature level 3 yet");
-    }
-    if (!codec::supports(entry.level, codec::feature::resharding) &&
-        needs_resharding(decoded->command)) {
-      return reply::refused("the directory is not at feature level 5 yet");
+    if (const auto needed = feature_needed_by(decoded->command);
+        needed && !codec::supports(entry.level, *needed)) {
+      return reply::refused("the directory is not at feature level " +
+                            std::to_string(static_cast<int>(*needed)) + " yet");
     }
 
     // Restored only once it matches the batch again, so an exception leaves no partial state.

@@ -11,9 +11,11 @@ namespace {
 directory_change change_of(const std::vector<directory_row>& rows) {
   directory_change change;
   for (const auto& row : rows) {
+    const auto kind = placement::kind_of(row.key);
     if (const auto group = placement::group_of(row.key); !group.is_none()) {
       change.groups.push_back(group);
-    } else if (placement::kind_of(row.key) != placement::row_kind::load_moved) {
+    } else if (kind != placement::row_kind::load_moved &&
+               kind != placement::row_kind::last_removals) {
       change.has_nodes_or_apps = true;
     }
   }

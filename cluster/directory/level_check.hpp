@@ -1,5 +1,5 @@
-// level_check: the error for a request that needs the directory before the cluster supports
-// it. Independent of the request.
+// level_check: the error for a request that needs a feature before the cluster supports it.
+// Independent of the request.
 #pragma once
 
 #include <algorithm>
@@ -16,19 +16,24 @@ inline codec::group_level reachable_level(const node_facts& facts) {
   return std::max(facts.nodes->agreed(), facts.nodes->common_level(facts.level_max));
 }
 
-/// no_leader: the level rises as soon as all nodes are connected. refused: it needs an operator.
-inline error check_placement_level(const node_facts& facts, const std::string& what) {
+/// For a feature that is not in use yet. no_leader: the level rises as soon as all nodes are
+/// connected. refused: it needs an operator. `what` is the subject of that message.
+inline error check_level(const node_facts& facts, codec::feature needed, const std::string& what) {
   const bool knows_all = std::ranges::all_of(facts.nodes->addresses(), [&facts](const auto& node) {
     return node.first == facts.self || facts.nodes->is_connected(node.first);
   });
-  constexpr auto needed = codec::feature::placement;
+  const auto level = "feature level " + std::to_string(static_cast<int>(needed));
   if (supports(reachable_level(facts), needed) ||
       (!knows_all && supports(facts.level_max, needed))) {
-    return {error_code::no_leader, "waits for all nodes to agree on feature level 2", {}};
+    return {error_code::no_leader, "waits for all nodes to agree on " + level, {}};
   }
   return {error_code::refused,
-          what + " needs feature level 2. Upgrade every node, then run troupectl finish-upgrade",
+          what + " needs " + level + ". Upgrade every node, then run troupectl finish-upgrade",
           {}};
+}
+
+inline error check_placement_level(const node_facts& facts, const std::string& what) {
+  return check_level(facts, codec::feature::placement, what);
 }
 
 }  // namespace troupe::groups

@@ -252,6 +252,10 @@ void check_zone_layout(const placement_summary& placement, findings& out) {
 
 // ---- programs ----------------------------------------------------------------------------------
 
+std::string title_of(const std::string& name, const placed_app& app) {
+  return (app.is_kind ? "kind " : "app ") + name;
+}
+
 /// Includes nodes that are down or hold no shard: they block a version too.
 void check_app_versions(const cluster_picture& cluster, findings& out) {
   std::set<std::string> explained;  // pinned on purpose, or reported as a problem
@@ -265,7 +269,7 @@ void check_app_versions(const cluster_picture& cluster, findings& out) {
     const auto behind = node_names({app.blocked_by.begin(), app.blocked_by.end()});
     out.push_back(
         {kind_named("version"),
-         ("app " + name + ": version " + std::to_string(app.highest_version))
+         (title_of(name, app) + ": version " + std::to_string(app.highest_version))
              .append(" is not supported by " + behind),
          remedy().offer("finish the upgrade on " + behind + ", or roll it back; remove a lost node",
                         action::fix_program, app.blocked_by, name),
@@ -292,8 +296,9 @@ void check_app_hosts(const cluster_picture& cluster, findings& out) {
     if (without.empty() || app.hosts.empty()) continue;
     const auto nodes = node_names(without);
     out.push_back({kind_named("version"),
-                   ("app " + name + " is missing from the program of ").append(nodes) +
-                       ", where its HTTP requests fail",
+                   (title_of(name, app) + " is missing from the program of ").append(nodes) +
+                       (app.is_kind ? ", which cannot hold its groups"
+                                    : ", where its HTTP requests fail"),
                    remedy().offer("restart " + nodes + " with the program that " +
                                       node_name(app.hosts.front()) + " runs",
                                   action::fix_program, without, name),

@@ -42,7 +42,7 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
 }
 
 placed_app placed_app_of(const placement::directory& state, const placement::app_record& app) {
-  placed_app placed{.highest_version = app.active_version};
+  placed_app placed{.highest_version = app.active_version, .is_kind = app.is_kind()};
   for (const auto& [id, node] : state.nodes) {
     if (!node.has_app(app)) continue;
     placed.hosts.push_back(id);

@@ -5,6 +5,7 @@
 
 #include "cluster/health/checks.hpp"
 #include "codec/feature.hpp"
+#include "codec/short_listing.hpp"
 #include "groups/group_problem.hpp"
 
 namespace troupe::health {
@@ -115,11 +116,21 @@ remedy remedy_for_no_majority(const shared_problem& p, const cluster_picture& cl
   return fix;
 }
 
+bool is_kind(const cluster_picture& cluster, const std::string& name) {
+  const auto* app = lookup(cluster.placement().apps, name);
+  return app != nullptr && app->is_kind;
+}
+
 /// Also for all shards of an app, which are removed together.
 remedy remedy_for_unregistered(const shared_problem& p, const cluster_picture& cluster) {
   const auto& name = p.app.empty() ? p.group : p.app;
-  const std::string what = p.app.empty() ? "the processor" : "the app";
+  std::string what = p.app.empty() ? "the processor" : "the app";
   auto running = nodes_with(cluster, name, true);
+  if (is_kind(cluster, name)) {
+    what = "the kind";
+    const auto& hosts = cluster.placement().apps.at(name).hosts;
+    running.insert(hosts.begin(), hosts.end());
+  }
   for (const auto* node : cluster.nodes()) {
     if (node->apps.contains(name)) running.insert(node->id);
   }
@@ -208,13 +219,30 @@ void check_problems(const cluster_picture& cluster, findings& out) {
       }
     }
   }
+  const auto kind_of = [](const std::string& problem) {
+    const auto* kind = find_kind(problem);
+    return kind == nullptr ? kind_named("replica_fault") : *kind;
+  };
+  std::map<std::string, codec::short_listing> listings;  // by problem
   for (const auto& [key, p] : merged) {
+    const bool is_of_kind = is_kind(cluster, p.app);
+    if (is_of_kind && !listings[p.kind].shows(p.group)) continue;
     const auto on = " on " + node_names(p.nodes) + ": ";
-    const auto* kind = find_kind(p.kind);
-    out.push_back({kind == nullptr ? kind_named("replica_fault") : *kind,
-                   p.group.empty() ? "app " + p.app + on + "the program does not add it"
+    const std::string owner = is_of_kind ? "kind " : "app ";
+    out.push_back({kind_of(p.kind),
+                   p.group.empty() ? (owner + p.app).append(on) + "the program does not add it"
                                    : ("group " + p.group).append(on).append(condition_of(p)),
                    remedy_for(p, cluster), *p.nodes.begin(), p.group, p.app});
+  }
+  for (const auto& [problem, listing] : listings) {
+    for (const auto& [kind, count] : listing.omitted()) {
+      out.push_back({kind_of(problem),
+                     "kind " + kind + ": " + std::to_string(count) + " more groups have this fault",
+                     remedy("repair those that are listed, and the next ones are shown"),
+                     {},
+                     {},
+                     kind});
+    }
   }
 }
 

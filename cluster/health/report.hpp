@@ -207,6 +207,7 @@ struct placed_app {
   std::vector<node_id> hosts{};  ///< the nodes whose programs add it
   std::uint32_t highest_version = 0;
   std::vector<node_id> blocked_by{};  ///< the nodes that keep that version from becoming active
+  bool is_kind = false;
 };
 
 struct placed_group {

@@ -28,6 +28,8 @@ replica_action with_replica(node_id self, const group_view& view, const stored_r
 }
 
 replica_action without_replica(node_id self, const group_view& view, const stored_replica& stored) {
+  if (view.removed && stored.tombstone && stored.is_of_kind) return replica_action::forget;
+  if (view.is_awaited && view.is_admitted) return replica_action::confirm_deletion;
   if (view.record == nullptr || !view.is_admitted) return replica_action::none;
   const auto deleted = stored.tombstone ? stored.tombstone->order : generation{};
   if (const auto order = order_for(self, view)) {
@@ -42,10 +44,15 @@ replica_action without_replica(node_id self, const group_view& view, const store
 
 }  // namespace
 
-group_view view_of(const directory& state, group_id group, node_id self, std::uint64_t storage_id) {
+group_view view_of(const directory& state, group_id group, node_id self, std::uint64_t storage_id,
+                   const stored_replica& stored) {
   group_view view;
   view.record = lookup(state.groups, group);
-  if (const auto* removed = lookup(state.removed, group)) view.removed = *removed;
+  auto seen = stored.created;
+  if (!seen && stored.tombstone) seen = stored.tombstone->order;
+  view.removed = state.removal_of(group, stored.is_of_kind ? seen : std::nullopt);
+  const auto* closing = lookup(state.closing, group);
+  view.is_awaited = closing != nullptr && has(closing->awaited, self);
   const auto* node = lookup(state.nodes, self);
   view.is_admitted = node != nullptr && node->description.storage_id == storage_id;
   return view;

@@ -22,6 +22,7 @@ struct stored_replica {
   std::optional<generation> created;
   raft::hard_state hard;  ///< of the replica
   std::optional<placement::tombstone> tombstone;
+  bool is_of_kind = false;
 };
 
 /// What the node's replica of the directory says about one group. It may be arbitrarily old.
@@ -30,9 +31,12 @@ struct group_view {
   std::optional<generation> removed;
   bool is_admitted = false;      ///< the directory knows this node with its current storage ID
   bool is_linearizable = false;  ///< read after a read index, for this decision
+  bool is_awaited = false;       ///< the group is closing, and waits for this node
 };
 
-group_view view_of(const directory& state, group_id group, node_id self, std::uint64_t storage_id);
+/// `stored` is needed to recognize that a kind's group was removed.
+group_view view_of(const directory& state, group_id group, node_id self, std::uint64_t storage_id,
+                   const stored_replica& stored = {});
 
 enum class replica_action : std::uint8_t {
   none,
@@ -42,7 +46,8 @@ enum class replica_action : std::uint8_t {
   keep_and_report,   ///< the directory does not account for this replica
   write_tombstone,   ///< stop the replica, then sync tombstone_of()
   erase_state,       ///< keep the tombstone
-  confirm_deletion,  ///< with the tombstone's order
+  confirm_deletion,  ///< with the tombstone's order, if there is one
+  forget,            ///< erase the tombstone too: the group is gone, and its id never returns
 };
 
 replica_action decide_replica(node_id self, const group_view& view, const stored_replica& stored);

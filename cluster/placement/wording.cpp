@@ -232,6 +232,11 @@ std::string describe(const app_problem& problem, const directory& state) {
       break;
   }
   const auto declared = state.nodes.at(problem.node).description.shard_counts.at(problem.app);
+  if (declared == 0 || problem.shard_count == 0) {
+    return "the program on node " + to_string(problem.node) + " adds it as " +
+           (declared == 0 ? "a kind, but it is an app" : "an app, but it is a kind") +
+           " in this cluster; rename one of them";
+  }
   return "the program on node " + to_string(problem.node) + " has shards(" +
          std::to_string(declared) + "), but the app has " + std::to_string(problem.shard_count) +
          " in this cluster; correct the program, or restore a backup into a new cluster";

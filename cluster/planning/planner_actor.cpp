@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <random>
 #include <set>
 #include <utility>
 #include <vector>
@@ -176,11 +175,11 @@ class planner {
     const auto waited = std::exchange(lead_->waiting, {});
     for (const auto& [app, hosts, is_complete] : plan.creations) {
       const auto* before = placement::lookup(waited, app.name);
+      const auto patience = is_enabled && !app.is_kind() ? wait_for_placed_hosts : wait_for_hosts;
       const auto& waits = lead_->waiting[app.name] =
           before != nullptr && before->hosts == hosts
               ? *before
-              : waiting_app{hosts,
-                            now_ + timeouts(is_enabled ? wait_for_placed_hosts : wait_for_hosts)};
+              : waiting_app{hosts, now_ + timeouts(patience)};
       if (!is_complete && now_ < waits.until) {
         lead_->apps_due = std::min(lead_->apps_due, waits.until);
       } else if (auto obstacle = create(app)) {
@@ -195,24 +194,24 @@ class planner {
 
   /// Returns what prevents the creation, if an operator should know.
   std::optional<std::string> create(const placement::app_record& app) {
-    const auto state = node_.cluster->snapshot();
-    std::vector<placement::node_list> voters(app.shard_count, placement::default_voters(*state));
-    if (state->mode != placement::placement_mode::disabled) {
-      // One app per plan, so that each sees the load of the one before.
-      if (!lead_->reports || !proposals_.empty()) return std::nullopt;
-      auto placed = placement::place_new_app(*state, *lead_->reports, app, node_.cluster->now_ms());
-      if (!placed) return placement::describe(placement::wait{placed.error(), {}, {}});
-      voters = *std::move(placed);
+    if (app.is_kind()) {
+      propose(placement::create_app{app.name, app.active_version, {}},
+              "kind " + app.name + ": groups can be created from now on");
+      return std::nullopt;
     }
+    const auto state = node_.cluster->snapshot();
+    // One app per plan, so that each sees the load of the one before.
+    const bool is_enabled = state->mode != placement::placement_mode::disabled;
+    if (is_enabled && (!lead_->reports || !proposals_.empty())) return std::nullopt;
+    auto voters =
+        placement::place_new_groups(*state, lead_->reports.value_or(placement::cluster_reports{}),
+                                    app, app.shard_count, node_.cluster->now_ms());
+    if (!voters) return placement::describe(placement::wait{voters.error(), {}, {}});
     if (state->groups.size() + app.shard_count > placement::groups_max) {
       return placement::describe({placement::rejection_code::too_many_groups, {}, {}}, *state);
     }
-    // A random id is new even to a directory that a rescue has rolled back. `apply` rejects one
-    // that it knows.
     placement::create_app asked{app.name, app.active_version, {}};
-    for (auto& shard : voters) {
-      asked.shards.push_back({raft::group_id{ids_(random_)}, std::move(shard)});
-    }
+    for (auto& shard : *voters) asked.shards.push_back({draw_group_id(), std::move(shard)});
     propose(asked,
             "app " + app.name + ": created with " + std::to_string(app.shard_count) + " shard(s)");
     return std::nullopt;
@@ -267,8 +266,6 @@ class planner {
   std::shared_ptr<const neighbours> others_;
   actors::inbox<planner_events> inbox_;
   std::shared_ptr<void> subscription_;
-  std::random_device random_;
-  std::uniform_int_distribution<std::uint64_t> ids_{placement::directory_group.value() + 1};
 
   clock::time_point now_;
   std::vector<std::pair<placement::command, std::string>> proposals_;  ///< of this step

@@ -92,6 +92,7 @@ bool replica_keeper::settle(shard_replicas& replicas, const group_ids& due,
                             const group_ids& current) {
   auto next = replicas.settle(due, current);
   to_read_.merge(next.to_read);
+  to_retry_.merge(next.to_retry);
   {
     const std::lock_guard lock(guard_);
     unaccounted_ = replicas.unaccounted();

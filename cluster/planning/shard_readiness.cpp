@@ -8,7 +8,7 @@
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "codec/feature.hpp"
-#include "groups/requests/shard_names.hpp"
+#include "codec/short_listing.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -27,6 +27,12 @@ bool is_settled_voter(const placement::group_record& group, raft::node_id node) 
 bool is_just_resharded(const app_spec_ptr& app) {
   constexpr std::chrono::seconds start_time_max{30};
   return app && app->resharded_at && clock::now() < *app->resharded_at + start_time_max;
+}
+
+/// Whether the node's readiness depends on its replica of the group. `app` may be null.
+bool is_needed(const placement::group_record& group, const app_spec_ptr& app, raft::node_id self) {
+  if (app && app->is_kind() && group.generation > app->stored_through) return false;
+  return is_settled_voter(group, self) && !is_just_resharded(app);
 }
 
 /// False while the app waits for a rolling upgrade or for an operator: an upgrade in turn waits for
@@ -72,9 +78,15 @@ void list_missing_apps(const cluster_parts& node, const placement::directory& st
   for (const auto& app : node.apps->all()) {
     const auto* created = placement::lookup(state.apps, app->name);
     if (app->registration != 0 || (created != nullptr && created->has_workers())) continue;
-    if (created == nullptr && is_directory_expected &&
+    const bool has_level =
+        !app->is_kind() || supports(reachable_level(*node.facts), codec::feature::kinds);
+    if (created == nullptr && is_directory_expected && has_level &&
         can_be_created(state, *node.facts, app->name)) {
       missing.push_back(app->name + ": waits to be created");
+    } else if (created != nullptr && app->is_kind() != created->is_kind()) {
+      missing.push_back(app->name + ": this program adds it as " +
+                        (app->is_kind() ? "a kind, but it is an app" : "an app, but it is a kind") +
+                        " in this cluster; rename one of them");
     } else if (created != nullptr && !app->allows(created->shard_count)) {
       missing.push_back(app->name + ": was created with " + std::to_string(created->shard_count) +
                         " shards, but this program has " + std::to_string(app->shard_count) +
@@ -86,11 +98,10 @@ void list_missing_apps(const cluster_parts& node, const placement::directory& st
 void list_missing_shards(const cluster_parts& node, const placement::directory& state,
                          std::vector<std::string>& missing) {
   for (const auto& [id, group] : state.groups) {
-    if (!group.is_shard() || !is_settled_voter(group, node.facts->self)) continue;
-    if (node.groups->find(id)) continue;
+    if (!group.is_shard() || node.groups->find(id)) continue;
     const auto app = node.apps->find(group.app);
     if (app && app->shard_count == state.apps.at(group.app).shard_count &&
-        !is_just_resharded(app)) {
+        is_needed(group, app, node.facts->self)) {
       missing.push_back(group.name + ": starting");
     }
   }
@@ -118,15 +129,28 @@ readiness_scope scope_of_readiness(const cluster_parts& node,
         return state.mode == placement::placement_mode::disabled;
       }
       if (!entry->is_shard()) return false;
-      if (is_just_resharded(node.apps->find(app_named_by(entry->name())))) return true;
+      const auto app = node.apps->find(entry->app());
       if (const auto* group = placement::lookup(state.groups, entry->id())) {
-        return !is_settled_voter(*group, node.facts->self);
+        return !is_needed(*group, app, node.facts->self);
       }
+      if (entry->is_of_kind() || is_just_resharded(app)) return true;
       // Unless it is reported, the view is older than the replica.
       return std::ranges::binary_search(unaccounted, entry->id(), {}, &unaccounted_replica::id);
     });
   });
   return scope;
+}
+
+std::vector<std::string> summed_up(const app_table& apps, std::vector<std::string> reasons) {
+  codec::short_listing listing;
+  std::erase_if(reasons, [&](const std::string& reason) {
+    const auto app = apps.find(std::string_view(reason).substr(0, reason.find(':')));
+    return app && app->is_kind() && !listing.shows(reason);
+  });
+  for (const auto& [kind, count] : listing.omitted()) {
+    reasons.push_back(kind + ": " + std::to_string(count) + " more are not ready");
+  }
+  return reasons;
 }
 
 bool is_leaderless_shard(const node_facts& facts, const group_entry& entry,

@@ -20,6 +20,9 @@ bool is_used_by_program(const cluster_parts& node, const std::string& name);
 readiness_scope scope_of_readiness(const cluster_parts& node,
                                    const std::vector<unaccounted_replica>& unaccounted);
 
+/// Keeps the first reasons for each kind, and counts the others.
+std::vector<std::string> summed_up(const app_table& apps, std::vector<std::string> reasons);
+
 /// Whether this is a shard that only lacks a leader, and has had time to find one. Other nodes
 /// cannot serve it either, so it does not make this one unready.
 bool is_leaderless_shard(const node_facts& facts, const group_entry& entry,

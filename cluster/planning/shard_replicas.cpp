@@ -25,7 +25,7 @@ struct shard_replicas::shard {
     return whole;
   }
   [[nodiscard]] placement::stored_replica replica(raft::hard_state hard = {}) const {
-    return {stored.created, hard, stored.tombstone};
+    return {stored.created, hard, stored.tombstone, stored.is_of_kind()};
   }
   [[nodiscard]] replica_action action(raft::node_id self) const {
     return placement::decide_replica(self, view(), replica());
@@ -34,7 +34,7 @@ struct shard_replicas::shard {
 
 namespace {
 
-/// None unless the group is a shard of an app that the directory has.
+/// None unless the group belongs to an app or a kind that the directory has.
 std::optional<replica_record> first_record_of(const placement::directory& state,
                                               const placement::group_record* group) {
   const auto* app = group == nullptr ? nullptr : placement::lookup(state.apps, group->app);
@@ -43,7 +43,9 @@ std::optional<replica_record> first_record_of(const placement::directory& state,
   record.app = app->name;
   record.shard_count = app->shard_count;
   record.registration = app->registration;
-  if (const auto& name = group->name; name.size() > app->name.size()) {
+  if (app->is_kind()) {
+    record.key = group->name.substr(app->name.size() + 1);
+  } else if (const auto& name = group->name; name.size() > app->name.size()) {
     std::from_chars(name.data() + app->name.size() + 1, name.data() + name.size(), record.shard);
   }
   return record;
@@ -63,13 +65,14 @@ shard_replicas::shard_replicas(parts node) : node_(std::move(node)) {}
 group_ids shard_replicas::all() const {
   group_ids ids;
   for (const auto& [id, record] : node_.log->replicas()) {
-    if (record->created) ids.insert(id);
+    if (record->created || record->is_of_kind()) ids.insert(id);
   }
   node_.host->read_directory([&](const placement::directory& state) {
     for (const auto& [id, group] : state.groups) {
       const bool is_ours = group.counts_on(node_.self) || group.retiring.contains(node_.self);
       if (group.is_shard() && is_ours) ids.insert(id);
     }
+    for (const auto& [id, closing] : state.closing) ids.insert(id);
   });
   return ids;
 }
@@ -90,6 +93,7 @@ shard_replicas::outcome shard_replicas::settle(const group_ids& due, const group
   // A step that fails does not hold up the others: a node with a full disk still runs its shards.
   note(write_tombstones(all));
   note(erase_states(all));
+  note(forget(all));
   note(create(all));
   note(run(all));
   conclude(all, next);
@@ -115,11 +119,12 @@ shard_replicas::shards shard_replicas::look_up(const group_ids& due,
   for (const auto id : ids) {
     const auto stored = node_.log->replica(id);
     node_.host->read_directory([&](const placement::directory& state) {
-      auto view = placement::view_of(state, id, node_.self, node_.storage_id);
-      auto record = stored ? std::optional(*stored) : first_record_of(state, view.record);
-      if (!record) return;
+      auto record = stored ? std::optional(*stored)
+                           : first_record_of(state, placement::lookup(state.groups, id));
+      if (!record && !state.closing.contains(id)) return;
       auto& found = all[id];
-      found.stored = *std::move(record);
+      if (record) found.stored = *std::move(record);
+      auto view = placement::view_of(state, id, node_.self, node_.storage_id, found.replica());
       if (view.record != nullptr) found.placed = *std::exchange(view.record, nullptr);
       found.seen = view;
       found.seen.is_linearizable = current.contains(id);
@@ -152,7 +157,9 @@ persistence::status shard_replicas::write(const persistence::replica_records& re
   if (records.empty()) return {};
   if (auto raised = node_.host->raise_level(); !raised.ok()) return raised;
   if (auto written = node_.log->reset_replicas(records); !written.ok()) return written;
-  for (const auto& [id, record] : records) all.at(id).stored = *record;
+  for (const auto& [id, record] : records) {
+    all.at(id).stored = record ? *record : replica_record{};
+  }
   return {};
 }
 
@@ -195,9 +202,16 @@ persistence::status shard_replicas::erase_states(shards& all) {
     node_.host->erased(id);
     auto record = std::make_shared<replica_record>(all.at(id).stored);
     record->created.reset();
-    actors::log_info("group {}: this node's replica is deleted", record->name());
+    actors::log_as(record->is_of_kind() ? actors::severity::debug : actors::severity::info,
+                   "group {}: this node's replica is deleted", record->name());
     records.emplace(id, std::move(record));
   }
+  return write(records, all);
+}
+
+persistence::status shard_replicas::forget(shards& all) {
+  persistence::replica_records records;
+  for (const auto id : needing(replica_action::forget, all)) records.emplace(id, nullptr);
   return write(records, all);
 }
 
@@ -255,8 +269,10 @@ void shard_replicas::conclude(const shards& all, outcome& next) {
       next.to_read.insert(id);
     }
     if (action == replica_action::confirm_deletion) {
-      next.to_confirm.push_back({id, node_.self, stored.tombstone->order});
+      const auto order = each.seen.is_awaited ? placement::generation{} : stored.tombstone->order;
+      next.to_confirm.push_back({id, node_.self, order});
     }
+    if (stored.is_of_kind() && blocked_.contains(id)) next.to_retry.insert(id);
   }
 }
 

@@ -50,7 +50,7 @@ class replica_host {
   [[nodiscard]] virtual bool supports(const persistence::replica_record& shard) = 0;
   /// Called before a replica record is written.
   virtual persistence::status raise_level() = 0;
-  /// False if another group has the name.
+  /// False if another group has the name, or the factory of a kind has failed.
   virtual bool start(raft::group_id id, const persistence::replica_record& shard) = 0;
   /// True once these replicas can write no more. False: call it again later.
   virtual bool stop(const group_ids& ids) = 0;
@@ -76,6 +76,7 @@ class shard_replicas {
   struct outcome {
     group_ids to_read;  ///< pass them as `current` after a linearizable read
     std::vector<placement::confirm_deletion> to_confirm;
+    group_ids to_retry;           ///< pass them as `due` after a pause
     persistence::status failure;  ///< unless ok, some steps were not taken
   };
 
@@ -100,6 +101,7 @@ class shard_replicas {
   persistence::status stop(const group_ids& ids);
   persistence::status write_tombstones(shards& all);
   persistence::status erase_states(shards& all);
+  persistence::status forget(shards& all);
   persistence::status create(shards& all);
   persistence::status run(const shards& all);
   void conclude(const shards& all, outcome& next);
@@ -107,7 +109,7 @@ class shard_replicas {
   parts node_;
   group_ids running_;
   group_ids stopping_;  ///< stop() has not succeeded yet
-  group_ids blocked_;   ///< another replica has their name
+  group_ids blocked_;   ///< replica_host::start() has failed
   std::map<raft::group_id, unaccounted_replica> unaccounted_;
 };
 

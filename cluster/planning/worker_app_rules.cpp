@@ -81,21 +81,17 @@ raft::expected<placement::create_app, error> plan_worker_app(
     const std::function<raft::group_id()>& new_id) {
   const placement::app_record app{wanted.name, wanted.shard_count, worker_app_version,
                                   new_id().value()};
-  std::vector<placement::node_list> voters(app.shard_count, placement::default_voters(state));
-  if (voters.front().empty()) {
+  if (placement::default_voters(state).empty()) {
     return not_registered(wanted, error_code::no_leader, "waits for the cluster to start");
   }
-  if (state.mode != placement::placement_mode::disabled) {
-    auto placed = placement::place_new_app(state, reports, app, now_ms);
-    if (!placed) {
-      return not_registered(
-          wanted, error_code::no_leader,
-          "cannot be placed yet: " + placement::describe(placement::wait{placed.error(), {}, {}}));
-    }
-    voters = *std::move(placed);
+  auto voters = placement::place_new_groups(state, reports, app, app.shard_count, now_ms);
+  if (!voters) {
+    return not_registered(
+        wanted, error_code::no_leader,
+        "cannot be placed yet: " + placement::describe(placement::wait{voters.error(), {}, {}}));
   }
   placement::create_app asked{app.name, app.active_version, {}, true, wanted.is_restored};
-  for (auto& shard : voters) asked.shards.push_back({new_id(), std::move(shard)});
+  for (auto& shard : *voters) asked.shards.push_back({new_id(), std::move(shard)});
   return asked;
 }
 

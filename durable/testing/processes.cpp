@@ -100,6 +100,7 @@ struct processes::parts {
 
   std::string group;
   std::uint32_t shard_count = 1;
+  bool is_kind = false;
   bool has_zones = false;
   std::vector<std::string> flags;
   temporary_directory directory;
@@ -134,7 +135,7 @@ processes::processes(const std::string& program, std::string group,
   heal();
   for (int id = 1; id <= nodes(); ++id) wait_until_node_is(id, "ready");
   find_shards(program);
-  if (options.replicas != 0) enable_placement(options.replicas);
+  if (options.replicas != 0) enable_placement(options);
 
   auto connected = client::connect(std::move(connecting));
   if (!connected) fail(connected.error().message);
@@ -148,15 +149,25 @@ void processes::check_program(const std::string& program) const {
 }
 
 void processes::find_shards(const std::string& program) {
-  parts_->shard_count = parts_->shards_of(parts_->group);
-  if (parts_->shard_count == 0) fail(program + " has no app or processor named " + parts_->group);
+  const auto count = parts_->shards_of(parts_->group);
+  const auto path = "/admin/v1/kinds/" + parts_->group + "/groups?limit=1";
+  parts_->is_kind = count == 0 && parts_->get(1, path).is_object();
+  if (parts_->is_kind) return;
+  if (count == 0) fail(program + " has no app or processor named " + parts_->group);
+  parts_->shard_count = count;
 }
 
-void processes::enable_placement(int replicas) {
+void processes::enable_placement(const processes_options& options) {
   const auto wait_until = [&](const std::function<bool()>& is_done, const std::string& what) {
     if (!run_until(is_done, 5 * node_timeout)) fail(what + parts_->node(1).last_output());
   };
-  const auto body = nlohmann::json{{"replicas", replicas}}.dump();
+  if (options.repair_after < std::chrono::seconds{1} ||
+      options.repair_after > std::chrono::days{30}) {
+    fail("repair_after must be from 1 s to 30 days");
+  }
+  const auto repair_ms = options.repair_after.count();
+  const auto body =
+      nlohmann::json{{"replicas", options.replicas}, {"repair_after_ms", repair_ms}}.dump();
   const auto port = parts_->node(1).http_port.port();
   wait_until(
       [&] { return !durable::loopback_post(port, "/admin/v1/placement/enable", body).empty(); },
@@ -174,6 +185,7 @@ int processes::shards() const {
 }
 
 troupe::group processes::shard_group(int shard) {
+  if (parts_->is_kind) fail(parts_->group + " is a kind; use group(name) with one of its groups");
   return parts_->connection->group(parts_->group_of(shard));
 }
 
@@ -234,6 +246,25 @@ int processes::leader(const std::string& name, int shard) {
   return found;
 }
 
+std::vector<int> processes::replicas_of(const std::string& name) {
+  std::vector<int> voters;
+  std::uint64_t newest = 0;
+  for (int id = 1; id <= nodes(); ++id) {
+    const auto status = parts_->get(id, "/admin/v1/groups/" + name);
+    if (!status.is_object() || status.at("applied") <= newest) continue;
+    newest = status.at("applied").get<std::uint64_t>();
+    voters.clear();
+    for (const auto& member : status.at("members")) {
+      if (member.at("voter") == true) voters.push_back(member.at("id").get<int>());
+    }
+  }
+  return voters;
+}
+
+group_catalog& processes::catalog() {
+  return *parts_->connection;
+}
+
 void processes::pause(int node) {
   check_node(node);
   if (!is_running(node)) fail("node " + std::to_string(node) + " is down");
@@ -281,7 +312,7 @@ std::string processes::output(int node) const {
 }
 
 int processes::current_leader(int shard) {
-  return parts_->leader_of(parts_->group_of(shard));
+  return parts_->is_kind ? 0 : parts_->leader_of(parts_->group_of(shard));
 }
 
 bool processes::is_running(int node) {

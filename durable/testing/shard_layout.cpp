@@ -28,7 +28,7 @@ outcome<shard_layout> lay_out_shards(std::uint32_t shard_count, const std::vecto
     reports.nodes[id].free_bytes = disk_bytes;
   }
   if (replicas == 0) return shard_layout(shard_count, all);
-  auto placed = placement::place_new_app(state, reports, app, 0);
+  auto placed = placement::place_new_groups(state, reports, app, app.shard_count, 0);
   if (!placed) return reject("the shards cannot be placed on these nodes");
   return *std::move(placed);
 }

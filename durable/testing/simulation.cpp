@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/api/shard_map.hpp"
 #include "durable/shard/queues/channel_check.hpp"
@@ -86,6 +87,19 @@ simulation::simulation(std::function<std::shared_ptr<processor>()> make,
                  {nullptr, [make = std::move(make)](const auto& /*on_commit*/, auto /*index*/) {
                     return make();
                   }});
+  start_all();
+}
+
+simulation::simulation(const processor_factory& make, const std::string& group,
+                       const simulation_options& options)
+    : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
+      options_(options) {
+  if (codec::kind_named_by(group).empty()) fail("'" + group + "' is not KIND:KEY");
+  const auto sample = make ? make(group) : nullptr;
+  if (!sample || sample == make(group)) fail("`make` must return a new processor each time");
+  create_cluster(group, {nullptr, [make, group](const auto& /*on_commit*/, auto /*index*/) {
+                           return make(group);
+                         }});
   start_all();
 }
 

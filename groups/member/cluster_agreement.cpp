@@ -144,6 +144,7 @@ bool cluster_agreement::propose_upgrade(clock::time_point now) {
     // asked. A shard exists only if placement does.
     auto known = facts.nodes->agreed();
     if (replica_.spec.is_shard()) known = std::max(known, level_of(codec::feature::placement));
+    if (replica_.spec.is_of_kind) known = std::max(known, level_of(codec::feature::kinds));
     return std::max(facts.nodes->common_level(facts.level_max), known);
   });
   if (!wanted) return true;

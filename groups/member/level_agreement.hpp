@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <optional>
+#include <utility>
 
 #include "codec/group_level.hpp"
 #include "raft/types.hpp"
@@ -31,12 +32,11 @@ class level_agreement {
   void look_soon() { next_look_ = time_point::min(); }
 
   /// The level to propose as the leader of `term`, if any. `common()` returns the highest level
-  /// that all nodes support; it is called at most once a second.
+  /// that all nodes support; it is called at once in a new term, and then at most once a second.
   template <class Common>
   std::optional<codec::group_level> wanted(raft::term term, time_point now, Common&& common) {
-    if (agreed_ == codec::newest_group_level || term == proposed_in_ || now < next_look_) {
-      return std::nullopt;
-    }
+    if (agreed_ == codec::newest_group_level || term == proposed_in_) return std::nullopt;
+    if (std::exchange(looked_in_, term) == term && now < next_look_) return std::nullopt;
     next_look_ = now + std::chrono::seconds(1);
     const codec::group_level all = common();
     return all > agreed_ ? std::optional(all) : std::nullopt;
@@ -47,6 +47,7 @@ class level_agreement {
  private:
   codec::group_level agreed_ = codec::group_level::level_0;
   raft::term proposed_in_;
+  raft::term looked_in_;
   time_point next_look_ = time_point::min();
 };
 

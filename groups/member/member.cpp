@@ -236,7 +236,11 @@ void member::flush(clock::time_point now) {
     return;
   }
   campaign_if_due(now);
-  if (!agreement_.propose_upgrade(now)) wake_by(ticks_->after(1));
+  if (agreement_.propose_upgrade(now)) {
+    control_.follow_kind();
+  } else {
+    wake_by(ticks_->after(1));
+  }
 
   // Requests reach the core only if this replica is able to complete them.
   membership_.update(changes_.may_move(), now);
@@ -295,10 +299,12 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
       static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::milliseconds{1});
   const auto time_ms =
       in_session ? session_clock_.stamp(core().soft().term, steady_ms, system_now_ms()) : 0;
+  // A session must not pass for one of a later group that has the same name.
+  const auto id_offset = replica_.spec.is_of_kind ? replica_.spec.id.value() / 4 : 0;
   std::vector<raft::bytes> commands;
   commands.reserve(batch.size());
   for (const auto& r : batch) {
-    commands.push_back(in_session ? codec::stamped(r.command, time_ms) : r.command);
+    commands.push_back(in_session ? codec::stamped(r.command, time_ms, id_offset) : r.command);
   }
   for (auto& r : pass_gate(replica_, batch, commands)) decline(std::move(r), raft::refusal{});
   if (batch.empty()) return;
@@ -344,7 +350,7 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
 
 /// The proposal is not in the log. It fails, unless another node or a later leader may take it.
 void member::decline(propose_request&& r, const raft::refusal& why) const {
-  const auto& group = replica_.spec.name;
+  const auto group = replica_.spec.exact_name();  // further attempts are for this group only
   switch (why.code) {
     case raft::refusal_code::term_mismatch:
       return r.done->fail(error_code::term_mismatch,
@@ -465,7 +471,8 @@ void member::leader_found(raft::node_id leader) {
   const bool is_former_gone = std::exchange(is_last_leader_gone_, false);
   if (!former.is_none() && former != leader) {
     // Writes that were forwarded to the former leader may never get a response.
-    send(replica_.node.forwarder, leader_changed{replica_.spec.name, leader, is_former_gone});
+    send(replica_.node.forwarder,
+         leader_changed{replica_.spec.exact_name(), leader, is_former_gone});
   }
 }
 
@@ -520,6 +527,10 @@ void member::serve_reads(const std::vector<raft::read_ready>& ready) {
   for (const auto& read : ready) {
     actors::serve_queries job{read.index, {}};
     for (auto& q : reads_.ready(read)) {
+      if (q.is_barrier) {
+        q.done->answer(response{{}, read.index, {}});
+        continue;
+      }
       job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
     }
     if (!job.queries.empty()) send(replica_.fsm_caller, std::move(job));

@@ -83,14 +83,15 @@ void membership_watch::judge(bool heeds_rejections, clock::time_point now) {
 void membership_watch::log_change(standing before, bool may_move) const {
   const auto& group = replica_.spec.name;
   const auto self = to_string(replica_.facts().self);
+  const auto routine = replica_.spec.routine();
   switch (status_) {
     case standing::belongs:
-      return actors::log_info("group {}: this node is a member{}", group,
-                              before == standing::removed ? " again" : "");
+      return actors::log_as(routine, "group {}: this node is a member{}", group,
+                            before == standing::removed ? " again" : "");
     case standing::waits:
-      return actors::log_info("group {}: this node is waiting to be added", group);
+      return actors::log_as(routine, "group {}: this node is waiting to be added", group);
     case standing::removed:
-      if (may_move) return actors::log_info("group {}: this replica has moved", group);
+      if (may_move) return actors::log_as(routine, "group {}: this replica has moved", group);
       return actors::log_warning("group {}: this node was removed from the group", group);
     case standing::lost_its_data:
       return replica_.node.fatal(

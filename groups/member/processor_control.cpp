@@ -34,7 +34,9 @@ std::optional<processor_outage> processor_control::update(clock::time_point now)
   const auto facts = replica_.monitor->facts();
   leave_spared_handler(facts);
   if (replica_.leads()) {
-    activate_version(facts.advice.version_to_activate);
+    if (agreement_.supports(codec::feature::control_entries)) {
+      activate_version(facts.advice.version_to_activate);
+    }
     if (is_faulty) transfer_to_healthy(facts.advice.successor, now);
   }
   if (!is_out_of_service(state)) return std::nullopt;
@@ -69,13 +71,22 @@ void processor_control::transfer_to_healthy(raft::node_id successor, clock::time
 void processor_control::activate_version(std::uint32_t version) {
   const std::pair wanted{replica_.core->soft().term, version};
   if (version == 0 || wanted == activating_) return;
-  if (!agreement_.supports(codec::feature::control_entries)) return;
   const auto at = propose({control_kind::activate, version});
   if (!at) return;
   activating_ = wanted;
   actors::note_event(actors::event_kind::version, std::to_string(version), replica_.spec.name);
-  actors::log_info("group {}: all nodes support version {}; activating it at entry {}",
-                   replica_.spec.name, version, to_string(at->first));
+  actors::log_as(replica_.spec.routine(),
+                 "group {}: all nodes support version {}; activating it at entry {}",
+                 replica_.spec.name, version, to_string(at->first));
+}
+
+void processor_control::follow_kind() {
+  if (!replica_.spec.is_of_kind || !replica_.leads()) return;
+  const auto& core = *replica_.core;
+  if (std::exchange(followed_kind_in_, core.soft().term) == core.soft().term) return;
+  const auto version = replica_.node.placement->version_for(replica_.spec.id, core.peers());
+  const auto known = replica_.monitor->facts().version;
+  if (version > known.active && known.pinned == 0) activate_version(version);
 }
 
 raft::expected<raft::proposed, raft::refusal> processor_control::propose(const codec::control& c) {

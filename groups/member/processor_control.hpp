@@ -30,6 +30,9 @@ class processor_control {
 
   /// Call it in every flush. It does nothing for a healthy processor without a new version.
   [[nodiscard]] std::optional<processor_outage> update(clock::time_point now);
+  /// Has a new leader of a kind's group activate the kind's version, so that not even the first
+  /// command is applied with an older one. The log must have the group's level entry by now.
+  void follow_kind();
   /// True if the replica must restart.
   bool carry_out(control_request&& r);
 
@@ -48,6 +51,7 @@ class processor_control {
   replica_status& status_;
 
   std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
+  raft::term followed_kind_in_;
   clock::time_point next_transfer_{};                ///< of a faulty replica, at the earliest
   /// The term in which the replicas were asked to halt, until the decision is applied or has
   /// failed.

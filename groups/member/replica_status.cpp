@@ -42,6 +42,7 @@ group_status replica_status::describe(clock::time_point now) const {
   s.name = spec.name;
   s.id = spec.id;
   s.app = spec.app;
+  s.is_of_kind = spec.is_of_kind;
   // A replica that waits for its founding is not restarting, and has a status to show.
   s.available = replica_.core || !facts.nodes->founding_of(spec.id).start;
   s.core.self = facts.self;
@@ -114,7 +115,7 @@ std::string replica_status::not_ready() const {
 
 void replica_status::log(const story_line& line) const {
   if (line.is_warning) return actors::log_warning("group {}: {}", replica_.spec.name, line.text);
-  actors::log_info("group {}: {}", replica_.spec.name, line.text);
+  actors::log_as(replica_.spec.routine(), "group {}: {}", replica_.spec.name, line.text);
 }
 
 void replica_status::started(clock::time_point now) {

@@ -66,7 +66,7 @@ void snapshot_transfers::send(raft::message&& announcement) {
   if (!export_) return replica_.core->snapshot_finished(to, false);
   actors::snapshot_sender_options options;
   options.group = replica_.spec.id;
-  options.group_name = replica_.spec.name;
+  options.group_name = replica_.spec.exact_name();
   options.announcement = std::move(announcement);
   options.snapshot = export_;
   options.links = replica_.node.links;
@@ -132,8 +132,8 @@ snapshot_transfers::handling snapshot_transfers::examine(const raft::message& me
 
 void snapshot_transfers::install(const raft::install_snapshot& snapshot) {
   installing_ = snapshot.point.index;
-  actors::log_info("group {}: installing a snapshot at index {}", replica_.spec.name,
-                   to_string(installing_));
+  actors::log_as(replica_.spec.routine(), "group {}: installing a snapshot at index {}",
+                 replica_.spec.name, to_string(installing_));
   if (replica_.entry) replica_.entry->copied(installing_);
   replica_.monitor->update([](actors::replica_facts& f) { f.is_loading = true; });
   replica_.monitor->set_awaited(false);

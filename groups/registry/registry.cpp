@@ -281,7 +281,7 @@ error register_group(registry_self self, const group_spec& spec) {
   if (entry && entry->id() != spec.id) {
     return {error_code::duplicate_group, "this node already has a group '" + spec.name + "'", {}};
   }
-  if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id, spec.app);
+  if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id, spec.app, spec.is_of_kind);
   entry->describe(spec);
   auto& group = state.groups.emplace(spec.id, registered_group{spec, entry}).first->second;
   state.shared.groups->put(entry);

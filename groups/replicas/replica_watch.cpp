@@ -35,6 +35,9 @@ struct watch_state {
   std::map<raft::group_id, watched_replica> replicas;
   std::set<raft::group_id> due;   ///< in this interval
   std::set<raft::group_id> next;  ///< in the next one
+  /// Groups without a replica here that peers have reported, in this and the last forget_interval.
+  std::set<raft::group_id> absent;
+  std::set<raft::group_id> long_absent;
   clock::time_point forget_at{};
 };
 
@@ -65,7 +68,10 @@ void request_reports(const std::shared_ptr<actors::peer_links>& links,
 void watch_group(watch_state& state, raft::group_id group, clock::time_point now) {
   const auto& facts = *state.node->facts;
   const auto entry = state.node->groups->find(group);
-  if (!entry) return;
+  if (!entry) {
+    state.absent.insert(group);
+    return;
+  }
   if (entry->lacks_data()) {
     // Every release rebuilds a diverged replica at once, from whichever healthy one comes first.
     state.reports->publish({.group = group, .state = codec::replica_state::diverged}, {});
@@ -93,6 +99,12 @@ void forget_deleted_replicas(watch_state& state, clock::time_point now) {
     state.reports->forget(watched.first);
     return true;
   });
+  // A report may arrive after the replica was deleted, or before it starts.
+  const auto& node = *state.node;
+  for (const auto group : std::exchange(state.long_absent, std::exchange(state.absent, {}))) {
+    const bool is_gone = node.placement && !node.placement->may_exist(group);
+    if (is_gone && !node.groups->find(group)) state.reports->forget(group);
+  }
 }
 
 void watch_turn(watch_pointer self) {

@@ -6,6 +6,7 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe::groups {
 
@@ -16,6 +17,8 @@ namespace {
 constexpr std::chrono::milliseconds router_pause{20};
 /// Nodes that do not serve a shard may name each other.
 constexpr std::uint64_t hints_per_pause = 4;
+/// Groups come and go, so their leaders are forgotten when this many are known.
+constexpr std::size_t leaders_max = 32'768;
 
 /// A node that was not given, but learnt of, is let go when it has not been asked for so long. The
 /// few that were asked last stay: they may be all that is left when the given ones are replaced.
@@ -48,6 +51,23 @@ struct router_state {
 };
 
 using router_self = client_router_actor::stateful_pointer<router_state>;
+
+std::string name_in(const client_request& r) {
+  return std::string(codec::split_exact_name(r.request.group).name);
+}
+
+/// A node that declines a command for a kind's group quotes the exact name in its message. Later
+/// attempts use that, so they cannot reach a successor of the group.
+void adopt_exact_name(codec::request& r, std::string_view message) {
+  if (r.kind != codec::request_kind::propose && r.kind != codec::request_kind::propose_session) {
+    return;
+  }
+  const auto quote = message.find('\'' + r.group + '@');
+  if (quote == std::string_view::npos) return;
+  message.remove_prefix(quote + 1);
+  const auto name = message.substr(0, message.find('\''));
+  if (!codec::split_exact_name(name).id.is_none()) r.group = name;
+}
 
 std::size_t node_at(router_state& state, const std::string& address) {
   const auto known = std::find_if(state.nodes.begin(), state.nodes.end(),
@@ -88,7 +108,7 @@ void let_idle_nodes_go(router_self self) {
 }
 
 void give_up(const router_state& state, const client_request& r) {
-  auto why = "no node of the cluster could accept the request for group '" + r.request.group + "'";
+  auto why = "no node of the cluster could accept the request for group '" + name_in(r) + "'";
   if (const auto refusal = state.options.refusal(); !refusal.empty()) why += ": " + refusal;
   r.done->fail(error_code::no_leader, why);
 }
@@ -107,7 +127,7 @@ void ask(router_self self, client_request& r) {
   auto& state = self->state;
   const auto left_ms = milliseconds_left(self->clock().now(), r.deadline);
   if (left_ms == 0) return give_up(state, r);
-  const auto node = target_for(state, r.request.group);
+  const auto node = target_for(state, name_in(r));
   auto& known = state.nodes.at(node);
   known.asked = self->clock().now();
   auto request = r.request;
@@ -139,8 +159,10 @@ void wait(router_self self, client_request r) {
 void try_elsewhere(router_self self, client_answer& a) {
   auto& state = self->state;
   auto& leaders = state.leaders;
-  const auto& group = a.asked.request.group;
+  const auto group = name_in(a.asked);
+  adopt_exact_name(a.asked.request, a.why.message);
   if (a.why.code == error_code::not_leader && !a.why.leader.empty()) {
+    if (leaders.size() >= leaders_max) leaders.clear();
     leaders[group] = node_at(state, a.why.leader);
     // The link numbers its own copy of the request, so `id` is free to count the hints.
     ++a.asked.request.id % hints_per_pause == 0 ? wait(self, std::move(a.asked))

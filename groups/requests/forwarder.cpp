@@ -10,6 +10,7 @@
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
 #include "codec/feature.hpp"
+#include "codec/limits.hpp"
 #include "groups/requests/asked_leaders.hpp"
 #include "groups/requests/write_trace.hpp"
 
@@ -24,6 +25,9 @@ using request_source = routed_request::source;
 
 /// Between two pauses, because stale hints may lead in a circle.
 constexpr std::uint32_t hops_max = 4;
+
+/// Groups come and go, so what is known of them is dropped when it reaches this many.
+constexpr std::size_t known_groups_max = 32'768;
 
 /// Short against an election, and longer for a shard that seems to have no quorum.
 constexpr std::chrono::milliseconds pause_after(std::uint32_t pauses) {
@@ -64,6 +68,17 @@ struct forwarder_state {
 };
 
 using self_pointer = forwarder_actor::stateful_pointer<forwarder_state>;
+
+known_group& known_of(forwarder_state& state, const std::string& group) {
+  if (state.known.size() >= known_groups_max) state.known.clear();
+  return state.known[group];
+}
+
+/// The name for messages. Only a client needs the exact one, to address its next attempt.
+std::string shown_name(const routed_request& p) {
+  const bool is_exact = p.from == request_source::redirected;
+  return is_exact ? p.group : std::string(codec::split_exact_name(p.group).name);
+}
 
 bool is_proposal(const codec::request& r) {
   return r.kind == codec::request_kind::propose || r.kind == codec::request_kind::propose_session;
@@ -110,7 +125,7 @@ void wake_by(self_pointer self, clock::time_point when) {
 void give_up(const routed_request& p, const std::string& why = {}) {
   const bool has_cause = p.from != request_source::replica && !why.empty();
   p.done->fail(error_code::no_leader,
-               "group '" + p.group + "' has no leader" + (has_cause ? ": " + why : ""));
+               "group '" + shown_name(p) + "' has no leader" + (has_cause ? ": " + why : ""));
 }
 
 /// Puts the request aside. After a pause, the local replica or the directory knows more.
@@ -157,7 +172,7 @@ hop choose(forwarder_state& state, const std::string& group, known_way way) {
     if (auto placed = o.placement ? o.placement->route(group) : std::nullopt) {
       way.holders = std::move(placed->nodes);
     }
-    way.turn = state.known[group].turn++;
+    way.turn = known_of(state, group).turn++;
   }
   return next_hop(std::move(way));
 }
@@ -171,7 +186,8 @@ codec::request addressed(const forwarder_state& state, routed_request& p) {
   const auto entry = state.options.groups->find(p.group);
   if (p.from != request_source::replica ||
       (entry && supports(entry->level(), codec::feature::forwarded_traces))) {
-    r.group = codec::encode_traced_group({p.trace->context(), p.group});
+    auto traced = codec::encode_traced_group({p.trace->context(), p.group});
+    if (traced.size() <= codec::request_group_bytes_max) r.group = std::move(traced);
   }
   return r;
 }
@@ -250,7 +266,7 @@ struct replica_request final : routed_request {
 bool seems_cut_off(self_pointer self, const std::string& group) {
   const auto& facts = *self->state.options.facts;
   const auto now = self->clock().now();
-  auto& since = self->state.known[group].leaderless_since;
+  auto& since = known_of(self->state, group).leaderless_since;
   if (!since) since = now;
   return now - *since >= facts.election_timeout() &&
          std::ranges::any_of(facts.nodes->addresses(), [&facts](const auto& node) {
@@ -309,17 +325,25 @@ struct relayed_request final : routed_request {
 /// The name is unknown here, but the local replica of the directory may be behind.
 void look_again(self_pointer self, const routed_ptr& p) {
   p->has_current_directory = true;
-  self->state.options.placement->catch_up([me = forwarder_actor(self), p](const error& why) {
-    if (why.code == error_code::ok) return send(me, route{p});
-    p->done->fail(error_code::no_leader, "this node knows no group '" + p->group +
+  // A query may as well go to a later group of that name.
+  if (p->from == request_source::program && !changes_state(p->request)) p->group = shown_name(*p);
+  const auto& placement = self->state.options.placement;
+  placement->catch_up([me = forwarder_actor(self), p, placement](const error& why) {
+    const bool is_remote = p->from == request_source::redirected;
+    if (why.code == error_code::ok || !placement->check_name(p->group, is_remote).outcome) {
+      return send(me, route{p});
+    }
+    p->done->fail(error_code::no_leader, "this node knows no group '" + shown_name(*p) +
                                              "', and cannot read the directory: " + why.message);
   });
 }
 
-/// True if the name is that of a shard. Otherwise the request was completed or is in progress.
+/// True if the name is that of a shard. Otherwise the request was completed or is in progress. A
+/// request to a kind's group gets the exact name, so that it cannot reach a successor.
 bool check_name(self_pointer self, const routed_ptr& p) {
   const bool is_remote = p->from == request_source::redirected;
   auto checked = self->state.options.placement->check_name(p->group, is_remote);
+  if (!checked.exact_name.empty()) p->group = std::move(checked.exact_name);
   if (!checked.outcome) return true;
   if (checked.may_be_new && !p->has_current_directory) {
     look_again(self, p);
@@ -330,6 +354,15 @@ bool check_name(self_pointer self, const routed_ptr& p) {
 }
 
 // ---- every request -----------------------------------------------------------------------------
+
+/// A remembered node may be gone. Only a request that goes there would find out.
+known_way remembered_way(self_pointer self, const routed_request& p) {
+  const auto& all = self->state.known;
+  const auto known = p.from == request_source::program ? all.find(p.group) : all.end();
+  if (known == all.end()) return {};
+  const auto leader = known->second.leader;
+  return {leader, leader.is_none() && self->clock().now() < known->second.relayed_until};
+}
 
 /// For a new request, and after each pause.
 void attempt(self_pointer self, const routed_ptr& p) {
@@ -349,13 +382,8 @@ void attempt(self_pointer self, const routed_ptr& p) {
   }
   // It may be another node's, and must not go on. The backend routes those of this program.
   if (p->from == request_source::replica) return give_up(*p);
-  // A remembered node may be gone. Only a request that goes there would find out.
-  const auto known =
-      p->from == request_source::program ? state.known.find(p->group) : state.known.end();
-  const auto leader = known == state.known.end() ? raft::node_id{} : known->second.leader;
-  const bool is_cut_off = known != state.known.end() && leader.is_none() &&
-                          self->clock().now() < known->second.relayed_until;
-  if (!leader.is_none() || check_name(self, p)) ask(self, p, {leader, is_cut_off});
+  if (remembered_way(self, *p).leader.is_none() && !check_name(self, p)) return;
+  ask(self, p, remembered_way(self, *p));
 }
 
 void after_hop(self_pointer self, const hop_ended& ended) {
@@ -364,7 +392,7 @@ void after_hop(self_pointer self, const hop_ended& ended) {
   const auto asked = p->last;
   raft::node_id hint;
   if (p->from == request_source::program && !asked.is_relay) {
-    auto& leader = state.known[p->group].leader;
+    auto& leader = known_of(state, p->group).leader;
     if (is_repeated) hint = other_node_at(*state.options.facts, why.leader);
     if (!is_repeated && why.code != error_code::outcome_unknown) {
       leader = asked.to;
@@ -373,7 +401,7 @@ void after_hop(self_pointer self, const hop_ended& ended) {
     }
   }
   if (p->from == request_source::program) {
-    auto& until = state.known[p->group].relayed_until;
+    auto& until = known_of(state, p->group).relayed_until;
     if (asked.is_relay && is_repeated) {
       until = {};
     } else if (why.code == error_code::unreachable) {

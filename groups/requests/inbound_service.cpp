@@ -138,6 +138,10 @@ void inbound_service::requests(std::vector<codec::request> arrived,
         done = checked_again(check_, *client, r, std::move(done));
       }
     }
+    if (r.group == codec::catalog_name && catalog_) {
+      ask_catalog(r, std::move(done));
+      continue;
+    }
     if (client == nullptr && !r.forwarded) r.forwarded = backend_->relay(r, done);
     const std::chrono::milliseconds timeout{r.timeout_ms};
     switch (r.kind) {
@@ -164,6 +168,10 @@ void inbound_service::requests(std::vector<codec::request> arrived,
           tell_content(r, std::move(done));
           continue;
         }
+        if (r.group == barrier_question) {
+          backend_->barrier(std::string(r.data.view()), timeout, false, std::move(done));
+          continue;
+        }
         if (parts_ && codec::names_a_part(r.group)) {
           parts_->answer(r.group, std::move(r.data), std::move(done));
           continue;
@@ -175,6 +183,17 @@ void inbound_service::requests(std::vector<codec::request> arrived,
     }
   }
   together.hand_over();
+}
+
+void inbound_service::ask_catalog(const codec::request& r, completion done) const {
+  auto asked = codec::decode_catalog_request(r.data.view());
+  if (!asked || r.expected_term) {
+    const auto why = asked ? "expected_term: applies only to a group" : asked.error().what;
+    return done(raft::unexpected(error{error_code::invalid_argument, why, {}}));
+  }
+  // Early enough for the client to get the reason of a timeout.
+  const std::chrono::milliseconds timeout{r.timeout_ms - (r.timeout_ms / 10)};
+  catalog_(*std::move(asked), timeout, std::move(done));
 }
 
 void inbound_service::administer(codec::request r, completion done) {

@@ -10,6 +10,7 @@
 
 #include "actors/links/peer_listener.hpp"
 #include "actors/published.hpp"
+#include "codec/catalog.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/neighbours.hpp"
@@ -48,7 +49,13 @@ class inbound_service : public actors::peer_service {
   /// Checks each request of a native client. Call it before any client can be admitted.
   void check_client_requests(request_check check) { check_ = std::move(check); }
 
+  using catalog_handler = std::function<void(codec::catalog_request request,
+                                             std::chrono::milliseconds timeout, completion done)>;
+  /// Takes the requests to codec::catalog_name. Call it before any client can be admitted.
+  void serve_catalog(catalog_handler handler) { catalog_ = std::move(handler); }
+
  private:
+  void ask_catalog(const codec::request& r, completion done) const;
   void note(rejection rejected) const;
   void administer(codec::request r, completion done);
   void take_snapshot_part(const codec::request& r, completion done);
@@ -62,6 +69,7 @@ class inbound_service : public actors::peer_service {
   std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter_;
   std::shared_ptr<const neighbours> parts_;  ///< null: other nodes ask none
   request_check check_;
+  catalog_handler catalog_;
   std::mutex guard_;
   std::weak_ptr<bool> reading_;  ///< lives while a state is read for another node
 };

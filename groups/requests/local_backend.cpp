@@ -165,6 +165,8 @@ struct local_backend::shard_request final : routed_request {
     if (request.group == control_question) {
       const auto sent = codec::decode_group_control(data);
       if (is_valid(sent, then)) backend.control(group, sent->wanted, std::move(then));
+    } else if (request.group == barrier_question) {
+      backend.barrier(group, left, true, std::move(then));
     } else if (request.kind == kind::transfer) {
       backend.transfer(group, std::string(data), left, true, std::move(then));
     } else if (request.kind == kind::change) {
@@ -369,7 +371,7 @@ void local_backend::propose(const std::string& group, raft::bytes command,
   };
   if (!may_forward) return submit(std::move(done));
   auto again = [this, to = entry.get(), command, options, now] {
-    return routed(to->name(), command, options, now);
+    return routed(to->exact_name(), command, options, now);
   };
   submit(or_routed(entry, service::all, std::move(again), std::move(done)));
 }
@@ -441,16 +443,38 @@ void local_backend::control(const std::string& group, const codec::control& want
       std::move(done));
 }
 
+void local_backend::barrier(const std::string& group, std::chrono::milliseconds timeout,
+                            bool may_forward, completion done) {
+  const auto entry = groups_->find(group);
+  const auto deadline = deadline_after(now_(), timeout);
+  auto sent = request_of(codec::request_kind::query_local, raft::bytes(group));
+  sent.group = barrier_question;
+  if (may_forward && is_routed(entry, service::local_reads, 0)) {
+    return shard_request::submit(routed(group, std::move(sent), service::local_reads, deadline),
+                                 std::move(done));
+  }
+  const auto message = [&](promise_ptr promised) {
+    return query_request{{}, consistency::linearizable, deadline, std::move(promised), true};
+  };
+  administer(group, entry, std::move(sent), deadline, may_forward, message, std::move(done));
+}
+
 // ---- requests that came together ---------------------------------------------------------------
 
 gathered_requests::gathered_requests(local_backend& backend, const std::string* client)
     : backend_(backend), client_(client), now_(backend.now_()) {}
 
 gathered_requests::part* gathered_requests::admit(const std::string& group,
-                                                  std::string_view request, completion& done) {
-  if (newest_ == nullptr || newest_->to->name() != group) {
+                                                  std::string_view request, bool is_command,
+                                                  completion& done) {
+  const bool is_client_command = is_command && client_ != nullptr;
+  if (newest_ == nullptr || newest_->to->name() != group ||
+      (is_client_command && newest_->to->is_of_kind())) {
     const auto entry = backend_.groups_->find(group);
-    if (backend_.is_routed(entry, service::local_reads, request.size())) {
+    // A replica without a leader may be left from an earlier group of that name.
+    const bool needs_leader = is_client_command && entry && entry->is_of_kind();
+    if (backend_.is_routed(entry, needs_leader ? service::all : service::local_reads,
+                           request.size())) {
       backend_.redirect(group, std::move(done));
       return nullptr;
     }
@@ -476,7 +500,7 @@ bool gathered_requests::readmit(const part& to, request_gate::screened screened,
 
 void gathered_requests::propose(const std::string& group, raft::bytes command,
                                 const propose_options& options, bool may_forward, completion done) {
-  auto* const to = admit(group, command.view(), done);
+  auto* const to = admit(group, command.view(), true, done);
   if (to == nullptr) return;
   auto* const gate = to->to->gate();
   const bool bypasses_gate = gate != nullptr && options.in_session && gate->allows_sessions();
@@ -502,7 +526,7 @@ void gathered_requests::propose(const std::string& group, raft::bytes command,
 
 void gathered_requests::query(const std::string& group, raft::bytes request,
                               const query_options& options, completion done) {
-  auto* const to = admit(group, request.view(), done);
+  auto* const to = admit(group, request.view(), false, done);
   if (to == nullptr) return;
   auto* const gate = client_ == nullptr ? nullptr : to->to->gate();
   if (gate != nullptr && !readmit(*to, gate->screen_query(request, *client_), request, done)) {

@@ -19,6 +19,9 @@
 
 namespace troupe::groups {
 
+/// The part that serves local_backend::barrier() for other nodes. The payload is the group's name.
+inline constexpr std::string_view barrier_question = "#barrier";
+
 class local_backend : public timed_backend {
  public:
   local_backend(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
@@ -45,6 +48,10 @@ class local_backend : public timed_backend {
               std::chrono::milliseconds timeout, bool may_forward, completion done);
   /// See groups/replicas/control.hpp.
   void control(const std::string& group, const codec::control& wanted, completion done);
+  /// A linearizable read that asks no processor. Success shows that the group has a leader with a
+  /// quorum, and response::index covers every command that was acknowledged before the call.
+  void barrier(const std::string& group, std::chrono::milliseconds timeout, bool may_forward,
+               completion done);
   /// For a request of a node that cannot reach the leader. Handle it as a forwarded one: if that
   /// ends with not_leader, `done` now sends it to the leader. False without route_to_shards().
   bool relay(const codec::request& r, completion& done) const;
@@ -110,7 +117,8 @@ class gathered_requests {
     request_batch requests;
   };
 
-  part* admit(const std::string& group, std::string_view request, completion& done);
+  part* admit(const std::string& group, std::string_view request, bool is_command,
+              completion& done);
 
   bool readmit(const part& to, request_gate::screened screened, raft::bytes& request,
                const completion& done);

@@ -33,13 +33,14 @@ struct difference {
 /// One group on this node. The actor changes when it is restarted; the rest stays.
 class group_entry {
  public:
-  group_entry(std::string name, raft::group_id id, std::string app = {})
+  group_entry(std::string name, raft::group_id id, std::string app = {}, bool is_of_kind = false)
       : name_(std::move(name)),
         id_(id),
         app_(std::move(app)),
+        exact_name_(is_of_kind ? codec::exact_group_name(name_, id) : std::string{}),
         not_taken_(std::make_shared<const error>(
             error{error_code::no_leader,
-                  "group '" + name_ + "' was restarted before it accepted the request",
+                  "group '" + exact_name() + "' was restarted before it accepted the request",
                   {}})) {}
 
   [[nodiscard]] const std::string& name() const { return name_; }
@@ -47,6 +48,9 @@ class group_entry {
   /// Empty for a group that is on every node.
   [[nodiscard]] const std::string& app() const { return app_; }
   [[nodiscard]] bool is_shard() const { return !app_.empty(); }
+  [[nodiscard]] bool is_of_kind() const { return !exact_name_.empty(); }
+  /// See group_spec::exact_name().
+  [[nodiscard]] const std::string& exact_name() const { return is_of_kind() ? exact_name_ : name_; }
   [[nodiscard]] std::optional<group_actor> actor() const { return actor_.get(); }
   /// Until the core has taken a request, losing it means that it surely did not happen.
   [[nodiscard]] const actors::shared_error& not_taken() const { return not_taken_; }
@@ -135,6 +139,7 @@ class group_entry {
   std::string name_;
   raft::group_id id_;
   std::string app_;
+  std::string exact_name_;
   clock::time_point added_at_ = clock::now();
   std::atomic<service> serves_{service::none};
   std::atomic<bool> is_dormant_{true};
@@ -193,14 +198,18 @@ constexpr group_entry::service service_for(consistency wanted) {
                                       : group_entry::service::all;
 }
 
-/// Entries under distinct, evenly spread keys. Reads take no lock; one thread writes at a time.
+/// Entries under evenly spread keys. Reads take no lock; one thread writes at a time.
 class entry_index {
  public:
-  [[nodiscard]] group_entry_ptr find(raft::group_id key) const {
+  /// Give `name` if the key is its hash: a user can choose two names with the same one.
+  [[nodiscard]] group_entry_ptr find(raft::group_id key, const std::string* name = nullptr) const {
     const auto part = parts_[key.value() % parts_.size()].load();
     if (part == nullptr) return nullptr;
-    const auto at = std::ranges::lower_bound(*part, key, {}, &slot::key);
-    return at != part->end() && at->key == key ? at->entry : nullptr;
+    for (auto at = std::ranges::lower_bound(*part, key, {}, &slot::key);
+         at != part->end() && at->key == key; ++at) {
+      if (name == nullptr || at->entry->name() == *name) return at->entry;
+    }
+    return nullptr;
   }
   [[nodiscard]] std::vector<group_entry_ptr> all() const {
     std::vector<group_entry_ptr> entries;
@@ -211,13 +220,13 @@ class entry_index {
     }
     return entries;
   }
-  /// Null removes the key.
-  void set(raft::group_id key, const group_entry_ptr& entry) {
+  /// Replaces the entry of group `id`. Null removes it.
+  void set(raft::group_id key, raft::group_id id, const group_entry_ptr& entry) {
     auto& held = parts_[key.value() % parts_.size()];
     const auto before = held.load();
     auto changed = before ? std::make_shared<shelf>(*before) : std::make_shared<shelf>();
-    auto at = std::ranges::lower_bound(*changed, key, {}, &slot::key);
-    if (at != changed->end() && at->key == key) at = changed->erase(at);
+    std::erase_if(*changed, [&](const slot& s) { return s.key == key && s.entry->id() == id; });
+    const auto at = std::ranges::lower_bound(*changed, key, {}, &slot::key);
     if (entry) changed->insert(at, {key, entry});
     held.store(std::move(changed));
   }
@@ -238,25 +247,26 @@ class entry_index {
 /// one. So keep the shared pointer while using an entry or its gate. Other entries stay.
 class local_groups {
  public:
-  /// Null when there is no such group.
+  /// By name or exact name. Null when there is no such group.
   [[nodiscard]] group_entry_ptr find(const std::string& name) const {
-    auto entry = by_name_.find(codec::group_id_of(name));
-    return entry != nullptr && entry->name() == name ? entry : nullptr;
+    if (auto entry = by_name_.find(codec::group_id_of(name), &name)) return entry;
+    const auto entry = by_id_.find(codec::split_exact_name(name).id);
+    return entry != nullptr && entry->exact_name() == name ? entry : nullptr;
   }
   [[nodiscard]] group_entry_ptr find(raft::group_id id) const { return by_id_.find(id); }
   [[nodiscard]] std::vector<group_entry_ptr> all() const { return by_id_.all(); }
   /// No entry with another id may have this name.
   void put(const group_entry_ptr& entry) {
     const std::lock_guard lock(writing_);
-    by_id_.set(entry->id(), entry);
-    by_name_.set(codec::group_id_of(entry->name()), entry);
+    by_id_.set(entry->id(), entry->id(), entry);
+    by_name_.set(codec::group_id_of(entry->name()), entry->id(), entry);
   }
   void remove(raft::group_id id) {
     const std::lock_guard lock(writing_);
     const auto entry = by_id_.find(id);
     if (!entry) return;
-    by_name_.set(codec::group_id_of(entry->name()), nullptr);
-    by_id_.set(id, nullptr);
+    by_name_.set(codec::group_id_of(entry->name()), id, nullptr);
+    by_id_.set(id, id, nullptr);
   }
 
  private:

@@ -1,5 +1,8 @@
 #include "http/access/access_rules.hpp"
 
+#include "codec/group_name.hpp"
+#include "http/wire/text_forms.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -53,6 +56,25 @@ std::string_view without_admin(std::string_view path) {
   return path.starts_with("/admin/") ? path.substr(admin.size()) : path;
 }
 
+/// The group of a kind that the request creates or removes, or the kind that it lists; else empty.
+std::string catalog_subject_of(const request& r) {
+  const auto between = [&r](std::string_view before, std::string_view after) {
+    const auto rest = r.path.substr(r.path.starts_with(before) ? before.size() : r.path.size());
+    if (!rest.ends_with(after)) return std::string();
+    return percent_decode(rest.substr(0, rest.size() - after.size())).value_or("");
+  };
+  if (mode_of(r.method) == access_mode::read) {
+    const auto kind = between("/admin/v1/kinds/", "/groups");
+    return codec::is_valid_kind(kind) ? kind : "";
+  }
+  const auto group = between("/admin/v1/groups/", "");
+  return codec::kind_named_by(group).empty() ? "" : group;
+}
+
+std::vector<resource> touched_groups(const request& r, const form_ptr& /*form*/) {
+  return {resource_of_groups(catalog_subject_of(r))};
+}
+
 }  // namespace
 
 std::optional<std::string_view> nacos_path_of(const request& r) {
@@ -75,6 +97,9 @@ access_mode mode_of(std::string_view method) {
 
 access_need need_of(const request& r) {
   if (r.path == "/") return {access_class::open, access_mode::read};
+  if (!catalog_subject_of(r).empty()) {
+    return {access_class::permitted, mode_of(r.method), touched_groups};
+  }
   const auto nacos_path = nacos_path_of(r);
   const auto found = nacos_path ? first_match(nacos_rules, r.method, *nacos_path)
                                 : first_match(own_rules, r.method, r.path);

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "codec/group_name.hpp"
 #include "http/access/service_token.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
@@ -23,6 +24,15 @@ using processors::matches_wildcard;
 constexpr std::array<std::string_view, 2> kinds{":naming/", ":config/"};
 
 }  // namespace
+
+resource resource_of_groups(std::string_view name) {
+  const auto kind = codec::is_valid_kind(name) ? name : codec::kind_named_by(name);
+  if (kind.empty()) return {.namespace_id = {}, .group = {}, .name = {}, .is_group = true};
+  return {.namespace_id = std::string(group_namespace),
+          .group = std::string(kind),
+          .name = kind == name ? "*" : std::string(name.substr(kind.size() + 1)),
+          .is_group = true};
+}
 
 bool action_permits(std::string_view granted, const resource& what, access_mode how) {
   if (!auth::is_broad_action(granted)) {
@@ -49,6 +59,7 @@ std::optional<resource_pattern> resource_pattern::parse(std::string_view text) {
 
 bool resource_pattern::covers(const resource& r) const {
   if (r.is_actor != (namespace_id == actor_namespace)) return false;
+  if (r.is_group != (namespace_id == group_namespace)) return false;
   if (r.is_worker != (namespace_id == worker_namespace && name.empty())) return false;
   return matches_wildcard(namespace_id, r.namespace_id) && matches_wildcard(group, r.group) &&
          matches_wildcard(name, r.name);

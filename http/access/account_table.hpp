@@ -25,12 +25,19 @@ struct resource {
   bool is_actor = false;  ///< then `group` is the app, and `name` is "type/key"
   bool is_worker = false;  ///< then `group` is the app
   std::string action{};    ///< for actors: the narrow action that also permits the request
+  bool is_group = false;   ///< then `group` is the kind, and `name` the key
 };
 
 /// Starts the permissions for durable actors. No wildcard matches it.
 inline constexpr std::string_view actor_namespace = "@actor";
 /// Starts the permission of an app's workers, "@worker:APP". No wildcard matches it.
 inline constexpr std::string_view worker_namespace = "@worker";
+/// Starts the permission to create and remove (w) or list (r) groups, "@group:KIND:KEY". No
+/// wildcard matches it.
+inline constexpr std::string_view group_namespace = "@group";
+
+/// For the group `KIND:KEY`, or for all groups of a kind. A malformed name matches no permission.
+resource resource_of_groups(std::string_view name);
 
 enum class access_mode : std::uint8_t {
   read,

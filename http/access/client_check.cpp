@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "codec/catalog.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/encoding/start_signal.hpp"
@@ -24,9 +25,24 @@ error told(const denial& why) {
 
 bool may_connect(const account_table& accounts, const std::string& user) {
   if (accounts.is_administrator(user)) return true;
-  const auto prefix = std::string(actor_namespace) + ':';
-  return std::ranges::any_of(accounts.permissions_of(user),
-                             [&](const auto& row) { return row.resource.starts_with(prefix); });
+  return std::ranges::any_of(accounts.permissions_of(user), [](const auto& row) {
+    const auto start = std::string_view(row.resource).substr(0, row.resource.find(':'));
+    return start == actor_namespace || start == group_namespace;
+  });
+}
+
+error check_catalog_access(const account_table& accounts, std::string_view user,
+                           const codec::request& r) {
+  const auto asked = codec::decode_catalog_request(r.data.view());
+  if (!asked) return {error_code::invalid_argument, asked.error().what, {}};
+  const bool reads = asked->action == codec::catalog_action::list;
+  const auto touched = resource_of_groups(asked->name);
+  if (accounts.permits(user, touched, reads ? access_mode::read : access_mode::write)) return {};
+  const auto shown = touched.name.empty() ? "KIND:KEY" : touched.group + ':' + touched.name;
+  return {error_code::refused,
+          std::string("authorization failed: this needs the permission ") + (reads ? "r" : "w") +
+              " on @group:" + shown,
+          {}};
 }
 
 struct actor_use {
@@ -75,17 +91,20 @@ bool lists_hidden_states(const actor_use& use, const durable::schema& active) {
 
 error check_client_request(
     const account_table& accounts, const std::string& client, const codec::request& r,
-    const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of) {
+    const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of,
+    const std::function<bool(const std::string&)>& is_kind) {
   const auto user = std::string_view(client).substr(0, client.find('\0'));
   if (user.size() < client.size() &&
       !accounts.owner_of_token(std::string_view(client).substr(user.size() + 1))) {
     return {error_code::refused, "the service token was revoked, or has ended in a restore", {}};
   }
   if (accounts.is_administrator(user)) return {};
+  if (r.group == codec::catalog_name) return check_catalog_access(accounts, user, r);
   const std::string app(groups::app_named_by(r.group));
   const bool is_shard_count =
       r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app);
-  if (is_shard_count) return {};
+  // In a kind, that name is one of its groups.
+  if (is_shard_count && !(is_kind && is_kind(app))) return {};
   const auto use = actor_requested_by(r);
   if (!use) {
     return {

@@ -208,7 +208,8 @@ std::string guard::missing_permission(const std::string& user, const asked& a) c
   if (a.need.what != access_class::permitted) return {};
   const auto& claims = a.call->end_user();
   for (const auto& each : a.need.touched(a.call->request(), a.form)) {
-    if (!each.is_actor && !each.is_worker) break;  // Nacos clients expect the text of Nacos
+    // Nacos clients expect the text of Nacos.
+    if (!each.is_actor && !each.is_worker && !each.is_group) break;
     if (claims) {
       if (auto text = missing_for_end_user(*claims, each, a.need.how); !text.empty()) return text;
     } else if (!who_->accounts().permits(user, each, a.need.how)) {

@@ -7,6 +7,7 @@
 #include "codec/release.hpp"
 #include "codec/unnamed_group.hpp"
 #include "http/admin/group_description.hpp"
+#include "http/admin/kind_sums.hpp"
 #include "http/admin/membership_body.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
@@ -33,7 +34,8 @@ response describe_node(const node_status& node) {
                       {"members", members}});
 }
 
-response describe_groups(const node_status& node, const directory_ptr& directory) {
+response describe_groups(const node_status& node, const kind_sums& kinds,
+                         const directory_ptr& directory) {
   json groups = json::array();
   for (const auto& g : node.groups) groups.push_back(describe_group(node, g));
   json all{{"node", node.id.value()}, {"groups", groups}};
@@ -43,6 +45,13 @@ response describe_groups(const node_status& node, const directory_ptr& directory
   for (const auto& kept : node.unaccounted) {
     all["unknown"].push_back(
         {{"name", kept.name}, {"app", kept.app}, {"group_known", kept.is_group_known}});
+  }
+  for (const auto& [name, sum] : kinds) {
+    all["kinds"].push_back({{"name", name},
+                            {"replicas", sum.replicas},
+                            {"led", sum.led},
+                            {"leaderless", sum.leaderless},
+                            {"with_problem", sum.with_problem}});
   }
   const auto mode = directory ? directory->mode() : placement::placement_mode::disabled;
   if (mode != placement::placement_mode::disabled) all["placement"] = name_of(mode);
@@ -71,10 +80,10 @@ auto one_group(std::string name, json (*shape)(const node_status&, const group_s
 
 /// Like one_group, but also finds an unregistered group, by its name or its placeholder.
 auto any_group(const std::string& name, const directory_ptr& directory) {
-  return [id = codec::stored_id_of(name),
+  return [name, id = codec::stored_id_of(name),
           registered = one_group(name, describe_group, directory)](const node_status& node) {
     for (const auto& g : node.unregistered) {
-      if (g.id == id) return json_answer(describe_unregistered(node, g));
+      if (g.id == id || g.stored.name == name) return json_answer(describe_unregistered(node, g));
     }
     return registered(node);
   };
@@ -86,6 +95,24 @@ auto respond_with(const exchange_ptr& call, std::function<response(const node_st
     post_telling(groups, call,
                  [call, shape, status = std::move(status)] { call->respond(shape(status)); });
   };
+}
+
+void list_local_groups(const exchange_ptr& call, cluster_view& view,
+                       const directory_ptr& directory) {
+  parameters query;
+  const bool is_form = query.add_form(call->request().query);
+  const auto kinds = is_form ? query.find("kinds").value_or("all") : "all";
+  if (kinds != "all" && kinds != "summary") {
+    return call->respond(invalid_argument("kinds: must be all or summary"));
+  }
+  const std::string kept(is_form ? query.find("with").value_or("") : "");
+  view.status([call, directory, kept, is_summary = kinds == "summary"](node_status node) {
+    auto sums = sum_up_kinds(node);
+    if (is_summary) drop_ordinary_groups(node, kept);
+    respond_with(call, [directory, sums = std::move(sums)](const node_status& shown) {
+      return describe_groups(shown, sums, directory);
+    })(std::move(node));
+  });
 }
 
 /// Answers with `done`, or with the error.
@@ -146,8 +173,7 @@ void add_admin_routes(router& routes, const view_ptr& view, const directory_ptr&
     view->status_of({}, respond_with(call, describe_node));
   });
   routes.add("GET", "/admin/v1/groups", [view, directory](const exchange_ptr& call, const auto&) {
-    view->status(respond_with(
-        call, [directory](const node_status& node) { return describe_groups(node, directory); }));
+    list_local_groups(call, *view, directory);
   });
   routes.add("GET", "/admin/v1/groups/{group}",
              [view, directory](const exchange_ptr& call, const std::string& group) {

@@ -1,20 +1,18 @@
 #include "http/admin/backup_routes.hpp"
 
 #include "backup/backup_exports.hpp"
-#include "backup/cluster_rescue.hpp"
-#include "backup/placed_restore.hpp"
-#include "backup/restorer.hpp"
-#include "backup/shard_marks.hpp"
+#include "backup/backup_services.hpp"
 #include "durable/trace_link.hpp"
 #include "http/admin/control_routes.hpp"
 #include "http/admin/erasure_routes.hpp"
+#include "http/admin/kind_routes.hpp"
 #include "http/admin/rescue_routes.hpp"
 #include "http/admin/resharding_routes.hpp"
 #include "http/admin/view_routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
-#include "troupe/node.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::http {
 
@@ -126,31 +124,20 @@ handler aside(const Work& work) {
 
 std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   const auto running = std::dynamic_pointer_cast<node>(view);
-  if (!running) {
+  const auto services = running ? groups::backup_services::of(running) : nullptr;
+  if (!services) {
     return {};
   }
   const auto work = std::make_shared<actors::blocking_work>(2, 64);
-  const auto rescuer = std::make_shared<groups::cluster_rescue>(running);
-  add_rescue_routes(routes, running, rescuer, work);
-  const auto stop_views = add_view_routes(routes, running, work);
+  add_rescue_routes(routes, running, services->rescuer, work);
+  add_view_routes(routes, services->views, work);
   const auto stop_erasure = add_erasure_routes(routes, running);
   add_control_routes(routes, running);
-  const auto states = copies_of(running);
+  add_kind_routes(routes, running);
   const auto copies = std::make_shared<backup_exports>(running);
-  const auto placed = std::make_shared<groups::placed_restore>(running, states);
-  const auto restorer = std::make_shared<groups::restorer>(
-      running, states, "", placed, std::make_shared<durable::shard_marks>(running));
+  const auto restorer = services->restorer;
   // After the restorer, so that a resharding finds a restore that this node resumes.
   const auto stop_resharding = add_resharding_routes(routes, running, work);
-  routes.add("DELETE", "/admin/v1/groups/{group}",
-             [running](const exchange_ptr& call, const std::string& group) {
-               running->remove_group(group, [call](const error& e) {
-                 call->post([call, e] {
-                   call->respond(e.code == error_code::ok ? json_answer({{"removed", true}})
-                                                          : answer_of(e));
-                 });
-               });
-             });
   routes.add("POST", "/admin/v1/groups/{group}/copies",
              aside([copies](const exchange_ptr& call, const std::string& group) {
                // An earlier troupectl would write a backup that cannot be restored.
@@ -190,15 +177,12 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(shown(restorer->progress())));
   });
-  return [work, rescuer, stop_views, stop_erasure, copies, placed, restorer, stop_resharding] {
+  return [work, stop_erasure, copies, stop_resharding, running] {
     work->stop();
-    rescuer->stop();
-    stop_views();
     stop_erasure();
     copies->stop();
     stop_resharding();
-    placed->stop();
-    restorer->stop();
+    running->inside().end_backups();
   };
 }
 

@@ -1,5 +1,6 @@
 #include "http/admin/call_routes.hpp"
 
+#include "codec/group_name.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
 
@@ -83,7 +84,8 @@ void add_call_routes(router& routes, const view_ptr& view, std::map<std::string,
   const auto known = std::make_shared<const decltype(forms)>(std::move(forms));
   const auto with_form = [view, known](decltype(&call_query) go) {
     return [view, known, go](const exchange_ptr& call, const std::string& name) {
-      const auto found = known->find(name);
+      const auto kind = codec::kind_named_by(name);
+      const auto found = known->find(kind.empty() ? name : std::string(kind));
       if (found != known->end()) return go(call, view->group(name), found->second);
       call->respond(answer_of({error_code::unknown_group,
                                "there is no group " + name + " that accepts commands as text",

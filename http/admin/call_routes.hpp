@@ -10,8 +10,8 @@
 
 namespace troupe::http {
 
-/// `forms` is keyed by group name. No other group can be called: its own routes validate and stamp
-/// its commands.
+/// `forms` is keyed by the name of a group or kind. No other group can be called: its own routes
+/// validate and stamp its commands.
 void add_call_routes(router& routes, const view_ptr& view, std::map<std::string, text_form> forms);
 
 }  // namespace troupe::http

@@ -120,6 +120,7 @@ json describe_group(const node_status& node, const group_status& g) {
            {"apply_longest_ms", milliseconds(g.apply_longest)},
            {"level", static_cast<std::uint32_t>(g.level)}};
   if (!g.app.empty()) out["app"] = g.app;
+  if (g.is_of_kind) out["kind"] = g.app;
   out["transferring_to"] =
       core.transferee.is_none() ? json(nullptr) : json(core.transferee.value());
   out["problems"] = problems_of(g);

@@ -11,14 +11,17 @@ namespace {
 response list_shard_counts(const durable::app_views& views) {
   nlohmann::ordered_json body{{"apps", nlohmann::ordered_json::object()}};
   for (const auto& app : views.apps()) {
+    if (app.is_kind()) {
+      body["kinds"][app.name] = {{"version", app.version}};
+      continue;
+    }
     body["apps"][app.name] = app.shard_count;
     if (app.has_workers) body["worker_apps"].push_back(app.name);
   }
   return json_answer(body);
 }
 
-response pin_view(durable::app_views& views, const std::string& app) {
-  const auto view = views.pin(app);
+response describe_view(const raft::expected<durable::app_view, error>& view) {
   if (!view) return answer_of(view.error());
   return json_answer({{"view", view->name},
                       {"nodes", groups::json_of(view->holders)},
@@ -46,15 +49,18 @@ response send_view_part(const durable::app_views& views, const blocking_request&
 
 }  // namespace
 
-std::function<void()> add_view_routes(router& routes, const std::shared_ptr<node>& running,
-                                      const std::shared_ptr<actors::blocking_work>& work) {
+void add_view_routes(router& routes, const std::shared_ptr<durable::app_views>& views,
+                     const std::shared_ptr<actors::blocking_work>& work) {
   constexpr const char* path = "/admin/v1/views/{view}";
-  const auto views = std::make_shared<durable::app_views>(running);
   routes.add("GET", "/admin/v1/shard-counts", [views](const exchange_ptr& call, const auto&) {
     call->respond(list_shard_counts(*views));
   });
-  routes.add("POST", "/admin/v1/apps/{app}/views",
-             blocking_route(work, [views](const auto& r) { return pin_view(*views, r.captured); }));
+  routes.add("POST", "/admin/v1/apps/{app}/views", blocking_route(work, [views](const auto& r) {
+               return describe_view(views->pin(r.captured));
+             }));
+  routes.add("POST", "/admin/v1/groups/{group}/views", blocking_route(work, [views](const auto& r) {
+               return describe_view(views->pin_group(r.captured));
+             }));
   routes.add("GET", path,
              blocking_route(work, [views](const auto& r) { return send_view_part(*views, r); }));
   routes.add("PUT", path, blocking_route(work, [views](const auto& r) {
@@ -65,7 +71,6 @@ std::function<void()> add_view_routes(router& routes, const std::shared_ptr<node
                views->drop(r.captured);
                return json_answer({{"withdrawn", true}});
              }));
-  return [views] { views->stop(); };
 }
 
 }  // namespace troupe::http

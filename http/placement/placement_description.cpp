@@ -94,12 +94,14 @@ json describe_placed_nodes(const cluster_survey& survey) {
 
 json describe_placed_app(const placement::directory& state, const placement::app_record& app) {
   const auto placed = health::placed_app_of(state, app);
-  return {{"name", app.name},
-          {"shards", app.shard_count},
-          {"nodes", ids_as_json(placed.hosts)},
-          {"version", app.active_version},
-          {"highest_version", placed.highest_version},
-          {"blocked_by", ids_as_json(placed.blocked_by)}};
+  json out{{"name", app.name},
+           {"shards", app.shard_count},
+           {"nodes", ids_as_json(placed.hosts)},
+           {"version", app.active_version},
+           {"highest_version", placed.highest_version},
+           {"blocked_by", ids_as_json(placed.blocked_by)}};
+  if (app.is_kind()) out.erase("shards");
+  return out;
 }
 
 json describe_move_of(const placement::group_record& group, std::uint64_t now_ms) {
@@ -189,7 +191,10 @@ json describe_placement(const cluster_survey& survey) {
     }
   }
   auto apps = json::array();
-  for (const auto& [name, app] : state.apps) apps.push_back(describe_placed_app(state, app));
+  auto kinds = json::array();
+  for (const auto& [name, app] : state.apps) {
+    (app.is_kind() ? kinds : apps).push_back(describe_placed_app(state, app));
+  }
   json out{{"mode", name_of(state.mode)},
            {"replicas", state.replicas},
            {"repair_after_ms", state.repair_after_ms},
@@ -197,6 +202,7 @@ json describe_placement(const cluster_survey& survey) {
            {"converged", is_converged},
            {"nodes", describe_placed_nodes(survey)}};
   out["apps"] = std::move(apps);
+  if (!kinds.empty()) out["kinds"] = std::move(kinds);
   out["groups"] = std::move(groups);
   return out;
 }

@@ -17,6 +17,7 @@ constexpr std::size_t size_bytes = sizeof(std::uint32_t);
 constexpr std::uint32_t created_flag = 1;
 constexpr std::uint32_t tombstone_flag = 2;
 constexpr std::uint32_t registration_flag = 4;
+constexpr std::uint32_t key_flag = 8;
 /// Flags, three positions, term and vote, shard, shard count and the size of the app's name.
 constexpr std::size_t replica_head_bytes = 8 * integer_bytes + 4 * size_bytes;
 
@@ -67,7 +68,8 @@ void append_replica(raft::group_id group, const replica_record& record, std::str
   append_kind(log_record::replica, group, body);
   append_big_endian(body, (record.created ? created_flag : 0U) |
                               (record.tombstone ? tombstone_flag : 0U) |
-                              (record.registration != 0 ? registration_flag : 0U));
+                              (record.registration != 0 ? registration_flag : 0U) |
+                              (record.is_of_kind() ? key_flag : 0U));
   append_position(record.created.value_or(codec::generation{}), body);
   const auto tombstone = record.tombstone.value_or(codec::tombstone{});
   append_position(tombstone.order, body);
@@ -79,6 +81,7 @@ void append_replica(raft::group_id group, const replica_record& record, std::str
   append_sized(record.app, body);
   append_sized(codec::encode_configuration(record.initial), body);
   if (record.registration != 0) append_big_endian(body, record.registration);
+  if (record.is_of_kind()) append_sized(record.key, body);
 }
 
 void append_run(log_record kind, raft::group_id group, raft::log_index first, raft::term term,
@@ -147,14 +150,19 @@ bool log_record_reader::read_replica(log_record_view& to) {
   record.shard = small_number();
   record.shard_count = small_number();
   const auto app_bytes = small_number();
-  if (flags > (created_flag | tombstone_flag | registration_flag) || !holds(app_bytes))
-    return false;
+  if (flags >= 2 * key_flag || !holds(app_bytes)) return false;
   record.app = body_.substr(at_, app_bytes);
   at_ += app_bytes;
   if (!read_peers(record.initial)) return false;
   if ((flags & registration_flag) != 0) {
     record.registration = holds(integer_bytes) ? number() : 0;
     if (record.registration == 0) return false;
+  }
+  if ((flags & key_flag) != 0) {
+    const auto key_bytes = holds(size_bytes) ? small_number() : 0;
+    if (key_bytes == 0 || !holds(key_bytes)) return false;
+    record.key = body_.substr(at_, key_bytes);
+    at_ += key_bytes;
   }
   to.replica = std::make_shared<const replica_record>(std::move(record));
   return true;

@@ -23,7 +23,7 @@ status broken(raft::group_id group, const std::string& what) {
 void log_staging::start() {
   ++attempt_;
   changes_.clear();
-  erased_ = {};
+  erased_.clear();
   places_.clear();
   if (frame_.capacity() > kept_bytes_max) {
     frame_ = {};
@@ -113,7 +113,7 @@ status log_staging::add_compaction(raft::group_id group, group_log& log,
 void log_staging::add_erasure(raft::group_id group, const raft::configuration& initial) {
   append_hard_state(group, {}, frame_);
   append_point(log_record::install, group, {{}, {}, initial}, frame_);
-  erased_ = group;
+  erased_.push_back(group);
 }
 
 void log_staging::add_reset(raft::group_id group, group_log& log,
@@ -242,7 +242,7 @@ void log_staging::apply(log_contents& to, segment_number segment, std::uint64_t 
         break;
     }
   }
-  if (!erased_.is_none()) to.erase(erased_);
+  for (const auto group : erased_) to.erase(group);
 }
 
 }  // namespace troupe::persistence

@@ -27,7 +27,7 @@ class log_staging {
   status add(raft::group_id group, group_log& log, const raft::write& w);
   /// `point` must lie in the log.
   status add_compaction(raft::group_id group, group_log& log, const raft::snapshot_point& point);
-  /// The last change of its frame: an empty hard state and an installation at index 0.
+  /// The group's last change in its frame: an empty hard state and an installation at index 0.
   void add_erasure(raft::group_id group, const raft::configuration& initial);
   /// The only change of the group in its frame, besides copies: an erasure, the record, and the
   /// hard state of its tombstone.
@@ -79,8 +79,8 @@ class log_staging {
   std::uint64_t attempt_ = 0;
   std::string frame_;
   std::vector<change> changes_;
-  raft::group_id erased_;            ///< by this frame; none for most
-  std::vector<entry_place> places_;  ///< of all runs, relative to the frame
+  std::vector<raft::group_id> erased_;  ///< by this frame
+  std::vector<entry_place> places_;     ///< of all runs, relative to the frame
 };
 
 }  // namespace troupe::persistence

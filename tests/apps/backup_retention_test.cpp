@@ -20,4 +20,17 @@ TEST_CASE("an old backup is ahead only if the same log had a higher index") {
   CHECK(is_ahead({at("a:0", 1), at("a:1", 9)}, {at("a:0", 9), at("a:1", 8)}));
 }
 
+TEST_CASE("a kind's groups may come and go between backups, but not all at once") {
+  const auto at = [](const char* name, std::uint64_t index) {
+    return saved_group{{name, raft::log_index{index}, {}}, 0, 0, false, true};
+  };
+  CHECK_FALSE(is_ahead({at("t:a", 9), at("t:b", 9)}, {at("t:b", 9), at("t:c", 2)}));
+  CHECK(is_ahead({at("t:a", 9), at("t:b", 9)}, {at("t:c", 9)}));
+  CHECK(is_ahead({at("t:a", 9), at("t:b", 9)}, {at("t:a", 2), at("t:b", 9)}));
+  codec::backup_head head{1, "", "", {"kv", "t:a", "t:b"}, {}, {{"t", 0}}};
+  CHECK(lasting_names(head) == std::vector<std::string>{"kv", "t"});
+  head.apps.front().is_partial = true;
+  CHECK(lasting_names(head) == head.groups);
+}
+
 }  // namespace troupe::apps::backup_retention_test

@@ -190,7 +190,7 @@ TEST_CASE("restore plan: only former voters are promoted again") {
   REQUIRE(alone.changes.size() == 2);
   CHECK(alone.changes[0] == codec::wanted_change{raft::change_kind::add_learner, node(2), {}});
   a.core.peers = raft::make_configuration({node(1), node(2)}, {node(3), node(4)});
-  const auto back = groups::bringing_back(plan, a, node_with({a}));
+  const auto back = groups::bringing_back(plan.groups[0], a, node_with({a}));
   REQUIRE(back.changes.size() == 1);
   CHECK(back.changes[0] ==
         codec::wanted_change{raft::change_kind::add_voter, node(3), "127.0.0.1:7003"});

@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "codec/catalog.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
 #include "processors/configuration/account_messages.hpp"
@@ -117,6 +118,34 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   for (const auto how : {kind::propose_session, kind::transfer, kind::change, kind::members}) {
     CHECK(allowed(how, "shop", call) + allowed(how, "shop", query) == "nacos;nacos;");
   }
+}
+
+TEST_CASE_METHOD(secured_server, "a native user may change only permitted groups", "[access]") {
+  using action = codec::catalog_action;
+  add_user("ann", "developer", "*:*:*", "rw");
+  add_user("bob", "reader", "@group:tenant:*", "r");
+  add_user("eve", "writer", "@group:tenant:eu-*", "rw");
+  const auto allowed = [&](const std::string& group, const codec::catalog_request& asked) {
+    codec::request r;
+    r.kind = codec::request_kind::query_local;
+    r.group = group;
+    r.data = raft::bytes(codec::encode_catalog_request(asked));
+    const auto is_kind = [](const std::string& name) { return name == "tenant"; };
+    std::string users;
+    for (const std::string user : {"nacos", "ann", "bob", "eve"}) {
+      const auto why =
+          http::check_client_request(*server.cluster->accounts, user, r, nullptr, is_kind);
+      if (why.code == error_code::ok) users += user + ';';
+    }
+    return users;
+  };
+  const std::string catalog(codec::catalog_name);
+  CHECK(allowed(catalog, {action::create, "tenant:eu-1"}) == "nacos;eve;");
+  CHECK(allowed(catalog, {action::remove, "tenant:us-1"}) == "nacos;");
+  CHECK(allowed(catalog, {action::remove, "kv"}) == "nacos;");
+  CHECK(allowed(catalog, {action::list, "tenant"}) == "nacos;bob;");
+  CHECK(allowed("tenant:eu-1", {}) == "nacos;");
+  CHECK(allowed("tenant:shards", {}) == "nacos;");
 }
 
 }  // namespace client_check_test

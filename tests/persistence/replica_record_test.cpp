@@ -111,4 +111,20 @@ TEST_CASE("a query that outlives the erasure of its state fails instead of findi
   CHECK(states.state->view()->read_status().ok());
 }
 
+TEST_CASE("the record of a kind's group has its key, and nothing is left after its erasure") {
+  log_fixture log;
+  auto record = *created_again();
+  record.shard = record.shard_count = 0;
+  record.key = "acme.example";
+  REQUIRE(log.store().reset_replicas({{log.group, std::make_shared<replica_record>(record)}}).ok());
+  log.reopen();
+  CHECK(*log.store().replica(log.group) == record);
+  CHECK(record.name() == "shop:acme.example");
+
+  REQUIRE(log.store().reset_replicas({{log.group, nullptr}}).ok());
+  if (GENERATE(false, true)) log.reopen();
+  CHECK(log.store().replicas().empty());
+  CHECK(log.store().groups_with_history().empty());
+}
+
 }  // namespace troupe::persistence::replica_record_test

@@ -22,7 +22,7 @@ TABLE = re.compile(r"(<!-- (\w+): written by \S+ -->\n).*?(<!-- \2 end -->)", re
 # A metric belongs to the first table whose pattern matches the start of its name.
 TABLES = {
     "health": "troupe_health_findings",
-    "groups": "troupe_group_",
+    "groups": "troupe_(group|kind)_",
     "node": "process_|troupe_(build|time|backup|disk|leaderships|certificate|http|client)_",
     "placement": "troupe_(directory|placement)_",
     "requests": "troupe_request",
@@ -36,7 +36,9 @@ TABLES = {
 # A healthy single node has no series that shows these labels.
 UNSEEN_LABELS = {"troupe_group_problem": ["group", "kind"], "troupe_placement_moves": ["reason"],
                  "troupe_app_runs": ["app", "phase", "version"],
-                 "troupe_app_runs_ended_total": ["app", "type", "phase"]}
+                 "troupe_app_runs_ended_total": ["app", "type", "phase"],
+                 **{f"troupe_kind_{figure}": ["kind"] for figure in
+                    ("replicas", "leaders", "leaderless", "problems", "pending_proposals")}}
 
 
 def labels_of(name: str, text: str) -> list[str] | None:

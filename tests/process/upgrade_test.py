@@ -13,7 +13,7 @@ from sharded_cluster import ShardedCluster
 from snapshot_test import contents_agree
 from waiting import wait_until
 
-NEWEST_LEVEL = 5
+NEWEST_LEVEL = 6
 DIRECTORY = "cluster:directory"
 
 

@@ -22,7 +22,8 @@ PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "sess
           "processes": "durable", "explore": "durable", "actors_of": "durable",
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
           "fields": "durable", "outcome": "durable", "ref": "durable", "workflow": "durable",
-          "check_runs": "durable", "kv": "processors", "status": "groups", "tls": "actors",
+          "check_runs": "durable", "kinds": "groups", "recovery": "backup",
+          "kv": "processors", "status": "groups", "tls": "actors",
           "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}

@@ -112,7 +112,7 @@ export function groupPage([name], { refresh }) {
     ],
     concerns: (finding) => (finding.groups ?? [finding.group]).includes(name),
     load: async () => {
-      const data = await cluster.groups();
+      const data = await cluster.groups(name);
       record(data.groups);
       // Not awaited: without a leader a query blocks, and that is when the rest matters most.
       calls.refresh();

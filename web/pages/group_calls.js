@@ -21,7 +21,9 @@ export function callsOf(name) {
     if (isAsking) return;
     isAsking = true;
     try {
-      if (form === undefined) form = (await cluster.calls()).find((g) => g.name === name) ?? null;
+      // The groups of a kind have the form of the kind.
+      const [owner] = name.split(":");
+      if (form === undefined) form = (await cluster.calls()).find((g) => g.name === owner) ?? null;
       if (form === null) return;
       element.hidden = false;
       help.textContent = form.help;

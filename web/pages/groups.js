@@ -27,6 +27,27 @@ const shownOf = ({ name, available, leader, term, role, members }) => ({
   members: members.map((/** @type {any} */ { id, voter }) => ({ id, voter })),
 });
 
+/** @param {any[]} kinds */
+const kindsTable = (kinds) =>
+  kinds.length > 0 && [
+    h("h2", {}, t("kinds")),
+    h("p", {}, `${t("kinds.summed")} `, h("a", { href: linkTo("shards") }, t("kinds.find"))),
+    table(
+      t("kinds"),
+      [
+        t("kinds.name"),
+        `#${t("kinds.replicas")}`,
+        `#${t("kinds.led")}`,
+        `#${t("kinds.leaderless")}`,
+        `#${t("kinds.withProblem")}`,
+      ],
+      kinds.map(({ name, replicas, led, leaderless, with_problem }) => ({
+        cells: [long(name), ...[replicas, led, leaderless, with_problem].map((n) => number(n))],
+      })),
+      "",
+    ),
+  ];
+
 /** @returns {import("../page.js").Page} */
 export function groupsPage() {
   /** @param {any} group */
@@ -55,9 +76,10 @@ export function groupsPage() {
         node: data.node,
         isPlaced: "placement" in data,
         groups: data.groups.map(shownOf),
+        kinds: data.kinds ?? [],
       };
     },
-    show: ({ node, isPlaced, groups }) => {
+    show: ({ node, isPlaced, groups, kinds }) => {
       const led = groups.filter((/** @type {any} */ g) => g.role === "leader").length;
       return [
         h(
@@ -84,6 +106,7 @@ export function groupsPage() {
           groups.map(row),
           t("groups.none"),
         ),
+        kindsTable(kinds),
       ];
     },
   };

@@ -28,13 +28,32 @@ raft::expected<apps_by_name, failure> ask_for_apps(session& s) {
       apps.try_emplace(
           name, codec::backup_app{name, count.get<std::uint32_t>(), 0, worker_apps.contains(name)});
     }
+    const auto kinds = body.value("kinds", nlohmann::json::object());
+    for (const auto& [name, kind] : kinds.items()) {
+      apps.try_emplace(name, codec::backup_app{name, 0, kind.at("version").get<std::uint32_t>()});
+    }
   }
   if (!has_response) return raft::unexpected(last);
   return apps;
 }
 
-outcome check_whole_apps(const std::vector<std::string>& groups) {
+raft::expected<std::vector<std::string>, failure> ask_for_groups(session& s,
+                                                                 const std::string& kind) {
+  const auto target = "/admin/v1/kinds/" + http::percent_encode(kind) + "/groups?limit=10000";
+  std::vector<std::string> all;
+  for (;;) {
+    const auto after = all.empty() ? "" : "&after=" + http::percent_encode(all.back());
+    const auto page = send_for_json(s, {"GET", target + after, {}, {}});
+    if (!page) return raft::unexpected(page.error());
+    for (const auto& name : page->at("groups")) all.push_back(name);
+    if (page->at("next").is_null()) return all;
+  }
+}
+
+outcome check_whole_apps(const std::vector<std::string>& groups,
+                         const std::vector<codec::backup_app>& apps) {
   for (const auto& name : groups) {
+    if (codec::is_of_kind(apps, name)) continue;
     if (const auto app = codec::app_of_shard(name); app != name) {
       return backup_fails(exit_refused, name + " is one shard, and an app's shards belong " +
                                             "together: use --group " + std::string(app));
@@ -51,6 +70,17 @@ raft::expected<std::unique_ptr<app_view>, failure> app_view::pin(session& s,
   auto why = pinned.error();
   if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
   why.message = "app " + app.name + " was not saved: " + why.message;
+  return raft::unexpected(why);
+}
+
+raft::expected<std::unique_ptr<app_view>, failure> app_view::pin_group(session& s,
+                                                                       const std::string& group) {
+  auto pinned = send_for_json(s, {"POST", group_target(group) + "/views", {}, {}});
+  if (pinned) return std::make_unique<app_view>(s, codec::backup_app{group}, *pinned);
+  auto why = pinned.error();
+  if (why.code == "unknown_group") return std::unique_ptr<app_view>();
+  if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
+  why.message = "group " + group + " was not saved: " + why.message;
   return raft::unexpected(why);
 }
 

@@ -15,16 +15,24 @@ namespace troupe::apps {
 
 using apps_by_name = std::map<std::string, codec::backup_app>;
 
-/// Those of the directory, without versions; none in a cluster without one.
+/// The apps and kinds of the directory; none in a cluster without one. Only kinds have versions.
 raft::expected<apps_by_name, failure> ask_for_apps(session& s);
 
 /// Rejects the name of a single shard, which is consistent only with all others.
-outcome check_whole_apps(const std::vector<std::string>& groups);
+outcome check_whole_apps(const std::vector<std::string>& groups,
+                         const std::vector<codec::backup_app>& apps);
+
+/// All groups of the kind, sorted.
+raft::expected<std::vector<std::string>, failure> ask_for_groups(session& s,
+                                                                 const std::string& kind);
 
 class app_view {
  public:
   static raft::expected<std::unique_ptr<app_view>, failure> pin(session& s,
                                                                 const codec::backup_app& app);
+  /// A view of one group of a kind. Null if there is no such group.
+  static raft::expected<std::unique_ptr<app_view>, failure> pin_group(session& s,
+                                                                      const std::string& group);
   app_view(session& s, const codec::backup_app& listed, const nlohmann::json& pinned);
   ~app_view();
   app_view(const app_view&) = delete;

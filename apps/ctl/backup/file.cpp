@@ -119,7 +119,8 @@ codec::backup_reader read_backup(const std::string& path) {
 
 raft::expected<std::vector<saved_group>, std::string> groups_in(const std::string& path) {
   auto reader = read_backup(path);
-  if (const auto head = reader.begin(); !head) return raft::unexpected(head.error());
+  const auto head = reader.begin();
+  if (!head) return raft::unexpected(head.error());
   std::vector<saved_group> found;
   for (;;) {
     const auto group = reader.next_group();
@@ -131,6 +132,7 @@ raft::expected<std::vector<saved_group>, std::string> groups_in(const std::strin
       has_more = *more;
     }
     found.push_back({**group, reader.sum().records(), reader.sum().hash()});
+    found.back().is_of_kind = codec::is_of_kind(head->apps, (*group)->name);
   }
 }
 

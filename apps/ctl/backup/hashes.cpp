@@ -8,6 +8,7 @@
 
 #include "apps/ctl/backup/file.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
 
 namespace troupe::apps {
@@ -23,7 +24,7 @@ struct replica_hash {
   std::string endpoint;
   std::string found{};  ///< empty until the replica has responded
   std::uint64_t index = 0;
-  bool is_absent = false;  ///< placement has put the group on other nodes
+  bool is_absent = false;  ///< the group is placed on other nodes, or was removed
 };
 
 struct compared_group {
@@ -32,6 +33,7 @@ struct compared_group {
   std::vector<replica_hash> replicas{};
   std::uint64_t verified_at = 0;  ///< by the restoring node; 0 if unknown
   bool is_left_out = false;
+  bool is_of_kind = false;
 
   [[nodiscard]] bool is_right(const replica_hash& r) const {
     const auto contradicts = [&r](const replica_hash& other) {
@@ -75,7 +77,7 @@ class hash_comparison {
       if (group.is_settled()) continue;
       for (auto& replica : group.replicas) {
         // Once a group has changed, its replicas are compared with each other.
-        if (replica.found != group.wanted || group.verified_at > 0) ask(group.name, replica);
+        if (replica.found != group.wanted || group.verified_at > 0) ask(group, replica);
         differs = differs || (!replica.found.empty() && replica.found != group.wanted);
       }
       std::erase_if(group.replicas, std::mem_fn(&replica_hash::is_absent));
@@ -96,14 +98,19 @@ class hash_comparison {
     restore_check check;
     check.new_shards = new_shards_;
     bool is_right = true;
+    std::vector<std::string> elsewhere;
     for (const auto& group : groups_) {
       is_right = is_right && group.is_right();
-      if (!group.is_left_out && group.replicas.empty()) {
-        print_warning("group " + group.name + " was not compared: no endpoint has a replica of it");
-      }
+      if (!group.is_left_out && group.replicas.empty()) elsewhere.push_back(group.name);
       if (group.is_left_out) check.left_out.push_back(group.name);
       if (group.is_right() && !group.is_unchanged()) check.written.push_back(group.name);
     }
+    codec::short_listing listing;
+    for (const auto& name : elsewhere) {
+      if (!listing.shows(name)) continue;
+      print_warning("group " + name + " was not compared: no endpoint has a replica of it");
+    }
+    for (const auto& rest : listing.omissions()) print_warning("nor were " + rest);
     if (is_right) return check;
     warn();
     check.verified =
@@ -119,17 +126,18 @@ class hash_comparison {
  private:
   compared_group& add(const saved_group& saved) {
     auto& group = groups_.emplace_back(compared_group{saved.group.name, hash_text(saved.hash)});
+    group.is_of_kind = saved.is_of_kind;
     for (const auto& endpoint : session_.client.endpoints()) group.replicas.push_back({endpoint});
     return group;
   }
 
-  void ask(const std::string& group, replica_hash& replica) {
+  void ask(const compared_group& group, replica_hash& replica) {
     if (failed_.contains(replica.endpoint)) return;
-    const auto content = content_at(session_, replica.endpoint, group, restore_.backup_bytes);
+    const auto content = content_at(session_, replica.endpoint, group.name, restore_.backup_bytes);
     if (!content && content.error().code == "unknown_group") {
       ask_restoring_node();
-      replica.is_absent = is_placed_;
-      if (is_placed_) return;
+      replica.is_absent = is_placed_ || group.is_of_kind;
+      if (replica.is_absent) return;
     }
     if (!content) {
       failed_.emplace(replica.endpoint, content.error());

@@ -16,9 +16,9 @@ struct planned_group {
   bool is_empty = false;         ///< no listed node has applied anything: it is left out
   /// The endpoint with the newest state, and its name for the group. Empty for a healthy group,
   /// whose leader determines the source.
-  std::string endpoint;
-  std::string name_there;
-  std::string warning;  ///< why acknowledged writes may be missing; empty if none can be
+  std::string endpoint{};
+  std::string name_there{};
+  std::string warning{};  ///< why acknowledged writes may be missing; empty if none can be
 };
 
 /// By name: the real one if any node knows it.

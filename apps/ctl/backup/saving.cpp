@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
+#include <set>
 #include <thread>
 
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
-#include "codec/big_endian.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
@@ -53,11 +54,13 @@ class backup_run {
     if (done && !wanted_.earlier.empty()) check_earlier();
     for (const auto& view : wanted_.plan.views) {
       for (std::uint32_t shard = 0; done && shard < view->app.shard_count; ++shard) {
-        done = save_shard(*view, shard);
+        const auto& app = view->app;
+        done = save_shard(codec::shard_group_name(app.name, shard, app.shard_count), *view, shard);
       }
     }
     for (const auto& group : wanted_.plan.head.groups) {
       if (done && wanted_.plan.groups.contains(group)) done = save(group);
+      if (done && codec::is_of_kind(wanted_.plan.head.apps, group)) done = save_of_kind(group);
     }
     if (done) done = check_level();
     if (done) done = file_.write(writer_.end());
@@ -221,8 +224,22 @@ class backup_run {
     return transfer(group, *endpoint, group);
   }
 
-  outcome save_shard(const app_view& view, std::uint32_t shard) {
-    const auto group = codec::shard_group_name(view.app.name, shard, view.app.shard_count);
+  outcome save_of_kind(const std::string& group) {
+    const auto view = app_view::pin_group(session_, group);
+    if (!view) return raft::unexpected(view.error());
+    outcome done;
+    if (*view) {
+      done = save_shard(group, **view, 0);
+    } else {
+      saved_.push_back({{group, {}, {}}});
+      done = file_.write(writer_.begin_group(saved_.back().group));
+      if (done) done = file_.write(writer_.end_group(0, 0));
+    }
+    saved_.back().is_of_kind = true;
+    return done;
+  }
+
+  outcome save_shard(const std::string& group, const app_view& view, std::uint32_t shard) {
     return save_parts(group, [&](std::uint64_t number) -> bytes_result {
       for (const auto& each : wanted_.plan.views) each->keep();
       auto part =
@@ -236,14 +253,17 @@ class backup_run {
                      const std::function<bytes_result(std::uint64_t number)>& fetch_part) {
     saved_.push_back({{group, {}, {}}});
     show_progress();
-    bool is_over = false;
-    outcome done;
-    for (std::uint64_t number = 0; done && !is_over; ++number) {
+    codec::backup_part seen;
+    for (std::uint64_t number = 0; !seen.is_last; ++number) {
       const auto part = fetch_part(number);
-      done = part ? write(group, *part, is_over) : outcome(raft::unexpected<failure>(part.error()));
+      if (!part) return raft::unexpected<failure>(part.error());
+      const auto frame = writer_.part(group, *part, seen);
+      if (!frame) return backup_fails(exit_refused, group + ": unexpected response format");
+      if (auto written = file_.write(*frame); !written) return written;
       show_progress();
     }
-    return done;
+    saved_.back() = {seen.group, seen.records, seen.hash};
+    return {};
   }
 
   outcome transfer(const std::string& group, const std::string& endpoint,
@@ -291,28 +311,6 @@ class backup_run {
       pause = std::min(2 * pause, look_pause);
       std::this_thread::sleep_for(answer ? pause : look_pause);
     }
-  }
-
-  outcome write(const std::string& group, std::string_view part, bool& is_over) {
-    constexpr std::size_t numbers = 1 + 2 * sizeof(std::uint64_t);
-    const char kind = part.empty() ? '\0' : part.front();
-    if (kind == 'r' && part.size() > 1) {
-      return file_.write(writer_.records(part.substr(1)));
-    }
-    if (part.size() != numbers || (kind != 'g' && kind != 'e')) {
-      return backup_fails(exit_refused, group + ": unexpected response format");
-    }
-    const auto first = codec::load_big_endian<std::uint64_t>(part.data() + 1);
-    const auto second =
-        codec::load_big_endian<std::uint64_t>(part.data() + 1 + sizeof(std::uint64_t));
-    if (kind == 'g') {
-      saved_.back().group = {group, raft::log_index{first}, raft::term{second}};
-      return file_.write(writer_.begin_group(saved_.back().group));
-    }
-    is_over = true;
-    saved_.back().records = first;
-    saved_.back().hash = second;
-    return file_.write(writer_.end_group(first, second));
   }
 
   void report() const {
@@ -383,7 +381,7 @@ outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan) {
   }
   for (const auto& [name, app] : apps) {
     const auto count = app.shard_count;
-    if (count == 1) continue;
+    if (count <= 1) continue;
     auto view = app_view::pin(s, app);
     if (!view) return raft::unexpected(view.error());
     if ((*view)->app.shard_count != count) {
@@ -401,11 +399,78 @@ outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan) {
   return {};
 }
 
+/// Appends the groups of the kinds among `apps` that the `names` select, or all without names.
+outcome plan_kinds(session& s, const apps_by_name& apps, const std::vector<std::string>& names,
+                   const std::set<std::string>& unregistered, codec::backup_head& head) {
+  const std::set<std::string> named(names.begin(), names.end());
+  for (const auto& [kind, app] : apps) {
+    if (!app.is_kind()) continue;
+    const auto groups = ask_for_groups(s, kind);
+    if (!groups) return raft::unexpected(groups.error());
+    for (const auto& name : named) {
+      if (codec::kind_named_by(name) != kind || std::ranges::binary_search(*groups, name)) continue;
+      return backup_fails(exit_refused, "group " + name + " does not exist");
+    }
+    head.apps.push_back(app);
+    head.apps.back().is_partial = !named.empty() && !named.contains(kind);
+    head.level = std::max(head.level, static_cast<std::uint32_t>(codec::feature::kinds));
+    for (const auto& group : *groups) {
+      if (head.apps.back().is_partial && !named.contains(group)) continue;
+      head.groups.push_back(group);
+      if (unregistered.contains(kind)) head.unregistered.push_back(group);
+    }
+  }
+  return {};
+}
+
+/// The kinds that some endpoint stores, and none runs.
+std::set<std::string> unregistered_kinds(const std::vector<group_listing>& listings) {
+  std::map<std::string, bool> is_run;
+  for (const auto& listing : listings) {
+    for (const auto* list : {"groups", "unregistered"}) {
+      if (!listing.body.contains(list)) continue;
+      for (const auto& group : listing.body.at(list)) {
+        if (group.contains("kind")) is_run[group.at("kind")] |= std::string_view(list) == "groups";
+      }
+    }
+  }
+  std::set<std::string> kinds;
+  for (const auto& [kind, runs] : is_run) {
+    if (!runs) kinds.insert(kind);
+  }
+  return kinds;
+}
+
+/// Gives a kind the warning of the first of its groups that may be incomplete or is left out.
+/// `listed` is what the endpoints have reported of each group.
+void warn_of_kinds(const std::vector<group_listing>& listings,
+                   const std::map<std::string, planned_group>& listed, backup_plan& plan) {
+  const auto warn = [&plan](const std::string& group, const std::string& why) {
+    const std::string kind(codec::kind_named_by(group));
+    plan.groups.try_emplace(kind, planned_group{.warning = group + ": " + why});
+  };
+  for (const auto& group : plan.head.unregistered) {
+    const auto found = listed.find(group);
+    if (found == listed.end() || !codec::is_of_kind(plan.head.apps, group)) continue;
+    if (!found->second.is_empty && !found->second.warning.empty()) {
+      warn(group, found->second.warning);
+    }
+  }
+  auto whole = plan.head.apps;
+  std::erase_if(whole, [](const auto& app) { return app.is_partial; });
+  for (const auto& listing : listings) {
+    for (const auto& replica : listing.body.value("unknown", nlohmann::json::array())) {
+      const auto name = replica.at("name").get<std::string>();
+      if (replica.value("group_known", true) || !codec::is_of_kind(whole, name)) continue;
+      warn(name, "is left out, because the directory does not know it; see troupectl doctor");
+    }
+  }
+}
+
 }  // namespace
 
 raft::expected<backup_plan, failure> plan_backup(session& s,
                                                  const std::vector<std::string>& groups) {
-  if (auto whole = check_whole_apps(groups); !whole) return raft::unexpected(whole.error());
   const auto node = send_for_json(s, {"GET", "/admin/v1/node", {}, {}});
   if (!node) {
     return raft::unexpected<failure>(node.error());
@@ -417,8 +482,13 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
   }
   auto apps = ask_for_apps(s);
   if (!apps) return raft::unexpected(apps.error());
+  std::vector<codec::backup_app> all_apps;
+  for (const auto& [name, app] : *apps) all_apps.push_back(app);
+  if (auto whole = check_whole_apps(groups, all_apps); !whole) {
+    return raft::unexpected(whole.error());
+  }
   std::erase_if(*apps, [&](const auto& app) {
-    return !groups.empty() && std::ranges::find(groups, app.first) == groups.end();
+    return !groups.empty() && std::ranges::count(groups, app.first, codec::app_of_shard) == 0;
   });
   backup_plan plan{{}, plan_groups(listings)};
   plan.is_of_all_groups = groups.empty();
@@ -426,7 +496,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
     return codec::stored_id_of(group) == codec::stored_id_of(name);
   };
   for (const auto& name : groups) {
-    if (apps->contains(name)) continue;
+    if (apps->contains(name) || apps->contains(std::string(codec::kind_named_by(name)))) continue;
     const auto found = std::find_if(plan.groups.begin(), plan.groups.end(),
                                     [&](const auto& g) { return is_named(g.first, name); });
     if (found == plan.groups.end()) {
@@ -453,6 +523,9 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
     head.groups.push_back(name);
     if (planned.is_unregistered) head.unregistered.push_back(name);
   }
+  const auto planned = plan_kinds(s, *apps, groups, unregistered_kinds(listings), head);
+  if (!planned) return raft::unexpected(planned.error());
+  warn_of_kinds(listings, plan_groups(listings), plan);
   return plan;
 }
 

@@ -14,8 +14,10 @@ namespace troupe::apps {
 
 struct backup_plan {
   codec::backup_head head;
-  std::map<std::string, planned_group> groups;  ///< those in the head, and empty ones
-  /// Of the apps with several shards. Their shards come first in the head, and are not in `groups`.
+  /// Those in the head, empty ones, and each kind that has a warning.
+  std::map<std::string, planned_group> groups;
+  /// Of the apps with several shards. Their shards come first in the head, and the groups of kinds
+  /// last. Neither are in `groups`.
   std::vector<std::shared_ptr<app_view>> views{};
   bool is_of_all_groups = false;
 };

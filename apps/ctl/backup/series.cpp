@@ -104,11 +104,11 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
     const auto its = read_backup(file.second).begin();
     if (!its || its->cluster != head.cluster) return true;
     const auto its_name = std::filesystem::path(file.second).filename().string();
-    const bool has_same_groups = its->groups == head.groups;
+    const bool has_same_groups = lasting_names(*its) == lasting_names(head);
     if (has_same_groups && earlier.empty()) earlier = file.second;
     if (!has_same_groups && !listed.contains(its_name)) return true;
     in_series.insert(its_name);
-    if (covers(head.groups, its->groups)) return false;
+    if (covers(lasting_names(head), lasting_names(*its))) return false;
     print_warning(file.second +
                   " is not deleted: it has a removed group, or another shard count. Delete it "
                   "yourself if you have removed or resharded an app");
@@ -140,7 +140,8 @@ outcome backup_series::thin_out(const numbered& old, const std::vector<saved_gro
     if (is_ahead(*then, now)) {
       print_warning(path +
                     " is not deleted: it is ahead of the cluster, which may have lost data, unless "
-                    "you have resharded an app");
+                    "you have resharded an app, used a group's name again, or removed all of its "
+                    "groups of a kind");
     } else if (::unlink(path.c_str()) != 0) {
       return file_fails(path, "cannot be deleted");
     }

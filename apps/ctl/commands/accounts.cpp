@@ -321,8 +321,9 @@ std::string normalize_action(std::string& action) {
 void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
   app.add_option("role", arguments.role, "name of the role")->required();
   app.add_option("resource", arguments.resource,
-                 "@actor:APP:TYPE/KEY, @worker:APP, namespace:group:naming/SERVICE or\n"
-                 "namespace:group:config/DATA-ID; * is a wildcard")
+                 "@actor:APP:TYPE/KEY, @worker:APP, @group:KIND:KEY,\n"
+                 "namespace:group:naming/SERVICE or namespace:group:config/DATA-ID;\n"
+                 "* is a wildcard")
       ->required();
   app.add_option("action", arguments.actions,
                  "r, w or rw; for actors also call:HANDLER, watch, list, states or issue")

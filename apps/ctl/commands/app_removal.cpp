@@ -18,6 +18,10 @@ outcome confirm_removal(session& s, const std::string& name) {
   const auto apps = ask_for_apps(s);
   if (!apps) return raft::unexpected(apps.error());
   const auto found = apps->find(name);
+  if (found != apps->end() && found->second.is_kind()) {
+    std::cerr << "This permanently deletes all groups of kind " << name << ".\n";
+    return ask_to_confirm("remove it");
+  }
   if (found == apps->end() || !found->second.has_workers) return {};
   std::cerr << "This permanently deletes all actors, timers and pending calls of app " << name
             << ", even if its workers are running.\n";
@@ -39,10 +43,11 @@ outcome remove_app(session& s, const removal_arguments& given) {
 
 void add_app_removal(CLI::App& parent, command& selected) {
   const auto [remove, given] =
-      add_command(parent, "remove", "delete an app with all its data", selected, remove_app);
+      add_command(parent, "remove", "delete an app or a kind with all its data", selected,
+                  remove_app);
   remove->add_option("app", given->app, "name of the app")->required();
-  remove->add_flag("--yes", given->is_confirmed, "do not ask for confirmation for a worker app");
-  remove->footer("A C++ app can be removed only if no running node registers it.");
+  remove->add_flag("--yes", given->is_confirmed, "do not ask before removing a worker app or kind");
+  remove->footer("A C++ app or a kind can be removed only if no running node registers it.");
 }
 
 }  // namespace troupe::apps

@@ -97,7 +97,7 @@ void add_backup_command(CLI::App& app, command& selected) {
       selected, back_up);
   backup->add_option("file", given->path, "output file, or - for stdout; a directory with --keep")
       ->required();
-  backup->add_option("--group", given->groups, "only this group; may be repeated")
+  backup->add_option("--group", given->groups, "only this group, app or kind; may be repeated")
       ->allow_extra_args(false);
   auto* keep =
       backup

@@ -48,6 +48,7 @@ outcome pin_version(session& s, const control_arguments& a) {
   for (const auto& shard : placement.at("groups")) {
     if (shard.at("app") != a.group) continue;
     const auto answer = send_control(s, shard.at("name"), "pin", body);
+    if (!answer && answer.error().code == "unknown_group") continue;  // removed meanwhile
     if (!answer) {
       auto failed = answer.error();
       failed.message = cell(shard.at("name")) + ": " + failed.message + ". Repeat the command";

@@ -1,12 +1,15 @@
 #include "apps/ctl/commands/groups.hpp"
 
 #include <iostream>
+#include <map>
 
+#include "apps/ctl/backup/app_view.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/placed_groups.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -36,10 +39,13 @@ std::string version_text(const json& version) {
 
 void print_problem_lines(const std::vector<shown_problem>& problems) {
   if (!problems.empty()) std::cout << '\n';
+  codec::short_listing listing;
   for (const auto& problem : problems) {
+    if (!listing.shows(problem.group)) continue;
     const auto how = problem.is_warning() ? tone::plain : tone::bad;
     std::cout << painted(printable(problem_line(problem)), how) << '\n';
   }
+  for (const auto& rest : listing.omissions()) std::cout << "and " << printable(rest) << '\n';
 }
 
 void print_members(const json& group) {
@@ -69,7 +75,16 @@ void print_group(const json& group) {
   print_members(group);
 }
 
-outcome group_list(session& s, const group_arguments&) {
+outcome list_kind(session& s, const std::string& kind) {
+  const auto names = ask_for_groups(s, kind);
+  if (!names) return raft::unexpected(names.error());
+  if (s.output == output_format::json) return report(s, {{"groups", *names}}, {});
+  for (const auto& name : *names) std::cout << printable(name) << '\n';
+  return {};
+}
+
+outcome group_list(session& s, const group_arguments& arguments) {
+  if (!arguments.group.empty()) return list_kind(s, arguments.group);
   auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!answer) return raft::unexpected<failure>(answer.error());
   std::vector<group_listing> listings{{{}, *answer}};
@@ -103,7 +118,23 @@ outcome group_show(session& s, const group_arguments& arguments) {
   return {};
 }
 
+/// Creates or removes a group of a kind.
+outcome change_kind(session& s, const char* method, const std::string& group, const char* done) {
+  auto answer = send_for_json(s, {method, group_target(group), {}, {}, true});
+  if (answer) return report(s, *answer, "group " + group + " is " + done);
+  auto why = answer.error();
+  if (why.code == "method_not_allowed") why.message = "the node runs a release without kinds";
+  return raft::unexpected(std::move(why));
+}
+
+outcome group_create(session& s, const group_arguments& arguments) {
+  return change_kind(s, "PUT", arguments.group, "ready");
+}
+
 outcome group_remove(session& s, const group_arguments& arguments) {
+  if (arguments.group.find(':') != std::string::npos) {
+    return change_kind(s, "DELETE", arguments.group, "removed");
+  }
   // The nodes take up to a minute to free the space of a large state.
   constexpr std::chrono::milliseconds erasing_max{65'000};
   const http_request request{"DELETE", group_target(arguments.group), {}, {}};
@@ -143,27 +174,48 @@ outcome leader_transfer(session& s, const group_arguments& arguments) {
 void print_groups(const json& groups) {
   table lines(
       {"GROUP", "LEADER", "TERM", "ROLE", "COMMIT", "APPLIED", "LAST", "MEMBERS", "VERSION"});
+  std::map<std::string, std::pair<std::size_t, std::size_t>> kinds;  // groups, and those led
   for (const auto& group : groups) {
+    if (group.contains("kind")) {
+      auto& [all, led] = kinds[cell(group.at("kind"))];
+      ++all;
+      led += group.at("leader").is_null() ? 0 : 1;
+      continue;
+    }
     lines.add({cell(group.at("name")), leader_of(group), cell(group.at("term")),
                cell(group.at("role")), cell(group.at("commit")), cell(group.at("applied")),
                cell(group.at("last")), std::to_string(group.at("members").size()),
                cell(group.value("version", json::object()).value("active", json()))});
   }
   lines.print(std::cout);
+  if (kinds.empty()) return;
+  table sums({"KIND", "GROUPS", "WITH LEADER"});
+  for (const auto& [name, count] : kinds) {
+    sums.add({name, std::to_string(count.first), std::to_string(count.second)},
+             count.first == count.second ? tone::good : tone::bad);
+  }
+  std::cout << '\n';
+  sums.print(std::cout);
 }
 
 void add_group_commands(CLI::App& app, command& selected) {
   auto* group =
       app.add_subcommand("group", "inspect and manage Raft groups")->require_subcommand(1);
-  add_command(*group, "list", "list all groups, as seen by one node", selected, group_list);
+  const auto [list, listed] =
+      add_command(*group, "list", "list all groups, as seen by one node", selected, group_list);
+  list->add_option("kind", listed->group, "list the names of this kind's groups instead");
+  const auto [create, created] = add_command(
+      *group, "create", "create a group of a kind, unless it exists", selected, group_create);
+  create->add_option("group", created->group, "KIND:KEY, such as tenant:acme")->required();
   const auto [show, shown] =
       add_command(*group, "show", "show a group and its members", selected, group_show);
   show->add_option("group", shown->group, "name of the group")->required();
   const auto [remove, removed] =
-      add_command(*group, "remove", "delete the data of a group that is no longer registered",
-                  selected, group_remove);
+      add_command(*group, "remove", "delete a group with all its data", selected, group_remove);
   remove->add_option("group", removed->group, "name of the group")->required();
-  remove->footer("Every node must be running. If the removal is interrupted, repeat it.");
+  remove->footer(
+      "A group of a kind (KIND:KEY) is deleted at once. Any other group must no longer be\n"
+      "registered, and every node must be running. If the removal is interrupted, repeat it.");
   add_move_command(*group, selected);
   add_call_commands(*group, selected);
   add_control_commands(*group, selected);

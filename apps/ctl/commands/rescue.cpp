@@ -15,8 +15,10 @@
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
+#include "backup/best_survivor.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
+#include "codec/short_listing.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -62,45 +64,25 @@ raft::unexpected<failure> not_yet(std::string why) {
   return raft::unexpected<failure>({exit_unreachable, std::move(why), true});
 }
 
-/// The most up-to-date log. A group is rescued only if all survivors responded, because one that
-/// did not may have a longer log. The nodes `without_replica` are known to hold none.
+std::vector<raft::node_id> node_ids_of(const node_numbers& numbers) {
+  std::vector<raft::node_id> ids;
+  for (const auto number : numbers) ids.emplace_back(number);
+  return ids;
+}
+
 raft::expected<survivor, failure> best_survivor(const survivors& all,
                                                 const node_numbers& without_replica) {
-  const auto& best = *std::max_element(
-      all.begin(), all.end(), [](const auto& a, const auto& b) { return a.log_end < b.log_end; });
+  std::vector<rescue_view> views;
   for (const auto& each : all) {
-    const bool is_member = best.reached.contains(each.node) || best.lost.contains(each.node);
-    if (is_member || each.quorum != "present") continue;
-    return not_yet(each.group + ": node " + std::to_string(each.node) +
-                   " was removed by a rescue and is running in a second cluster: stop it");
+    auto quorum = each.quorum == "fading" ? quorum_state::fading : quorum_state::lost;
+    if (each.quorum == "present") quorum = quorum_state::present;
+    views.push_back({raft::node_id{each.node}, quorum, raft::log_index{each.log_end.second},
+                     raft::term{each.log_end.first}, node_ids_of(each.reached),
+                     node_ids_of(each.lost), each.plan, each.is_copy});
   }
-  node_numbers responded;
-  for (const auto& each : all) responded.insert(each.node);
-  // A node on a copied directory votes only after contacting every voter. The last survivor needs
-  // only its own vote.
-  const bool is_last = responded.size() == 1 && best.quorum != "present";
-  for (const auto& each : all) {
-    if (!each.is_copy || is_last) continue;
-    return not_yet(each.group + ": node " + std::to_string(each.node) +
-                   " runs on a copy of its data directory and has no leader. If no other node can "
-                   "be started, create the file accept-copy in it and restart the node, or use "
-                   "troupectl restore");
-  }
-  if (best.quorum == "present") return best;
-  for (const auto& each : all) {
-    const auto who = each.group + ": node " + std::to_string(each.node);
-    if (each.quorum == "fading") return not_yet(who + " still has a leader");
-    if (best.lost.contains(each.node)) {
-      return not_yet(who + " runs, but node " + std::to_string(best.node) +
-                     " cannot reach it: check the network and --members");
-    }
-    for (const auto other : each.reached) {
-      if (responded.contains(other) || without_replica.contains(other)) continue;
-      return not_yet(who + " reaches node " + std::to_string(other) +
-                     ": add it to --endpoints, or stop it if it has no data");
-    }
-  }
-  return best;
+  const auto best = groups::best_survivor(views, node_ids_of(without_replica));
+  if (!best) return not_yet(all.front().group + ": " + best.error());
+  return all[*best];
 }
 
 class rescue_run {
@@ -265,11 +247,14 @@ class rescue_run {
 
   void warn(const rescue_plan& plan) const {
     table lines({"GROUP", "KEEPS NODES", "REMOVES NODES", "LOG OF NODE", "LAST ENTRY"});
+    codec::short_listing listing;
     for (const auto& each : plan.groups) {
+      if (!listing.shows(each.group)) continue;
       lines.add({each.group, nodes_text(each.reached), nodes_text(each.lost),
                  std::to_string(each.node), std::to_string(each.log_end.second)});
     }
     lines.print(std::cerr);
+    for (const auto& rest : listing.omissions()) std::cerr << "and " << printable(rest) << '\n';
     const auto lost = plan.lost();
     for (const auto& node : nodes_) {
       if (!lost.contains(node.id)) continue;

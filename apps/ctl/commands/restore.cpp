@@ -62,7 +62,6 @@ class restore_run {
   restore_run& operator=(const restore_run&) = delete;
 
   outcome run() {
-    if (auto whole = check_whole_apps(given_.groups); !whole) return whole;
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
     struct stat found{};
     if (input_ < 0 || ::fstat(input_, &found) != 0) {
@@ -79,6 +78,8 @@ class restore_run {
     if (!head) {
       return backup_fails(exit_refused, given_.file + ": " + head.error());
     }
+    head_ = *head;
+    if (auto whole = check_whole_apps(given_.groups, head_.apps); !whole) return whole;
     if (auto known = take_password(); !known) return known;
     auto state = begin(*head);
     if (!state) {
@@ -115,14 +116,9 @@ class restore_run {
     return password_ ? outcome() : no_password();
   }
 
-  /// The name of an app selects all of its shards.
-  static bool selects(const std::string& name, const std::string& group) {
-    return codec::stored_id_of(name) == codec::stored_id_of(codec::app_of_shard(group));
-  }
-
   [[nodiscard]] bool is_selected(const std::string& group) const {
     return given_.groups.empty() || std::ranges::any_of(given_.groups, [&](const auto& name) {
-             return selects(name, group);
+             return codec::selects(head_, name, group);
            });
   }
 
@@ -169,7 +165,8 @@ class restore_run {
       }
     }
     const auto is_saved = [&head](const std::string& name) {
-      return std::ranges::any_of(head.groups, [&](const auto& g) { return selects(name, g); });
+      return std::ranges::any_of(head.groups,
+                                 [&](const auto& g) { return codec::selects(head, name, g); });
     };
     if (groups.empty() || !std::ranges::all_of(given_.groups, is_saved)) {
       return backup_fails(exit_refused,
@@ -182,8 +179,10 @@ class restore_run {
     json body{{"backup", backup_},     {"groups", std::move(groups)}, {"replace", given_.replace},
               {"optional", optional_}, {"level", head.level},         {"reshard", true}};
     for (const auto& app : head.apps) {
-      if (!is_selected(app.name)) continue;
-      apps_.push_back(app);
+      const bool has_named_group =
+          std::ranges::count(given_.groups, app.name, codec::app_of_shard) > 0;
+      if (!is_selected(app.name) && !has_named_group) continue;
+      if (!app.is_kind()) apps_.push_back(app);
       body["apps"].push_back({{"name", app.name},
                               {"shards", app.shard_count},
                               {"version", app.version},
@@ -255,9 +254,9 @@ class restore_run {
         }
         line_.show(read_, size_, bytes_text(read_) + ", " + (*group)->name);
       }
-      if (is_selected((*group)->name)) {
-        saved_.push_back({**group, reader_.sum().records(), reader_.sum().hash()});
-      }
+      const saved_group saved{**group, reader_.sum().records(), reader_.sum().hash(), false,
+                              codec::is_of_kind(head_.apps, (*group)->name)};
+      if (is_selected(saved.group.name) && !saved.was_removed()) saved_.push_back(saved);
     }
   }
 
@@ -338,10 +337,13 @@ class restore_run {
       more["written_since"] = check.written;
     }
     std::set<std::string> left_out;  // an app once, for all its shards
-    for (const auto& group : left_out_) {
-      std::erase_if(saved_, [&group](const auto& each) { return each.group.name == group; });
-      left_out.emplace(codec::app_of_shard(group));
-    }
+    const std::set<std::string_view> skipped(left_out_.begin(), left_out_.end());
+    const std::set<std::string_view> optional(optional_.begin(), optional_.end());
+    std::erase_if(saved_, [&](const auto& each) { return skipped.contains(each.group.name); });
+    std::erase_if(left_out_, [&](const auto& group) {  // removed during the restore
+      return codec::is_of_kind(head_.apps, group) && !optional.contains(group);
+    });
+    for (const auto& group : left_out_) left_out.emplace(codec::app_of_shard(group));
     for (const auto& name : left_out) print_warning(left_out_warning(name));
     if (!left_out_.empty()) {
       summary += "; not restored: " + names_text({left_out.begin(), left_out.end()});
@@ -429,6 +431,7 @@ class restore_run {
   std::optional<std::string> password_;
   int input_ = -1;
   codec::backup_reader reader_{[this](std::size_t bytes) { return read_some(bytes); }};
+  codec::backup_head head_;
   std::string endpoint_;                               ///< of the node that receives the backup
   std::optional<std::string> unsent_ = std::string();  ///< none: the node already has the backup
   std::uint64_t size_ = 0;                             ///< 0 for a pipe
@@ -450,7 +453,7 @@ void add_restore_command(CLI::App& app, command& selected) {
   const auto given = std::make_shared<restore_arguments>();
   auto* restore = app.add_subcommand("restore", "restore a backup into a new cluster");
   restore->add_option("file", given->file, "backup file, or - for stdin")->required();
-  restore->add_option("--group", given->groups, "only this group or app; may be repeated")
+  restore->add_option("--group", given->groups, "only this group, app or kind; may be repeated")
       ->allow_extra_args(false);
   restore->add_flag("--replace", given->replace,
                     "overwrite groups that already have data; that data is lost");

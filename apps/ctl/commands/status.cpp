@@ -12,6 +12,7 @@
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/short_listing.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -141,7 +142,7 @@ void print_group_summary(const json& groups) {
   auto single = json::array();
   for (const auto& group : groups) {
     const auto app = group.value("app", std::string());
-    if (app.empty() || group.at("name") == app) {
+    if (app.empty() || group.at("name") == app || group.contains("kind")) {
       single.push_back(group);
       continue;
     }
@@ -161,15 +162,18 @@ void print_group_summary(const json& groups) {
 
 /// Exceptions are counted on each node, and need not be a fault: a warning.
 void add_exceptions(json& warnings, const std::vector<group_listing>& listings) {
+  codec::short_listing of_kinds;
   for (const auto& listing : listings) {
     for (const auto& group : listing.body.at("groups")) {
       const auto count = group.value("processor_exceptions", std::uint64_t{0});
       if (count == 0) continue;
+      if (group.contains("kind") && !of_kinds.shows(cell(group.at("name")))) continue;
       warnings.push_back("exceptions: group " + cell(group.at("name")) + " on node " +
                          cell(listing.body.value("node", json())) + ": " + std::to_string(count) +
                          " since the node started; see its log");
     }
   }
+  for (const auto& rest : of_kinds.omissions()) warnings.push_back("exceptions: " + rest);
 }
 
 void print_status(const json& nodes, const json& groups, const json& problems,

@@ -370,9 +370,11 @@ std::optional<health::placement_summary> examine_placement(const session& s,
                                                        state == "down" || state == "lost",
                                                        each.at("draining") == true};
   }
-  for (const auto& app : shown.at("apps")) {
-    out.apps[cell(app.at("name"))] = {ids_in(app, "nodes"), app.at("highest_version"),
-                                      ids_in(app, "blocked_by")};
+  for (const auto* list : {"apps", "kinds"}) {
+    for (const auto& app : shown.value(list, json::array())) {
+      out.apps[cell(app.at("name"))] = {ids_in(app, "nodes"), app.at("highest_version"),
+                                        ids_in(app, "blocked_by"), !app.contains("shards")};
+    }
   }
   const auto plan = out.is_enabled && out.is_current ? get("/admin/v1/placement/plan") : json();
   for (const auto& wait : plan.contains("waits") ? plan.at("waits") : json()) {

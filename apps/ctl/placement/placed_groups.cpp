@@ -1,6 +1,7 @@
 #include "apps/ctl/placement/placed_groups.hpp"
 
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -61,6 +62,9 @@ json with_other_shards(const json& groups, const std::vector<group_listing>& lis
   std::map<json, json> addresses;
   for (const auto& node : placement.at("nodes")) addresses[node.at("id")] = node.at("address");
 
+  std::set<json> kinds;
+  for (const auto& kind : placement.value("kinds", json::array())) kinds.insert(kind.at("name"));
+
   auto all = json::array();
   for (const auto& group : groups) {
     if (!group.contains("app")) all.push_back(group);
@@ -72,6 +76,7 @@ json with_other_shards(const json& groups, const std::vector<group_listing>& lis
     const bool is_informed =
         view != nullptr && (!view->at("leader").is_null() || shard.at("leader").is_null());
     all.push_back(is_informed ? *view : shard_held_elsewhere(shard, addresses));
+    if (kinds.contains(shard.at("app"))) all.back()["kind"] = shard.at("app");
   }
   return all;
 }

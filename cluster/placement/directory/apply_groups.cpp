@@ -11,6 +11,7 @@ namespace troupe::placement {
 namespace {
 
 bool is_valid_app(const std::string& name, std::size_t shard_count) {
+  if (shard_count == 0) return codec::is_valid_kind(name);
   return !name.empty() && std::has_single_bit(shard_count) && shard_count <= shards_max;
 }
 
@@ -21,7 +22,10 @@ std::string shard_name(const create_app& app, std::size_t shard) {
 
 outcome check_new_group(const directory& state, const std::string& name, const new_group& group) {
   if (name.empty() || group.id.is_none()) return reject(rejection_code::invalid_argument);
-  if (state.groups.size() >= groups_max) return reject(rejection_code::too_many_groups);
+  if (state.groups.size() + state.closing.size() >= groups_max) {
+    return reject(rejection_code::too_many_groups);
+  }
+  if (state.closing_ids.contains(name)) return reject(rejection_code::name_in_use);
   if (const auto* other = lookup(state.group_ids, name)) {
     return reject(rejection_code::name_in_use, {}, *other);
   }
@@ -77,6 +81,7 @@ void found_group(directory& state, group_record& group, const node_list& voters,
     group.initial_voters[id] = state.nodes.at(id).description.storage_id;
   }
   group.settled_voters = voters;
+  if (state.is_kind(group.app)) group.created_in = now.term;
   set_desired(group, state.placement_of(group, voters), now);
   for (const node_id id : group.desired.learners) {
     group.initial_learners[id] = state.nodes.at(id).description.storage_id;
@@ -96,7 +101,9 @@ outcome check_unregistered(const directory& state, const std::string& name) {
 
 outcome apply(directory& state, const entry_stamp& entry, const create_app& asked) {
   const auto count = asked.shards.size();
-  if (!is_valid_app(asked.name, count)) return reject(rejection_code::invalid_argument);
+  if (!is_valid_app(asked.name, count) || (count == 0 && asked.has_workers)) {
+    return reject(rejection_code::invalid_argument);
+  }
   if (state.apps.contains(asked.name) || state.group_ids.contains(asked.name)) {
     return reject(rejection_code::name_in_use);
   }
@@ -118,7 +125,14 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
 outcome apply(directory& state, const entry_stamp& entry, const create_group& asked) {
   if (state.apps.contains(asked.name)) return reject(rejection_code::name_in_use);
   if (auto valid = check_new_group(state, asked.name, asked.group); !valid) return valid;
-  auto& group = insert_group(state, asked.group.id, asked.name, {});
+  const std::string kind(codec::kind_named_by(asked.name));
+  if (!kind.empty()) {
+    if (!state.is_kind(kind)) return reject(rejection_code::unknown_app);
+    // A rescued directory may have forgotten a group of this name that waits to be adopted.
+    if (state.mode == placement_mode::paused) return reject(rejection_code::placement_paused);
+    if (auto valid = check_hosts(state, state.apps.at(kind), asked.group); !valid) return valid;
+  }
+  auto& group = insert_group(state, asked.group.id, asked.name, kind);
   found_group(state, group, asked.group.voters, entry.position);
   return {};
 }
@@ -180,9 +194,13 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_app& aske
   return {};
 }
 
-outcome apply(directory& state, const entry_stamp& /*entry*/, const remove_group& asked) {
+outcome apply(directory& state, const entry_stamp& entry, const remove_group& asked) {
   const auto* group = lookup(state.groups, asked.group);
   if (group == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
+  if (state.is_kind(group->app)) {
+    begin_closing(state, asked.group, entry.position);
+    return {};
+  }
   if (group->is_shard() || asked.group == directory_group) {
     return reject(rejection_code::invalid_argument, {}, asked.group);
   }

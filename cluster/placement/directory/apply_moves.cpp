@@ -160,6 +160,14 @@ outcome apply(directory& state, const entry_stamp& entry, const report_converged
 }
 
 outcome apply(directory& state, const entry_stamp& /*entry*/, const confirm_deletion& asked) {
+  if (state.closing.contains(asked.group)) {
+    // One that carries an order is about an earlier replica, and the node may have a later one.
+    if (asked.order != generation{}) {
+      return reject(rejection_code::stale_generation, asked.node, asked.group);
+    }
+    close_on(state, asked.group, asked.node);
+    return {};
+  }
   auto* group = lookup(state.groups, asked.group);
   if (group == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
   const auto* order = lookup(group->retiring, asked.node);

@@ -51,6 +51,9 @@ void forget_replicas(directory& state, node_id node) {
     std::erase(group.leaving, node);
     group.retiring.erase(node);
   }
+  for (auto next = state.closing.begin(); next != state.closing.end();) {
+    close_on(state, (next++)->first, node);
+  }
 }
 
 outcome update_node(directory& state, node_record& node, const node_description& description) {

@@ -94,7 +94,7 @@ void switch_shards(directory& state, app_record& app, resharding_record& attempt
 
 outcome apply(directory& state, const entry_stamp& /*entry*/, const begin_resharding& asked) {
   const auto* app = lookup(state.apps, asked.app);
-  if (app == nullptr) return reject(rejection_code::unknown_app);
+  if (app == nullptr || app->is_kind()) return reject(rejection_code::unknown_app);
   const auto count = asked.shards.size();
   if (!std::has_single_bit(count) || count > shards_max || count == app->shard_count) {
     return reject(rejection_code::invalid_argument);

@@ -45,7 +45,7 @@ struct new_group {
 };
 
 /// The shards are named by codec::shard_group_name(). No node may declare the name of a worker
-/// app, even one that is down.
+/// app, even one that is down. Without shards it creates a kind, from feature level 6.
 struct create_app {
   std::string name;
   std::uint32_t version = 0;
@@ -55,7 +55,7 @@ struct create_app {
   bool is_restored = false;
 };
 
-/// A group that is on every node.
+/// A group of a kind if the name is `KIND:KEY`, and otherwise one that is on every node.
 struct create_group {
   std::string name;
   new_group group;
@@ -81,8 +81,9 @@ struct remove_app {
   std::string name;
 };
 
-/// For a group that is no shard. No node that is up may still register its processor. Leaves no
-/// tombstone: the id is the hash of the name, so it returns if the name is used again.
+/// Not for the shard of an app. A kind's group leaves a closing_record. Of a group that is on every
+/// node, no node that is up may still register the processor, and nothing is left: its id is the
+/// hash of the name, so it returns if the name is used again.
 struct remove_group {
   group_id group;
 };
@@ -128,7 +129,7 @@ struct report_converged {
 struct confirm_deletion {
   group_id group;
   node_id node;
-  generation order;
+  generation order;  ///< zero for a closing group
 };
 
 // ---- rescue -------------------------------------------------------------------------------------

@@ -48,7 +48,7 @@ void end_move(directory& state, group_record& group) {
 }
 
 bool is_used(const directory& state, group_id id) {
-  return state.groups.contains(id) || state.removed.contains(id);
+  return state.groups.contains(id) || state.removed.contains(id) || state.closing.contains(id);
 }
 
 group_record& insert_group(directory& state, group_id id, const std::string& name,
@@ -90,6 +90,32 @@ void erase_group(directory& state, group_id id) {
 void replace_with_tombstone(directory& state, group_id id, generation now) {
   erase_group(state, id);
   state.removed[id] = now;
+}
+
+void begin_closing(directory& state, group_id id, generation now) {
+  const auto& group = state.groups.at(id);
+  auto voters_min = std::min(group.settled_voters.size(), group.desired.voters.size());
+  // A move that was cancelled or replaced may have left it with fewer voters than either.
+  if (!group.is_converged) voters_min = std::min(voters_min, std::size_t{3});
+  state.closing[id] = {group.name, group.possible_voters,
+                       static_cast<std::uint32_t>(voters_min / 2)};
+  state.closing_ids[group.name] = id;
+  state.last_removals[era_of(now.term)] = now;
+  // Replicas from an earlier era cannot learn of the removal from `last_removals`.
+  if (group.created_in.is_none() || era_of(group.created_in) != era_of(now.term)) {
+    state.removed[id] = now;
+  }
+  erase_group(state, id);
+}
+
+void close_on(directory& state, group_id id, node_id node) {
+  auto& closing = state.closing.at(id);
+  std::erase(closing.awaited, node);
+  if (closing.awaited.size() <= closing.tolerated) end_closing(state, id);
+}
+
+void end_closing(directory& state, group_id id) {
+  if (const auto ended = state.closing.extract(id)) state.closing_ids.erase(ended.mapped().name);
 }
 
 void abandon_resharding(directory& state, const std::string& app, std::string reason) {

@@ -17,7 +17,7 @@ void set_desired(group_record& group, raft::configuration desired, generation no
 void begin_move(directory& state, group_record& group, move_record move);
 void end_move(directory& state, group_record& group);
 
-/// Whether a group or a tombstone has the id.
+/// Whether a group, even a closing one, or a tombstone has the id.
 bool is_used(const directory& state, group_id id);
 group_record& insert_group(directory& state, group_id id, const std::string& name,
                            const std::string& app);
@@ -27,6 +27,12 @@ void reset_placement(directory& state, group_record& group, const raft::configur
                      generation now);
 void erase_group(directory& state, group_id id);
 void replace_with_tombstone(directory& state, group_id id, generation now);
+
+/// Removes a kind's group, and reserves its name until close_on() has been called for a majority.
+void begin_closing(directory& state, group_id id, generation now);
+/// The node has no replica of the closing group, and will never have one.
+void close_on(directory& state, group_id id, node_id node);
+void end_closing(directory& state, group_id id);
 
 /// Does nothing unless the app's new shards are being built.
 void abandon_resharding(directory& state, const std::string& app, std::string reason);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/rescue.hpp"
+
 namespace troupe::placement {
 
 bool node_record::supports(const std::string& app, std::uint32_t version) const {
@@ -26,6 +28,20 @@ bool group_record::counts_on(node_id node) const {
   return desired.contains(node) || has(leaving, node);
 }
 
+bool directory::is_kind(const std::string& name) const {
+  const auto* app = lookup(apps, name);
+  return app != nullptr && app->is_kind();
+}
+
+std::optional<generation> directory::removal_of(group_id group,
+                                                std::optional<generation> seen) const {
+  if (const auto* tombstone = lookup(removed, group)) return *tombstone;
+  if (!seen || groups.contains(group)) return std::nullopt;
+  // A directory that has come past `seen` has had the group, so it must have removed it.
+  const auto* last = lookup(last_removals, era_of(seen->term));
+  return last != nullptr && *seen <= *last ? std::optional(*last) : std::nullopt;
+}
+
 bool directory::is_lost(const node_record& node, std::uint64_t now_ms) const {
   return node.is_down() && has_passed(repair_after_ms, *node.down_since_ms, now_ms);
 }
@@ -47,6 +63,10 @@ raft::configuration directory::placement_of(const group_record& group, node_list
     }
   }
   return raft::make_configuration(std::move(voters), std::move(learners));
+}
+
+std::uint64_t era_of(raft::term term) {
+  return term.value() / raft::rescue_term_leap;
 }
 
 bool has(std::span<const node_id> nodes, node_id node) {

@@ -50,7 +50,7 @@ struct node_description {
   std::string zone;
   std::uint32_t weight = 1;
   std::map<std::string, version_range> supported;  ///< apps and processors, by name
-  /// Of the apps in `supported`. A name that is missing here is a plain processor.
+  /// Of the apps in `supported`; 0 for a kind. A name that is missing here is a plain processor.
   std::map<std::string, std::uint32_t> shard_counts{};
   friend bool operator==(const node_description&, const node_description&) = default;
 };
@@ -62,14 +62,17 @@ struct move_counts {
   friend bool operator==(const move_counts&, const move_counts&) = default;
 };
 
+/// A family of placed groups that run the same code. An app has a fixed number of them, its shards.
+/// A kind has none at first, and gets one with each create_group.
 struct app_record {
   std::string name;
-  std::uint32_t shard_count = 1;
+  std::uint32_t shard_count = 1;  ///< 0 for a kind
   std::uint32_t active_version = 0;
   /// Of a worker app: the id that its first shard was created with. Zero for an app of a program.
   std::uint64_t registration = 0;
 
   [[nodiscard]] bool has_workers() const { return registration != 0; }
+  [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   friend bool operator==(const app_record&, const app_record&) = default;
 };
 
@@ -120,7 +123,7 @@ struct deletion_order {
 struct group_record {
   group_id id;
   std::string name;
-  std::string app;  ///< empty: not a shard, so the group is on every node
+  std::string app;  ///< or kind; empty: not a shard, so the group is on every node
   /// The initial configuration; empty if the group is older than the directory. Each node has the
   /// storage ID of its first disk, or one that matches no disk once that is gone.
   std::map<node_id, std::uint64_t> initial_voters;
@@ -138,11 +141,23 @@ struct group_record {
   node_list leaving;
   /// No longer members. The group is not placed on them until they confirm the deletion.
   std::map<node_id, deletion_order> retiring;
+  /// Of a kind's group: the directory's term when it was created. Zero if it was adopted.
+  raft::term created_in{};
 
+  /// Whether the directory places it. That includes the groups of kinds.
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
   /// Whether the node is, or may still be, a member.
   [[nodiscard]] bool counts_on(node_id node) const;
   friend bool operator==(const group_record&, const group_record&) = default;
+};
+
+/// A kind's group that is removed, but may still have a quorum among nodes that have not heard of
+/// that. Its name stays reserved, or those nodes could serve it beside its successor.
+struct closing_record {
+  std::string name;
+  node_list awaited;            ///< possible voters that have not confirmed the deletion
+  std::uint32_t tolerated = 0;  ///< the record ends when only so many are left: a minority
+  friend bool operator==(const closing_record&, const closing_record&) = default;
 };
 
 /// The values are stored: never renumber them.
@@ -198,7 +213,17 @@ struct directory {
   /// By app; from feature level 5. A worker app that a restore has created starts with a cancelled
   /// attempt of number 0, because it may have been resharded in its former cluster.
   std::map<std::string, resharding_record> reshardings{};
+  std::map<group_id, closing_record> closing{};
+  std::map<std::string, group_id> closing_ids{};  ///< `closing` by name
+  /// The latest removal of a kind's group in each era; see era_of(). These take the place of
+  /// tombstones, which would grow with every group that ever existed.
+  std::map<std::uint64_t, generation> last_removals{};
 
+  [[nodiscard]] bool is_kind(const std::string& name) const;
+  /// When the group was removed, or a later time. None if it exists, or if this directory is too
+  /// old to tell. Of a kind's group, `seen` is any generation in which it existed.
+  [[nodiscard]] std::optional<generation> removal_of(group_id group,
+                                                     std::optional<generation> seen) const;
   [[nodiscard]] bool is_lost(const node_record& node, std::uint64_t now_ms) const;
   [[nodiscard]] bool is_resharding(const std::string& app) const;
   [[nodiscard]] std::size_t down_count() const;
@@ -206,6 +231,10 @@ struct directory {
   [[nodiscard]] raft::configuration placement_of(const group_record& group, node_list voters) const;
   friend bool operator==(const directory&, const directory&) = default;
 };
+
+/// Changes with each rescue of the directory. A rescue may lose entries, so a later generation
+/// implies knowledge of an earlier one only within an era.
+std::uint64_t era_of(raft::term term);
 
 /// Whether `span_ms` have passed since `since_ms`. False if the time went backwards.
 constexpr bool has_passed(std::uint64_t span_ms, std::uint64_t since_ms, std::uint64_t now_ms) {

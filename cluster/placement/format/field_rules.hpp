@@ -74,7 +74,7 @@ struct configuration_rule {
   }
 };
 
-/// The last value of an entry or row, left out if it is zero or false. Feature level 3 adds these.
+/// The last value of an entry or row, left out if it is zero or false. Later levels add these.
 struct trailing_rule {
   template <class T>
   static void write(codec::field_writer& w, const T& value) {

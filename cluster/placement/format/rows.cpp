@@ -53,6 +53,13 @@ void fields(auto& f, codec::is<group_record> auto& m) {
   f("balanced_at_ms", m.balanced_at_ms, as::optional<>{});
   f("leaving", m.leaving, node_list_rule);
   f("retiring", m.retiring, map_rule<as::plain, as::tuple>{nodes_max, {}, {2}});
+  f("created_in", m.created_in, trailing_rule{});
+}
+
+void fields(auto& f, codec::is<closing_record> auto& m) {
+  f("name", m.name, name_rule);
+  f("awaited", m.awaited, node_list_rule);
+  f("tolerated", m.tolerated);
 }
 
 void fields(auto& f, codec::is<planned_shard> auto& m) {
@@ -83,6 +90,10 @@ void settings_fields(auto& f, auto& state) {
   f("replicas", state.replicas);
   f("repair_after_ms", state.repair_after_ms);
   f("grown_at_ms", state.grown_at_ms, as::optional<>{});
+}
+
+void removal_fields(auto& f, auto& state) {
+  f("last_removals", state.last_removals, map_rule<as::plain, position_rule>{SIZE_MAX});
 }
 
 std::string key_of(row_kind kind, std::string_view name = {}) {
@@ -133,7 +144,11 @@ class row_scope {
   }
   void operator()(const activate_version& asked) { add(row_kind::app, asked.app); }
   void operator()(const remove_app& asked) { add_app_with_shards(asked.name); }
-  void operator()(const remove_group& asked) { add_group(asked.group); }
+  void operator()(const remove_group& asked) {
+    add_removal(asked.group);
+    add_closing(asked.group);
+    add(row_kind::last_removals);
+  }
   void operator()(const enable_placement& /*asked*/) { add(row_kind::settings); }
   void operator()(const set_paused& /*asked*/) { add(row_kind::settings); }
   void operator()(const move_group& asked) { add_group(asked.group); }
@@ -142,7 +157,9 @@ class row_scope {
     add(row_kind::load_moved);
     add_group(asked.group);
   }
-  void operator()(const confirm_deletion& asked) { add_group(asked.group); }
+  void operator()(const confirm_deletion& asked) {
+    state_->closing.contains(asked.group) ? add_closing(asked.group) : add_group(asked.group);
+  }
   void operator()(const reset_after_rescue& asked) {
     add(row_kind::settings);
     for (const node_id id : asked.lost) add_node(id);
@@ -170,6 +187,7 @@ class row_scope {
   void add(row_kind kind, std::string_view name = {}) { keys.push_back(key_of(kind, name)); }
   void add_node(node_id id) { keys.push_back(key_of(row_kind::node, id.value())); }
   void add_group(group_id id) { keys.push_back(key_of(row_kind::group, id.value())); }
+  void add_closing(group_id id) { keys.push_back(key_of(row_kind::closing, id.value())); }
   void add_removal(group_id id) {
     add_group(id);
     keys.push_back(key_of(row_kind::removed, id.value()));
@@ -186,6 +204,7 @@ class row_scope {
   }
   void add_all_groups() {
     for (const auto& [id, group] : state_->groups) add_group(id);
+    for (const auto& [id, closing] : state_->closing) add_closing(id);
   }
 
   const directory* state_;
@@ -244,7 +263,9 @@ bool load_record(Map& records, const typename Map::key_type& key, std::string_vi
 
 group_id group_of(std::string_view key) {
   const auto kind = kind_of(key);
-  return group_id{kind == row_kind::group || kind == row_kind::removed ? id_in(key) : 0};
+  const bool has_id =
+      kind == row_kind::group || kind == row_kind::removed || kind == row_kind::closing;
+  return group_id{has_id ? id_in(key) : 0};
 }
 
 std::vector<std::string> keys_in_scope(const directory& state, const command& asked) {
@@ -265,6 +286,14 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       return encode_record(lookup(state.groups, group_of(key)));
     case row_kind::removed:
       return encode_record(lookup(state.removed, group_of(key)));
+    case row_kind::closing:
+      return encode_record(lookup(state.closing, group_of(key)));
+    case row_kind::last_removals: {
+      if (state.last_removals.empty()) break;
+      codec::field_writer w;
+      removal_fields(w, state);
+      return std::move(w).take();
+    }
     case row_kind::load_moved:
       return encode_record(state.load_moved_at_ms ? &*state.load_moved_at_ms : nullptr);
     case row_kind::settings: {
@@ -290,6 +319,16 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
       return load_group(state, group_of(key), value);
     case row_kind::removed:
       return load_record(state.removed, group_of(key), value);
+    case row_kind::closing:
+      if (!load_record(state.closing, group_of(key), value)) return false;
+      state.closing_ids[state.closing.at(group_of(key)).name] = group_of(key);
+      return true;
+    case row_kind::last_removals: {
+      codec::field_reader r(value);
+      state.last_removals.clear();
+      removal_fields(r, state);
+      return r.finish(true).has_value();
+    }
     case row_kind::load_moved: {
       auto r = array_reader(value);
       state.load_moved_at_ms = r.integer("load_moved_at_ms");
@@ -312,6 +351,7 @@ void unload_row(directory& state, std::string_view key) {
   if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
   if (kind == row_kind::node) state.nodes.erase(node_id{id_in(key)});
   if (kind == row_kind::group) unload_group(state, group_of(key));
+  if (kind == row_kind::closing) end_closing(state, group_of(key));
 }
 
 std::string encode_clock(const log_clock& clock) {

@@ -23,12 +23,14 @@ enum class row_kind : char {
   group = 'p',
   removed = 'r',
   settings = 's',
+  last_removals = 'w',
+  closing = 'x',
 };
 
 inline row_kind kind_of(std::string_view key) {
   return static_cast<row_kind>(key.empty() ? '\0' : key.front());
 }
-/// None unless the row is a group or its tombstone.
+/// None unless the row is a group, its closing record or its tombstone.
 group_id group_of(std::string_view key);
 
 /// The rows that `asked` may change, in the order in which to load them. Call it before `apply`.

@@ -71,10 +71,9 @@ plan make_plan(const directory& state, const cluster_reports& reports, std::uint
   return out;
 }
 
-raft::expected<std::vector<node_list>, wait_reason> place_new_app(const directory& state,
-                                                                  const cluster_reports& reports,
-                                                                  const app_record& app,
-                                                                  std::uint64_t now_ms) {
+voter_lists place_new_groups(const directory& state, const cluster_reports& reports,
+                             const app_record& app, std::size_t count, std::uint64_t now_ms) {
+  if (state.mode == placement_mode::disabled) return std::vector(count, default_voters(state));
   load_table table(state, reports, now_ms);
   group_record record;
   record.app = app.name;
@@ -87,11 +86,11 @@ raft::expected<std::vector<node_list>, wait_reason> place_new_app(const director
   const std::size_t hosts = std::ranges::count_if(table.nodes(), [&](const node_load& node) {
     return node.is_available() && node.record->can_host(app);
   });
-  const auto count = std::clamp<std::size_t>(hosts, hosts_needed(state), state.replicas);
+  const auto voter_count = std::clamp<std::size_t>(hosts, hosts_needed(state), state.replicas);
 
   std::vector<node_list> shards;
-  while (shards.size() < app.shard_count) {
-    auto voters = resized_voters(table, shard, count, std::nullopt);
+  while (shards.size() < count) {
+    auto voters = resized_voters(table, shard, voter_count, std::nullopt);
     if (!voters) return raft::unexpected{voters.error()};
     table.book(shard, *voters);
     shards.push_back(std::move(*voters));

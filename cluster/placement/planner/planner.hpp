@@ -17,11 +17,11 @@ namespace troupe::placement {
 /// Takes time proportional to groups times nodes at worst. `now_ms` is the directory's log time.
 plan make_plan(const directory& state, const cluster_reports& reports, std::uint64_t now_ms);
 
-/// The initial voters of each shard of a new app, for create_app while placement is enabled. If
-/// too few nodes can host the app, a majority of the usual number of voters is enough.
-raft::expected<std::vector<node_list>, wait_reason> place_new_app(const directory& state,
-                                                                  const cluster_reports& reports,
-                                                                  const app_record& app,
-                                                                  std::uint64_t now_ms);
+using voter_lists = raft::expected<std::vector<node_list>, wait_reason>;
+
+/// The initial voters of `count` new groups of an app or a kind. If too few nodes can host it, a
+/// majority of the usual number is enough. `reports` are needed only while placement is enabled.
+voter_lists place_new_groups(const directory& state, const cluster_reports& reports,
+                             const app_record& app, std::size_t count, std::uint64_t now_ms);
 
 }  // namespace troupe::placement

@@ -32,7 +32,7 @@ struct told_directory : groups::cluster_directory {
   std::shared_ptr<void> subscribe(std::function<void(const groups::directory_change&)>) override {
     return nullptr;
   }
-  void catch_up(std::function<void(error)>) override {}
+  void catch_up(std::function<void(error)>, std::chrono::milliseconds) override {}
 };
 
 }  // namespace troupe::testing

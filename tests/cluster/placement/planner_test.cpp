@@ -219,13 +219,13 @@ TEST_CASE("a draining node gives up its leaders even if its replicas cannot move
 
 TEST_CASE("a new app's shards are spread over zones and evenly within them") {
   const fixture f("aabbc");
-  const auto shards = place_new_app(f.state, f.reports(), {"shop", 8, 1}, f.now_ms).value();
+  const auto shards = place_new_groups(f.state, f.reports(), {"shop", 8, 1}, 8, f.now_ms).value();
   std::vector<int> counts(5);
   for (const auto& voters : shards) {
     for (const node_id id : voters) ++counts[id.value() - 1];
   }
   CHECK(counts == std::vector{4, 4, 4, 4, 8});
-  CHECK(place_new_app(f.state, f.reports(), {"shop", 8, 3}, f.now_ms).error() ==
+  CHECK(place_new_groups(f.state, f.reports(), {"shop", 8, 3}, 8, f.now_ms).error() ==
         wait_reason::unsupported_version);
 }
 
@@ -272,9 +272,10 @@ TEST_CASE("three nodes replace a lost disk under the same id, by way of two vote
 TEST_CASE("a new app gets two voters per shard while one of three nodes is down") {
   fixture f("abc");
   f.given(set_down{node_id{2}});
-  CHECK(place_new_app(f.state, f.reports(), {"shop", 1, 1}, f.now_ms).value().at(0) == ids({1, 3}));
+  CHECK(place_new_groups(f.state, f.reports(), {"shop", 1, 1}, 1, f.now_ms).value().at(0) ==
+        ids({1, 3}));
   f.given(set_down{node_id{3}});
-  CHECK_FALSE(place_new_app(f.state, f.reports(), {"shop", 1, 1}, f.now_ms));
+  CHECK_FALSE(place_new_groups(f.state, f.reports(), {"shop", 1, 1}, 1, f.now_ms));
 }
 
 TEST_CASE("a node that declares another shard count gets no replica") {

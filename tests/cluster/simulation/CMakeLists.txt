@@ -1,6 +1,6 @@
 # Real nodes in virtual time, from seeds: docs/internals/cluster-simulation.md.
 troupe_unit(world relay_app world)
-troupe_unit(operator COLD advice cluster incidents ledger main worker_fleet workers)
+troupe_unit(operator COLD advice cluster incidents ledger main tenants worker_fleet workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_executable(troupe_simulate_cluster ${sources})
 troupe_compile_together(troupe_simulate_cluster ${sources})
@@ -13,9 +13,9 @@ add_test(NAME "simulation_cluster: 200 seeds lose no write and recover by follow
          COMMAND troupe_simulate_cluster --seeds 1..200)
 add_test(NAME "simulation_cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
-foreach(incident broken_link forgotten_pause full_disk hanging_disk idle_directory lost_machine
-                 lost_workers never_started racing_workers removed_processor removed_worker_app
-                 stops_during_a_fault)
+foreach(incident broken_link churning_tenants forgotten_pause full_disk hanging_disk idle_directory
+                 lost_machine lost_workers never_started racing_workers removed_processor
+                 removed_tenant removed_worker_app stops_during_a_fault)
   add_test(NAME "simulation_cluster: recovers from ${incident}"
            COMMAND troupe_simulate_cluster --seeds 1..8 --only ${incident})
 endforeach()

@@ -132,6 +132,7 @@ std::vector<std::string> cluster::not_ready(node_id id) {
 names cluster::groups() const {
   auto all = wanted.processors;
   all.emplace(codec::directory_group_name);
+  all.insert(tenants.begin(), tenants.end());
   for (const auto& [name, app] : wanted.apps) {
     for (std::uint32_t shard = 0; shard < app.shards; ++shard) {
       all.insert(codec::shard_group_name(name, shard, app.shards));

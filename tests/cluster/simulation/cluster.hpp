@@ -59,7 +59,7 @@ class cluster {
   std::shared_ptr<const placement::directory> directory_on(node_id id);
   std::vector<std::string> not_ready(node_id id);
 
-  /// Those of the wanted program and of `worker_apps`, and the directory.
+  /// Those of the wanted program and of `worker_apps`, the `tenants` and the directory.
   [[nodiscard]] names groups() const;
   /// The groups that none of `via` could use within `limit`.
   names unavailable(names groups, const node_set& via, duration limit);
@@ -72,6 +72,8 @@ class cluster {
   std::map<node_id, program> installed;
   /// Clients write to these too. Their shards count commands.
   std::map<std::string, placement::app_record> worker_apps;
+  names tenants;  ///< clients write to these too
+  std::set<raft::group_id> removed_tenants;
   /// Runs the worker app `post`. Clients call that too. There are no `worker_apps` beside it.
   std::optional<worker_fleet> fleet;
 

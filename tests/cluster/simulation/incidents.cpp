@@ -5,6 +5,7 @@
 
 #include "codec/group_name.hpp"
 #include "tests/cluster/simulation/advice.hpp"
+#include "tests/cluster/simulation/tenants.hpp"
 #include "tests/cluster/simulation/workers.hpp"
 
 namespace troupe::simulated {
@@ -280,6 +281,36 @@ void lost_workers(cluster& c) {
   c.require_progress_of_workers(lose_contact(c));
 }
 
+// ---- kinds --------------------------------------------------------------------------------------
+
+/// A node misses the removal of a group, and perhaps a new group with the same name.
+void removed_tenant(cluster& c) {
+  for (auto rounds = 1 + c.w.below(3); rounds > 0; --rounds) {
+    create_tenant(c, "tenant:a", c.members);
+    c.w.pass(c.w.up_to(6 * timeout));
+    const auto others = lose_contact(c);
+    wait_unnoticed(c);  // a repair may be moving the group
+    remove_tenant(c, "tenant:a", others);
+    if (c.w.below(2) == 0) create_tenant(c, "tenant:a", others);
+    c.w.pass(c.w.up_to(6 * timeout));
+    recover(c);
+  }
+}
+
+/// Nodes crash and return, one at a time, while groups are created and removed.
+void churning_tenants(cluster& c) {
+  for (auto rounds = 2 + c.w.below(5); rounds > 0; --rounds) {
+    const auto victim = c.w.one_of(c.members);
+    const auto group = "tenant:" + std::string(1, static_cast<char>('a' + c.w.below(3)));
+    const bool removes = c.tenants.contains(group);
+    const auto crash_after = c.w.up_to(timeout / 4) + ((removes ? 3 : 0) * timeout);
+    c.w.after(crash_after, [&c, victim] { c.w.crash(victim); });
+    c.w.after(crash_after + timeout + c.w.up_to(4 * timeout), [&c, victim] { c.start(victim); });
+    removes ? remove_tenant(c, group, c.members) : create_tenant(c, group, c.members);
+    c.w.pass(6 * timeout);
+  }
+}
+
 constexpr auto all_incidents = std::to_array<incident>({
     {"crashes", crashes},
     {"partition", partition},
@@ -298,6 +329,8 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"racing_workers", racing_workers, false, fleet_need::without},
     {"removed_worker_app", removed_worker_app, false, fleet_need::without},
     {"lost_workers", lost_workers, false, fleet_need::with},
+    {"removed_tenant", removed_tenant, false, fleet_need::any, true},
+    {"churning_tenants", churning_tenants, false, fleet_need::any, true},
 });
 
 }  // namespace

@@ -16,6 +16,7 @@ struct incident {
   void (*happen)(cluster&);
   bool needs_placement = false;
   fleet_need fleet = fleet_need::any;
+  bool needs_tenants = false;
 };
 
 std::span<const incident> incidents();

@@ -9,6 +9,7 @@
 
 #include "tests/cluster/simulation/advice.hpp"
 #include "tests/cluster/simulation/incidents.hpp"
+#include "tests/cluster/simulation/tenants.hpp"
 #include "tests/cluster/simulation/workers.hpp"
 
 namespace troupe::simulated {
@@ -70,9 +71,12 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
       first.fleet == fleet_need::any ? c.w.below(4) == 0 : first.fleet == fleet_need::with;
   const bool has_second = wanted.only == nullptr && c.w.below(4) == 0 &&
                           second.fleet != (has_fleet ? fleet_need::without : fleet_need::with);
+  c.wanted.has_tenants =
+      first.needs_tenants || (has_second && second.needs_tenants) || c.w.below(3) == 0;
   c.found(first.needs_placement || (has_second && second.needs_placement) || c.w.below(4) != 0,
           has_fleet);
   if (!has_fleet && c.w.below(4) == 0) register_workers(c, "jobs", c.members);
+  if (c.wanted.has_tenants) create_tenant(c, "tenant:c", c.members);
   // The first incident may strike while the shards are still moving to their places.
   c.w.pass(c.w.up_to(4 * timeout));
   for (const auto* each : {&first, has_second ? &second : nullptr}) {
@@ -83,6 +87,7 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
     recover(c);
   }
   c.verify_writes();
+  verify_removals(c);
   return c.w.digest();
 }
 

@@ -26,6 +26,7 @@ struct program {
   };
   std::set<std::string> processors;
   std::map<std::string, app> apps;
+  bool has_tenants = false;  ///< the kind `tenant`, whose groups count commands
   friend bool operator==(const program&, const program&) = default;
 };
 
@@ -57,6 +58,8 @@ class world : public node_world {
   void on(node_id id, const std::function<void(const node_access&)>& work);
   /// Those that the running node has added, or stores a replica of.
   [[nodiscard]] registrations worker_apps_on(node_id id) const;
+  /// The groups of kinds that the running node has any record of.
+  [[nodiscard]] std::set<raft::group_id> tenants_on(node_id id) const;
 
  private:
   void add(node& to, const program& runs);

@@ -44,7 +44,7 @@ void world::create_apps() {
   report_nodes();
   for (const auto& app : apps_with(options_.shards)) {
     create_app asked{app.name, app.active_version, {}};
-    auto shards = place_new_app(state(), reports_, app, now_ms()).value();
+    auto shards = place_new_groups(state(), reports_, app, app.shard_count, now_ms()).value();
     for (auto& voters : shards) {
       asked.shards.push_back({group_id{log_.next_shard++}, std::move(voters)});
     }

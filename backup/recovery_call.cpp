@@ -1,0 +1,59 @@
+#include "backup/recovery_call.hpp"
+
+#include <thread>
+
+#include "actors/own_thread.hpp"
+#include "cluster/directory/level_check.hpp"
+#include "node/node_internals.hpp"
+#include "troupe/recovery.hpp"
+
+namespace troupe::groups {
+
+error with_services(node& on, const std::function<error(const backup_services&)>& work) {
+  if (actors::is_thread_of(on.inside().io)) {
+    return {error_code::invalid_argument,
+            "backup, restore and rescue block, so they cannot run on the node's own threads",
+            {}};
+  }
+  // The pointer does not own the node, which stops the services before it ends.
+  const auto services = backup_services::of({std::shared_ptr<node>(), &on});
+  return services ? work(*services) : error{error_code::shutting_down, "the node is stopping", {}};
+}
+
+bool may_pass(const error& why) {
+  return why.code == error_code::outcome_unknown ||
+         (is_retriable(why.code) && why.code != error_code::shutting_down);
+}
+
+error repeat_for(std::chrono::milliseconds timeout, const std::function<error()>& attempt) {
+  const auto begun = std::chrono::steady_clock::now();
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
+    auto why = attempt();
+    const auto waited = std::chrono::steady_clock::now() - begun;
+    if (!may_pass(why) || std::chrono::ceil<decltype(timeout)>(waited) > timeout) return why;
+  }
+}
+
+error check_recovery_nodes(node& on, const backup_services& services) {
+  const auto& facts = *on.inside().facts;
+  if (!supports(facts.nodes->agreed(), codec::feature::kinds)) {
+    return check_level(facts, codec::feature::kinds, "recovery without troupectl");
+  }
+  for (const auto id : services.rescuer->reached()) {
+    const auto why = services.rescuer->ping(id);
+    if (why.code == error_code::ok) continue;
+    if (why.code != error_code::unknown_group) return why;
+    return {error_code::refused, "node " + to_string(id) + " has not called enable_recovery()", {}};
+  }
+  return {};
+}
+
+}  // namespace troupe::groups
+
+namespace troupe {
+
+error enable_recovery(node& on) {
+  return groups::with_services(on, [](const auto& /*started*/) { return error{}; });
+}
+
+}  // namespace troupe

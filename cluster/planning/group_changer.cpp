@@ -1,0 +1,450 @@
+#include "cluster/planning/group_changer.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <list>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "actors/deadline.hpp"
+#include "actors/logging.hpp"
+#include "cluster/directory/app_table.hpp"
+#include "cluster/directory/level_check.hpp"
+#include "cluster/placement/planner/planner.hpp"
+#include "cluster/placement/wording.hpp"
+#include "cluster/planning/kind_rules.hpp"
+#include "cluster/planning/node_reports.hpp"
+#include "cluster/planning/replica_keeper.hpp"
+#include "groups/requests/ask_all.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// Responds once the node has acted on all that the directory had when it was asked.
+constexpr const char* settled_part = "#settled";
+
+constexpr long group_changes_max = 16'384;
+/// More elections at once would time each other out.
+constexpr std::size_t active_changes_max = 256;
+constexpr int timeouts_per_report = 5;
+constexpr std::chrono::seconds between_summaries{10};
+
+struct change_waiter {
+  clock::time_point deadline;
+  promise_ptr done;
+  std::shared_ptr<void> place;
+};
+
+/// Equal requests that came before it began share one change.
+struct group_change {
+  bool is_removal = false;
+  std::vector<change_waiter> waiters{};
+  bool has_begun = false;
+  bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
+  raft::group_id removing{};
+  std::string obstacle = "other changes are ahead of it";
+};
+
+bool expects_kind(const cluster_parts& node, std::string_view kind) {
+  const auto added = node.apps->find(kind);
+  return added ? added->is_kind() : node.apps->is_adding();
+}
+
+/// Code ok unless the cluster needs an upgrade.
+error check_level_for_kinds(const node_facts& facts) {
+  auto why = check_level(facts, codec::feature::kinds, "a kind");
+  return why.code == error_code::refused ? why : error{};
+}
+
+}  // namespace
+
+struct group_changer::events {
+  struct request {
+    std::string group;
+    bool is_removal = false;
+    change_waiter waiter;
+  };
+  /// What a change was waiting for has ended. Unless it `is_final`, the change asks for a new step.
+  struct progress {
+    std::string group;
+    error why;
+    bool is_final = false;
+  };
+
+  std::vector<request> added;
+  std::vector<progress> progressed;
+  std::optional<error> read;
+  std::optional<placement::cluster_reports> reports;
+};
+
+/// The state of the loop. A name with changes is in exactly one place: `ready_`, `paused_`,
+/// `reading_`, or a request in flight that ends with events::progress.
+class group_changer::changes {
+ public:
+  explicit changes(const group_changer& owner)
+      : node_(owner.node_), backend_(owner.backend_), others_(owner.others_), inbox_(*owner.inbox_) {}
+
+  clock::time_point step(clock::time_point now) {
+    now_ = now;
+    auto mail = inbox_.take();
+    for (auto& request : mail.added) add(std::move(request));
+    if (mail.reports) take(*std::move(mail.reports));
+    if (mail.read) decide_all(*mail.read);
+    for (const auto& progress : mail.progressed) take(progress);
+    if (now >= expiry_at_) expire();
+    if (now >= resume_at_) {
+      resume_at_ = never;
+      for (auto& group : std::exchange(paused_, {})) ready_.push_back(std::move(group));
+    }
+    if (reading_.empty()) read();
+    if (now >= summary_at_) log_summary();
+    return std::min({expiry_at_, resume_at_, summary_at_});
+  }
+
+ private:
+  static constexpr auto never = actors::loop_actor::idle;
+
+  [[nodiscard]] const node_facts& facts() const { return *node_.facts; }
+  [[nodiscard]] group_change& first_of(const std::string& group) {
+    return by_group_.at(group).front();
+  }
+
+  // ---- beginning and ending ---------------------------------------------------------------------
+
+  void add(events::request request) {
+    auto& queue = by_group_[request.group];
+    if (queue.empty()) ready_.push_back(request.group);
+    if (queue.empty() || queue.back().has_begun || queue.back().is_removal != request.is_removal) {
+      queue.push_back({request.is_removal});
+    }
+    expiry_at_ = std::min(expiry_at_, request.waiter.deadline);
+    queue.back().waiters.push_back(std::move(request.waiter));
+  }
+
+  void end(const std::string& group, const error& why) {
+    const auto found = by_group_.find(group);
+    const auto ended = std::move(found->second.front());
+    found->second.pop_front();
+    if (found->second.empty()) {
+      by_group_.erase(found);
+    } else {
+      ready_.push_back(group);
+    }
+    for (const auto& waiter : ended.waiters) {
+      why.code == error_code::ok ? waiter.done->answer(response{}) : waiter.done->fail(why);
+    }
+  }
+
+  void pause(const std::string& group, std::string obstacle) {
+    first_of(group).obstacle = std::move(obstacle);
+    paused_.push_back(group);
+    resume_at_ = std::min(resume_at_, now_ + facts().tick);
+  }
+
+  void expire() {
+    expiry_at_ = never;
+    for (auto& [group, queue] : by_group_) {
+      for (auto& change : queue) expire(group, change);
+    }
+    if (expiry_at_ != never) expiry_at_ = std::max(expiry_at_, now_ + facts().tick);
+  }
+
+  void expire(const std::string& group, group_change& change) {
+    std::erase_if(change.waiters, [&](const change_waiter& waiter) {
+      if (now_ < waiter.deadline) {
+        expiry_at_ = std::min(expiry_at_, waiter.deadline);
+        return false;
+      }
+      waiter.done->fail(change.may_be_made ? error_code::outcome_unknown : error_code::no_leader,
+                        (change.is_removal ? "removing group '" : "creating group '") + group +
+                            "' has timed out: " + change.obstacle);
+      return true;
+    });
+  }
+
+  static void commit_to(group_change& change, std::string obstacle) {
+    static const auto interrupted = std::make_shared<const error>(
+        error{error_code::outcome_unknown, "the node stopped during the change", {}});
+    change.may_be_made = true;
+    change.obstacle = std::move(obstacle);
+    for (const auto& waiter : change.waiters) waiter.done->if_dropped(interrupted);
+  }
+
+  // ---- steps ------------------------------------------------------------------------------------
+
+  void read() {
+    while (!ready_.empty() && in_flight_ + reading_.size() < active_changes_max) {
+      auto group = std::move(ready_.front());
+      ready_.pop_front();
+      auto& change = first_of(group);
+      if (change.waiters.empty()) {
+        end(group, {});
+        continue;
+      }
+      if (!std::exchange(change.has_begun, true)) change.obstacle = "the directory has no leader";
+      reading_.push_back(std::move(group));
+    }
+    if (reading_.empty()) return;
+    if (auto why = check_level_for_kinds(facts()); why.code != error_code::ok) {
+      inbox_.post([&](events& mail) { mail.read = why; });
+      return;
+    }
+    node_.cluster->catch_up([inbox = inbox_](const error& why) {
+      inbox.post([&](events& mail) { mail.read = why; });
+    });
+  }
+
+  void decide_all(const error& of_read) {
+    std::vector<std::string> removed;
+    for (const auto& group : std::exchange(reading_, {})) {
+      auto& change = first_of(group);
+      if (of_read.code == error_code::refused || change.waiters.empty()) {
+        end(group, of_read);
+        continue;
+      }
+      if (of_read.code != error_code::ok) {
+        pause(group, "the directory cannot be read: " + of_read.message);
+        continue;
+      }
+      const auto step = next_step(group, change);
+      switch (step.next) {
+        case group_step::action::propose:
+          propose(group, change);
+          break;
+        case group_step::action::wait:
+          if (!change.removing.is_none()) commit_to(change, {});
+          pause(group, step.why.message);
+          break;
+        case group_step::action::finish:
+          change.is_removal ? removed.push_back(group) : await_leader(group, change);
+          break;
+        case group_step::action::fail:
+          end(group, step.why);
+          break;
+      }
+    }
+    if (!removed.empty()) await_nodes(std::move(removed));
+  }
+
+  group_step next_step(const std::string& group, group_change& change) const {
+    const bool is_expected = expects_kind(node_, codec::kind_named_by(group));
+    group_step step;
+    node_.cluster->read([&](const placement::directory& state) {
+      step = change.is_removal ? next_removal_step(state, group, change.removing)
+                               : next_creation_step(state, group, is_expected);
+    });
+    change.removing = step.removing;
+    return step;
+  }
+
+  /// Each attempt to create a group has a new id. A lost one could otherwise be applied after the
+  /// group was removed, and bring its id back.
+  void propose(const std::string& group, group_change& change) {
+    placement::command command = placement::remove_group{change.removing};
+    if (!change.is_removal) {
+      auto voters = next_voters(std::string(codec::kind_named_by(group)));
+      if (!voters) return pause(group, std::move(voters).error());
+      command = placement::create_group{group, {draw_group_id(), *std::move(voters)}};
+    }
+    commit_to(change, "the directory has not responded");
+    ++in_flight_;
+    node_.cluster->propose(
+        command, std::nullopt, [inbox = inbox_, group](const directory_result& outcome) {
+          inbox.post([&](events& mail) { mail.progressed.push_back({group, outcome.why}); });
+        });
+  }
+
+  void take(const events::progress& progress) {
+    --in_flight_;
+    const auto& [group, why, is_final] = progress;
+    if (is_final) return end(group, why);
+    if (why.code != error_code::ok) {
+      if (why.code == error_code::refused) spare_voters_.clear();  // a node may have left
+      return pause(group, why.message);
+    }
+    auto& change = first_of(group);
+    auto& counts = counts_[std::string(codec::kind_named_by(group))];
+    ++(change.is_removal ? counts.second : counts.first);
+    summary_at_ = std::min(summary_at_, now_ + between_summaries);
+    change.is_removal ? ready_.push_back(group) : await_leader(group, change);
+  }
+
+  /// An attempt is short, so that groups without a leader do not keep the others waiting.
+  void await_leader(const std::string& group, group_change& change) {
+    commit_to(change, no_leader_yet);
+    ++in_flight_;
+    backend_->barrier(
+        group, 2 * facts().election_timeout(), true, [inbox = inbox_, group](const result& r) {
+          events::progress progress{group, {}, r || r.error().code == error_code::unknown_group};
+          if (!r && progress.is_final) {
+            progress.why = {r.error().code, "group '" + group + "' was removed meanwhile", {}};
+          } else if (!r) {
+            progress.why = {error_code::no_leader, no_leader_yet, {}};
+          }
+          inbox.post([&](events& mail) { mail.progressed.push_back(std::move(progress)); });
+        });
+  }
+
+  /// Not needed for safety, so it may fail. It lets a caller go to any node next, and find the
+  /// group gone.
+  void await_nodes(std::vector<std::string> removed) {
+    in_flight_ += removed.size();
+    ask_all(*others_, facts().self, asked_nodes::connected, settled_part, {},
+            facts().election_timeout(),
+            [inbox = inbox_, removed = std::move(removed)](const node_replies& /*ignored*/) {
+              inbox.post([&](events& mail) {
+                for (const auto& group : removed) mail.progressed.push_back({group, {}, true});
+              });
+            });
+  }
+
+  // ---- choosing voters --------------------------------------------------------------------------
+
+  void take(placement::cluster_reports reports) {
+    reports_ = std::move(reports);
+    reports_until_ = now_ + (timeouts_per_report * facts().election_timeout());
+    is_collecting_ = false;
+    spare_voters_.clear();
+  }
+
+  [[nodiscard]] bool is_connected(raft::node_id node) const {
+    return node == facts().self || facts().nodes->is_connected(node);
+  }
+
+  /// Placing takes time in proportion to all groups, so it is done for many new ones in advance.
+  /// The error is what the creation waits for.
+  raft::expected<placement::node_list, std::string> next_voters(const std::string& kind) {
+    const bool is_enabled = node_.cluster->mode() != placement::placement_mode::disabled;
+    if (is_enabled && now_ >= reports_until_) {
+      if (!std::exchange(is_collecting_, true)) {
+        collect_reports(node_, *others_, [inbox = inbox_](placement::cluster_reports reports) {
+          inbox.post([&](events& mail) { mail.reports = std::move(reports); });
+        });
+      }
+      return raft::unexpected(std::string("the nodes have not reported"));
+    }
+    auto& [obstacle, until] = obstacles_[kind];
+    if (now_ < until) return raft::unexpected(obstacle);
+    auto& spare = spare_voters_[kind];
+    const auto is_up = [this](raft::node_id node) { return is_connected(node); };
+    if (spare.empty() || !std::ranges::all_of(spare.back(), is_up)) {
+      std::erase_if(reports_.nodes, [&](const auto& node) { return !is_up(node.first); });
+      const auto now_ms = node_.cluster->now_ms();
+      placement::voter_lists placed = raft::unexpected(placement::wait_reason::no_spare_node);
+      node_.cluster->read([&](const placement::directory& state) {
+        if (!state.is_kind(kind)) return;
+        placed = placement::place_new_groups(state, reports_, state.apps.at(kind),
+                                             is_enabled ? active_changes_max : 1, now_ms);
+      });
+      if (!placed) {
+        reports_until_ = std::min(reports_until_, now_ + facts().heartbeat());
+        until = now_ + facts().heartbeat();
+        obstacle = placement::describe(placement::wait{placed.error(), {}, {}});
+        return raft::unexpected(obstacle);
+      }
+      spare.assign(placed->rbegin(), placed->rend());
+    }
+    auto voters = std::move(spare.back());
+    spare.pop_back();
+    return voters;
+  }
+
+  void log_summary() {
+    summary_at_ = never;
+    for (const auto& [kind, counts] : std::exchange(counts_, {})) {
+      actors::log_info("kind {}: this node has created {} and removed {} group(s)", kind,
+                       counts.first, counts.second);
+    }
+  }
+
+  static constexpr const char* no_leader_yet =
+      "it has no leader. Its nodes may be down, or their logs may show that the factory fails";
+
+  const cluster_parts node_;
+  const std::shared_ptr<local_backend> backend_;
+  const std::shared_ptr<const neighbours> others_;
+  const actors::inbox<events> inbox_;
+
+  clock::time_point now_;
+  std::map<std::string, std::list<group_change>> by_group_;
+  std::deque<std::string> ready_;
+  std::vector<std::string> paused_;
+  std::vector<std::string> reading_;
+  std::size_t in_flight_ = 0;
+  clock::time_point resume_at_ = never;
+  clock::time_point expiry_at_ = never;
+
+  /// By kind: why placing has failed, and until when it is not tried again.
+  std::map<std::string, std::pair<std::string, clock::time_point>> obstacles_;
+  placement::cluster_reports reports_;
+  clock::time_point reports_until_;
+  bool is_collecting_ = false;
+  std::map<std::string, std::vector<placement::node_list>> spare_voters_;  ///< the next is last
+
+  std::map<std::string, std::pair<std::size_t, std::size_t>> counts_;  ///< created and removed
+  clock::time_point summary_at_ = never;
+};
+
+group_changer::group_changer(cluster_parts node, std::shared_ptr<local_backend> backend,
+                             std::shared_ptr<neighbours> others)
+    : node_(std::move(node)),
+      backend_(std::move(backend)),
+      others_(std::move(others)),
+      inbox_(std::make_unique<actors::inbox<events>>(loop_)) {}
+
+group_changer::~group_changer() {
+  stop();
+}
+
+void group_changer::start(caf::actor_system& system,
+                          const std::shared_ptr<replica_keeper>& replicas) {
+  others_->serve(settled_part, [cluster = node_.cluster, keeper = std::weak_ptr(replicas)](
+                                   const raft::bytes& /*empty*/, const completion& done) {
+    cluster->catch_up([keeper, done](const error& why) {
+      const auto running = why.code == error_code::ok ? keeper.lock() : nullptr;
+      running ? running->after_step(done) : done(response{});
+    });
+  });
+  loop_.start(system, [work = std::make_shared<changes>(*this)](clock::time_point now) {
+    return work->step(now);
+  });
+}
+
+void group_changer::stop() {
+  loop_.stop_and_wait();
+  static_cast<void>(inbox_->take());  // fails those that wait
+}
+
+void group_changer::ask(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                        completion done) const {
+  static const auto stopping =
+      std::make_shared<const error>(error{error_code::shutting_down, "the node is stopping", {}});
+  auto why = check_catalog_request(request);
+  if (why.code == error_code::ok) why = check_level_for_kinds(*node_.facts);
+  if (why.code == error_code::ok && places_.use_count() > group_changes_max) {
+    why = {error_code::overloaded, "a node makes at most 16,384 changes of groups at once", {}};
+  }
+  if (why.code != error_code::ok) return done(raft::unexpected(std::move(why)));
+  if (request.action == codec::catalog_action::list) return list(request, timeout, std::move(done));
+  const change_waiter waiter{deadline_after(clock::now(), timeout),
+                             std::make_shared<actors::promise>(std::move(done), stopping), places_};
+  const bool is_removal = request.action == codec::catalog_action::remove;
+  inbox_->post([&](events& mail) { mail.added.push_back({request.name, is_removal, waiter}); });
+}
+
+void group_changer::list(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                         completion done) const {
+  auto respond = [node = node_, request, done = std::move(done)](const error& why) {
+    if (why.code != error_code::ok) return done(raft::unexpected(why));
+    const bool is_expected = expects_kind(node, request.name);
+    raft::expected<codec::catalog_page, error> page = codec::catalog_page{};
+    node.cluster->read([&](const auto& state) { page = page_of_kind(state, request, is_expected); });
+    if (!page) return done(raft::unexpected(std::move(page).error()));
+    done(response{raft::bytes(codec::encode_catalog_page(*page)), {}, {}});
+  };
+  node_.cluster->catch_up(std::move(respond), timeout);
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,60 @@
+// group_changer: carries out this node's requests to create, remove and list the groups of kinds.
+// A change reads the directory, takes the step that kind_rules.hpp names, and reads again until the
+// directory shows it. Many changes share each read. Independent of how replicas are started: the
+// replica keeper of each node follows the directory. See docs/internals/placement.md.
+//
+// Thread-safe; only stop() blocks.
+//
+//   sends    proposals and linearizable reads   to the directory
+//            barriers                           to a new group, until it has a leader
+//            `#settled`                         to all connected nodes, after removals
+//   bound    16,384 changes; more fail with overloaded. 256 are active at a time, and those of one
+//            name take turns in the order of their calls
+#pragma once
+
+#include <chrono>
+#include <memory>
+
+#include "actors/loop_actor.hpp"
+#include "cluster/cluster_parts.hpp"
+#include "codec/catalog.hpp"
+#include "groups/requests/local_backend.hpp"
+#include "groups/tables/neighbours.hpp"
+
+namespace troupe::groups {
+
+class replica_keeper;
+
+class group_changer {
+ public:
+  group_changer(cluster_parts node, std::shared_ptr<local_backend> backend,
+                std::shared_ptr<neighbours> others);
+  ~group_changer();
+  group_changer(const group_changer&) = delete;
+  group_changer& operator=(const group_changer&) = delete;
+
+  /// Requests that come earlier wait for it.
+  void start(caf::actor_system& system, const std::shared_ptr<replica_keeper>& replicas);
+  /// Fails the changes in progress. Idempotent.
+  void stop();
+
+  /// See troupe::group_catalog for the errors. A list's response is an encoded codec::catalog_page.
+  void ask(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+           completion done) const;
+
+ private:
+  struct events;
+  class changes;
+
+  void list(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+            completion done) const;
+
+  const cluster_parts node_;
+  const std::shared_ptr<local_backend> backend_;
+  const std::shared_ptr<neighbours> others_;
+  const std::shared_ptr<void> places_ = std::make_shared<char>();  ///< each request holds a copy
+  actors::loop_actor loop_{"group_changer", actors::loop_actor::runs::detached};
+  const std::unique_ptr<actors::inbox<events>> inbox_;
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,46 @@
+// kind_rules: the next step in creating or removing a group of a kind, and the list of a kind's
+// groups. Pure: independent of when the directory is read. See docs/internals/placement.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "cluster/placement/directory/records.hpp"
+#include "codec/catalog.hpp"
+#include "raft/expected.hpp"
+#include "troupe/error.hpp"
+
+namespace troupe::groups {
+
+/// Error: invalid_argument.
+error check_catalog_request(const codec::catalog_request& request);
+
+struct group_step {
+  enum class action : std::uint8_t {
+    propose,  ///< create_group or remove_group, and then ask again
+    wait,     ///< ask again later; `why` is for the case that the caller gives up
+    finish,   ///< the directory shows what was asked for
+    fail
+  };
+  action next = action::wait;
+  error why{};
+  raft::group_id removing{};
+};
+
+// `state` must be from a linearizable read that began after the request came. `is_expected`: this
+// node has added the kind, or is starting and may still do so.
+
+group_step next_creation_step(const placement::directory& state, const std::string& group,
+                              bool is_expected);
+
+/// `removing` is that of the previous step, or none at first. It keeps a removal that is repeated
+/// from reaching a later group of the same name.
+group_step next_removal_step(const placement::directory& state, const std::string& group,
+                             raft::group_id removing);
+
+/// Error: refused (there is no such kind).
+raft::expected<codec::catalog_page, error> page_of_kind(const placement::directory& state,
+                                                        const codec::catalog_request& request,
+                                                        bool is_expected);
+
+}  // namespace troupe::groups

@@ -1,0 +1,42 @@
+// catalog: the requests that create, remove and list the groups of kinds, as a native client sends
+// them. Independent of how they are carried out. See docs/specification/wire-format.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "codec/decode_error.hpp"
+#include "raft/expected.hpp"
+
+namespace troupe::codec {
+
+/// The requests are addressed to this name, which no group can have. Any node serves them.
+inline constexpr std::string_view catalog_name = "cluster:groups";
+
+inline constexpr std::uint32_t catalog_page_max = 10'000;
+
+/// The values are on the wire: never renumber them.
+enum class catalog_action : std::uint8_t { create, remove, list };
+
+struct catalog_request {
+  catalog_action action = catalog_action::list;
+  std::string name{};   ///< of the group, or of the kind to list
+  std::string after{};  ///< only to list
+  std::uint32_t limit = 0;
+  friend bool operator==(const catalog_request&, const catalog_request&) = default;
+};
+
+/// The response to `list`. That to the other actions is empty.
+struct catalog_page {
+  std::vector<std::string> groups{};
+  bool has_more = false;
+};
+
+std::string encode_catalog_request(const catalog_request& request);
+raft::expected<catalog_request, decode_error> decode_catalog_request(std::string_view bytes);
+std::string encode_catalog_page(const catalog_page& page);
+raft::expected<catalog_page, decode_error> decode_catalog_page(std::string_view bytes);
+
+}  // namespace troupe::codec

@@ -1,0 +1,68 @@
+#include "troupe/kinds.hpp"
+
+#include <utility>
+
+#include "actors/callback.hpp"
+#include "actors/watched_future.hpp"
+#include "codec/catalog.hpp"
+
+namespace troupe {
+namespace {
+
+group_catalog::listed page_in(const result& replied) {
+  if (!replied) return raft::unexpected(replied.error());
+  auto page = codec::decode_catalog_page(replied->data.view());
+  if (!page) return raft::unexpected(error{error_code::invalid_argument, page.error().what, {}});
+  auto next = page->has_more && !page->groups.empty() ? page->groups.back() : std::string{};
+  return group_page{std::move(page->groups), std::move(next)};
+}
+
+}  // namespace
+
+void group_catalog::change(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                           std::function<void(error)> done) {
+  ask_catalog(request, timeout, [done = std::move(done)](const result& r) {
+    actors::call_back(done, r ? error{} : r.error());
+  });
+}
+
+void group_catalog::create_group(const std::string& group, std::function<void(error)> done) {
+  create_group(group, group_change_timeout, std::move(done));
+}
+
+void group_catalog::create_group(const std::string& group, std::chrono::milliseconds timeout,
+                                 std::function<void(error)> done) {
+  change({codec::catalog_action::create, group}, timeout, std::move(done));
+}
+
+std::future<error> group_catalog::create_group(const std::string& group,
+                                               std::chrono::milliseconds timeout) {
+  return watched_future::of<error>([&](const auto& done) { create_group(group, timeout, done); });
+}
+
+void group_catalog::remove_group(const std::string& group, std::function<void(error)> done) {
+  remove_group(group, group_change_timeout, std::move(done));
+}
+
+void group_catalog::remove_group(const std::string& group, std::chrono::milliseconds timeout,
+                                 std::function<void(error)> done) {
+  change({codec::catalog_action::remove, group}, timeout, std::move(done));
+}
+
+std::future<error> group_catalog::remove_group(const std::string& group,
+                                               std::chrono::milliseconds timeout) {
+  return watched_future::of<error>([&](const auto& done) { remove_group(group, timeout, done); });
+}
+
+void group_catalog::list_groups(const std::string& kind, const group_list_options& options,
+                                std::function<void(listed)> done) {
+  ask_catalog({codec::catalog_action::list, kind, options.after, options.limit}, options.timeout,
+              [done = std::move(done)](const result& r) { actors::call_back(done, page_in(r)); });
+}
+
+std::future<group_catalog::listed> group_catalog::list_groups(const std::string& kind,
+                                                              const group_list_options& options) {
+  return watched_future::of<listed>([&](const auto& done) { list_groups(kind, options, done); });
+}
+
+}  // namespace troupe

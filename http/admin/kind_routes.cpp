@@ -1,0 +1,72 @@
+#include "http/admin/kind_routes.hpp"
+
+#include "codec/catalog.hpp"
+#include "http/query_string.hpp"
+#include "http/wire/json_answer.hpp"
+#include "http/wire/json_body.hpp"
+#include "http/wire/long_answer.hpp"
+#include "troupe/node.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr std::chrono::seconds group_route_timeout{30};
+
+std::function<void(error)> confirm_with(const exchange_ptr& call, const char* field) {
+  return [call, field](const error& why) {
+    call->post([call, field, why] {
+      call->respond(why.code == error_code::ok ? json_answer({{field, true}}) : answer_of(why));
+    });
+  };
+}
+
+void put_group(const exchange_ptr& call, node& running, const std::string& group) {
+  const auto query = read_query(call->request(), group_route_timeout);
+  if (!query) return call->respond(query.error());
+  const auto body = call->request().body;
+  if (!body.empty() && parse_json(body) != nlohmann::json::object()) {
+    return call->respond(invalid_argument("body: must be empty; a new group has no data"));
+  }
+  running.create_group(group, query->timeout, confirm_with(call, "created"));
+}
+
+void delete_group(const exchange_ptr& call, node& running, const std::string& group) {
+  const auto query = read_query(call->request(), group_route_timeout);
+  if (!query) return call->respond(query.error());
+  running.remove_group(group, query->timeout, confirm_with(call, "removed"));
+}
+
+void list_kind(const exchange_ptr& call, node& running, const std::string& kind) {
+  group_list_options options;
+  const auto query = read_query(call->request(), options.timeout);
+  if (!query) return call->respond(query.error());
+  const auto limit =
+      parse_number(query->values.find("limit").value_or("1000"), 1, codec::catalog_page_max);
+  if (!limit) return call->respond(invalid_argument("limit: is not a number from 1 to 10000"));
+  options = {std::string(query->values.find("after").value_or("")),
+             static_cast<std::uint32_t>(*limit), query->timeout};
+  running.list_groups(kind, options, [call](group_catalog::listed found) {
+    const auto count = found ? found->groups.size() : 0;
+    post_telling(count, call, [call, page = std::move(found)] {
+      if (!page) return call->respond(answer_of(page.error()));
+      nlohmann::ordered_json body{{"groups", page->groups}, {"next", nullptr}};
+      if (!page->next.empty()) body["next"] = page->next;
+      call->respond(json_answer(body));
+    });
+  });
+}
+
+}  // namespace
+
+void add_kind_routes(router& routes, const std::shared_ptr<node>& running) {
+  const auto add = [&](const char* method, const char* path, decltype(&put_group) handle) {
+    routes.add(method, path, [running, handle](const exchange_ptr& call, const std::string& name) {
+      handle(call, *running, name);
+    });
+  };
+  add("PUT", "/admin/v1/groups/{group}", put_group);
+  add("DELETE", "/admin/v1/groups/{group}", delete_group);
+  add("GET", "/admin/v1/kinds/{kind}/groups", list_kind);
+}
+
+}  // namespace troupe::http

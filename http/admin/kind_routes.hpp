@@ -1,0 +1,17 @@
+// kind_routes: creates, removes and lists groups. See docs/reference/http.md. Independent of how
+// that is done.
+#pragma once
+
+#include <memory>
+
+#include "http/wire/router.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::http {
+
+void add_kind_routes(router& routes, const std::shared_ptr<node>& running);
+
+}  // namespace troupe::http

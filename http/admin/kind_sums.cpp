@@ -1,0 +1,53 @@
+#include "http/admin/kind_sums.hpp"
+
+#include <set>
+
+#include "codec/short_listing.hpp"
+
+namespace troupe::http {
+namespace {
+
+bool has_problem(const group_status& group) {
+  return !group.problems.empty() || group.replicas_differ;
+}
+
+/// Every new group is without a leader for a moment.
+bool stays_leaderless(const group_status& group) {
+  return group.core.soft.leader.is_none() && group.leaderless >= std::chrono::seconds{1};
+}
+
+}  // namespace
+
+kind_sums sum_up_kinds(const node_status& node) {
+  kind_sums sums;
+  const auto count = [&sums](const group_status& group) {
+    if (!group.is_of_kind) return;
+    auto& sum = sums[group.app];
+    ++sum.replicas;
+    sum.led += group.available && group.core.soft.role == raft::role::leader ? 1 : 0;
+    sum.leaderless += stays_leaderless(group) ? 1 : 0;
+    sum.with_problem += has_problem(group) ? 1 : 0;
+    sum.pending_proposals += group.pending_proposals;
+  };
+  for (const auto& group : node.groups) count(group);
+  for (const auto& group : node.unregistered) count(group.stored);
+  return sums;
+}
+
+void drop_ordinary_groups(node_status& node, const std::string& kept) {
+  codec::short_listing listing;
+  std::set<std::string> shown{kept};
+  for (const auto needs_attention : {has_problem, stays_leaderless}) {
+    for (const auto& group : node.groups) {
+      if (!group.is_of_kind || !needs_attention(group) || shown.contains(group.name)) continue;
+      if (listing.shows(group.name)) shown.insert(group.name);
+    }
+  }
+  std::erase_if(node.groups,
+                [&](const auto& g) { return g.is_of_kind && !shown.contains(g.name); });
+  std::erase_if(node.unregistered, [&](const auto& g) {
+    return g.stored.is_of_kind && g.stored.name != kept && !listing.shows(g.stored.name);
+  });
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,20 @@
+// tenants: creates and removes the groups of a kind in a simulated cluster, and checks what every
+// node says of them afterwards. Independent of the faults that happen meanwhile.
+#pragma once
+
+#include <string>
+
+#include "tests/cluster/simulation/cluster.hpp"
+
+namespace troupe::simulated {
+
+/// Asks all of `via` at once. The group is then in cluster::tenants.
+void create_tenant(cluster& c, const std::string& group, const node_set& via);
+
+/// Afterwards, each of `via` must reject a write to it.
+void remove_tenant(cluster& c, const std::string& group, const node_set& via);
+
+/// In a healthy cluster: no node keeps anything of a removed group, and nor does the directory.
+void verify_removals(cluster& c);
+
+}  // namespace troupe::simulated

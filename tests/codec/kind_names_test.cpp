@@ -1,0 +1,72 @@
+// The names of the groups of kinds, the requests about them, and how they are listed.
+#include <catch2/catch.hpp>
+
+#include "codec/backup_format.hpp"
+#include "codec/catalog.hpp"
+#include "codec/group_name.hpp"
+#include "codec/short_listing.hpp"
+
+namespace troupe::codec::kind_names_test {
+
+TEST_CASE("a key has 1 to 128 letters, digits, dots, underscores or hyphens") {
+  for (const char* key : {"7", "acme.example", "A_b-c", "123e4567-e89b-12d3-a456-426614174000"}) {
+    CHECK(kind_named_by(std::string("tenant:") + key) == "tenant");
+  }
+  CHECK(kind_named_by("tenant:" + std::string(128, 'k')) == "tenant");
+  CHECK(kind_named_by("tenant:" + std::string(129, 'k')).empty());
+  for (const char* name : {"tenant", "tenant:", ":a", "tenant:a:b", "tenant:a b", "tenant:a/b",
+                           "tenant:a@1", "tenant:ä", "1x:a", "cluster:directory"}) {
+    CHECK(kind_named_by(name).empty());
+  }
+}
+
+TEST_CASE("an exact name has the group's id, and any other text is a plain name") {
+  const auto exact = exact_group_name("tenant:a", raft::group_id{UINT64_MAX});
+  CHECK(split_exact_name(exact).name == "tenant:a");
+  CHECK(split_exact_name(exact).id == raft::group_id{UINT64_MAX});
+  for (const char* text : {"tenant:a", "tenant:a@", "tenant:a@0", "tenant:a@1x", "kv@1",
+                           "tenant:a@18446744073709551616"}) {
+    CHECK(split_exact_name(text).name == text);
+    CHECK(split_exact_name(text).id.is_none());
+  }
+}
+
+TEST_CASE("format: a catalog request, byte for byte (on the wire: do not change)") {
+  const catalog_request request{catalog_action::list, "t", "t:a", 2};
+  const auto bytes = encode_catalog_request(request);
+  CHECK(bytes == std::string("\x94\x02\xc4\x01t\xc4\x03t:a\x02"));
+  CHECK(decode_catalog_request(bytes).value() == request);
+  CHECK_FALSE(decode_catalog_request(bytes.substr(0, bytes.size() - 1)));
+  CHECK_FALSE(decode_catalog_request("\x94\x03\xc4\x01t\xc4\x03t:a\x02"));
+}
+
+TEST_CASE("a list names the first groups of each kind, and counts the others") {
+  std::vector<std::string> groups{"kv"};
+  for (int i = 0; i < 100; ++i) groups.push_back("t:" + std::to_string(i));
+  groups.emplace_back("u:1");
+  CHECK_THAT(list_of_groups(groups),
+             Catch::StartsWith("kv, t:0, ") && Catch::EndsWith("t:15, u:1, 84 more of t"));
+}
+
+TEST_CASE("only a backup with a kind has format 4, and only it may have such groups") {
+  const auto read = [](const backup_head& head) {
+    auto bytes = backup_writer().begin(head);
+    return backup_reader([&bytes](std::size_t count) {
+             auto piece = bytes.substr(0, count);
+             bytes.erase(0, count);
+             return piece;
+           })
+        .begin();
+  };
+  backup_head head{1, "troupe", "1", {"kv", "tenant:a.b"}, {}, {{"tenant", 0, 2}}, 6};
+  CHECK(backup_writer().begin(head).at(11) == 4);
+  CHECK(read(head).value() == head);
+  CHECK(selects(head, "tenant", "tenant:a.b"));
+  CHECK(selects(head, "tenant:a.b", "tenant:a.b"));
+  CHECK_FALSE(selects(head, "tenant:a", "tenant:a.b"));
+  head.apps.clear();
+  CHECK(backup_writer().begin(head).at(11) == 3);
+  CHECK_FALSE(read(head));
+}
+
+}  // namespace troupe::codec::kind_names_test

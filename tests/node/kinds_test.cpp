@@ -1,0 +1,213 @@
+// Groups that are created and removed while the nodes run.
+#include "tests/node/tenant_cluster.hpp"
+#include "troupe/caf.hpp"
+#include "troupe/client.hpp"
+
+namespace kinds_test {
+namespace {
+
+using namespace troupe;
+using namespace troupe::testing;
+using namespace std::chrono_literals;
+
+struct version_echo : counter {
+  using counter::counter;
+  reply apply(const command& c, state_batch& /*batch*/) override {
+    return reply::ok(std::to_string(c.version));
+  }
+};
+
+std::shared_ptr<processor> make_counter(const std::string& group) {
+  return std::make_shared<counter>(group);
+}
+
+error_code code_of(const result& r) {
+  return r ? error_code::ok : r.error().code;
+}
+
+TEST_CASE("every node reaches a new group, and creating it again changes nothing") {
+  const bool is_placed = GENERATE(false, true);
+  tenant_cluster c(4);
+  if (is_placed) c.place();
+  c.create("tenant:acme.example");
+  c.add("tenant:acme.example", "5");
+  CHECK(c.at(4).create_group("tenant:acme.example").get().code == error_code::ok);
+  for (auto& [id, n] : c.nodes()) CHECK(c.sum_on(*n, "tenant:acme.example") == "5");
+  CHECK(c.voters_of("tenant:acme.example").size() == (is_placed ? 3 : 4));
+  CHECK(eventually([&] { return c.processors() == (is_placed ? 3 : 4); }));
+  CHECK(code_of(c.at(2).group("tenant:Acme.example").propose("1").get()) ==
+        error_code::unknown_group);
+}
+
+TEST_CASE("a malformed name, an unknown kind and a name in use are rejected") {
+  tenant_cluster c(1);
+  auto& n = c.at(1);
+  c.create("tenant:a");
+  for (const char* name : {"tenant", "tenant:", "tenant:a b", "cluster:directory"}) {
+    CHECK(n.create_group(name).get().code == error_code::invalid_argument);
+  }
+  CHECK(n.create_group("tenants:a").get().message == "no node has added a kind 'tenants'");
+  CHECK(n.list_groups("tenants").get().error().code == error_code::refused);
+  CHECK(n.remove_group("tenant:b").get().code == error_code::unknown_group);
+  CHECK(n.add_kind("tenant", make_counter).code == error_code::duplicate_group);
+  CHECK(n.add_kind("counter", make_counter).code == error_code::duplicate_group);
+  CHECK(n.add(std::make_shared<counter>("tenant")).code == error_code::duplicate_group);
+  CHECK(n.add_kind("a:b", make_counter).code == error_code::invalid_argument);
+  CHECK(n.add_kind("other", nullptr).code == error_code::invalid_argument);
+}
+
+TEST_CASE("below feature level 6 a node with a kind is ready, and creates no group") {
+  tenant_cluster c(1, [](node_options& o) { o.level_max = codec::group_level::level_5; });
+  CHECK(eventually([&] { return cluster::reasons_of(c.at(1)).empty(); }));
+  CHECK_THAT(c.at(1).create_group("tenant:a").get().message, Catch::Contains("feature level 6"));
+  CHECK(c.at(1).inside().cluster->snapshot()->apps.empty());
+}
+
+TEST_CASE("a removed group is gone on every node, also on one that was down") {
+  tenant_cluster c(3);
+  c.create("tenant:a");
+  c.add("tenant:a", "5");
+  REQUIRE(c.sum_on(c.at(3), "tenant:a") == "5");
+  c.stop(raft::node_id{3});
+  c.remove("tenant:a");
+  for (auto& [id, n] : c.nodes()) {
+    CHECK(code_of(n->group("tenant:a").propose("1").get()) == error_code::unknown_group);
+    CHECK(code_of(n->group("tenant:a").query("").get()) == error_code::unknown_group);
+  }
+  CHECK(eventually([&] { return c.processors() == 0; }));
+
+  const bool is_created_again = GENERATE(false, true);
+  if (is_created_again) c.create("tenant:a");
+  c.restart(3);
+  if (is_created_again) {
+    CHECK(c.sum_on(c.at(3), "tenant:a") == "0");
+    c.remove("tenant:a");
+  }
+  for (auto& [id, n] : c.nodes()) {
+    CHECK(eventually([&log = *n->inside().log] { return log.replicas().empty(); }));
+  }
+}
+
+TEST_CASE("a session of a removed group does not reach its successor") {
+  tenant_cluster c(3, keep_leaders);
+  c.create("tenant:a");
+  const auto old = session::open(c.at(2).group("tenant:a")).get().value();
+  c.remove("tenant:a");
+  c.create("tenant:a");
+  const auto fresh = session::open(c.at(2).group("tenant:a")).get().value();
+  CHECK(fresh.id() != old.id());
+  CHECK(code_of(old.propose("7").get()) == error_code::session_expired);
+  CHECK(text_of(fresh.propose("1").get()) == "1");
+}
+
+TEST_CASE("changes of one name take effect in the order of their calls") {
+  tenant_cluster c(3);
+  std::vector<std::future<error>> changes;
+  for (int i = 0; i < 3; ++i) {
+    changes.push_back(c.at(1).create_group("tenant:a"));
+    changes.push_back(c.at(1).remove_group("tenant:a"));
+  }
+  for (auto& change : changes) CHECK(change.get().message.empty());
+  CHECK(c.at(2).list_groups("tenant").get().value().groups.empty());
+}
+
+TEST_CASE("a client creates, lists and removes groups, and follows a name to its new group") {
+  tenant_cluster c(4);
+  c.place();
+  const auto connected = client::connect({{c.members().at(raft::node_id{4})}});
+  auto& remote = **connected;
+  std::vector<std::future<error>> created;
+  for (const char* key : {"c", "a", "b", "10", "9"}) {
+    created.push_back(remote.create_group(std::string("tenant:") + key));
+  }
+  for (auto& each : created) REQUIRE(each.get().message.empty());
+
+  const auto first = remote.list_groups("tenant", {.limit = 3}).get().value();
+  CHECK(first.groups == std::vector<std::string>{"tenant:10", "tenant:9", "tenant:a"});
+  const auto rest = remote.list_groups("tenant", {.after = first.next, .limit = 2}).get().value();
+  CHECK(rest.groups == std::vector<std::string>{"tenant:b", "tenant:c"});
+  CHECK(rest.next.empty());
+  CHECK(remote.list_groups("tenant", {.limit = 0}).get().error().code ==
+        error_code::invalid_argument);
+  CHECK(remote.remove_group("counter").get().code == error_code::invalid_argument);
+
+  const auto handle = remote.group("tenant:a");
+  for (int round = 0; round < 3; ++round) {
+    const auto own = session::open(handle).get().value();
+    CHECK(text_of(own.propose("2").get()) == "2");
+    REQUIRE(remote.remove_group("tenant:a").get().message.empty());
+    CHECK(code_of(handle.propose("1").get()) == error_code::unknown_group);
+    REQUIRE(c.at(1).create_group("tenant:a").get().message.empty());
+  }
+}
+
+TEST_CASE("the groups of a lost node are rebuilt, and all come back after a restart") {
+  tenant_cluster c(4);
+  c.place(1s);
+  const std::vector<std::string> groups{"tenant:a", "tenant:b", "tenant:c", "tenant:d"};
+  for (const auto& group : groups) c.create(group);
+  for (const auto& group : groups) c.add(group, "3");
+  c.stop(raft::node_id{4});
+  CHECK(eventually([&] {
+    return std::ranges::all_of(groups, [&](const auto& group) {
+      return cluster::same_content(c.at(1), c.at(2), group) &&
+             cluster::same_content(c.at(1), c.at(3), group);
+    });
+  }));
+  for (const std::uint64_t id : {1, 2, 3}) c.restart(id);
+  for (const auto& group : groups) CHECK(c.sum_on(c.at(1), group) == "3");
+}
+
+TEST_CASE("a group's first command has the version of its kind") {
+  cluster c(3, {}, keep_leaders);
+  for (auto& [id, n] : c.nodes()) {
+    REQUIRE(n->versions("echo", 2, 3).code == error_code::ok);
+    const auto make = [](const std::string& g) { return std::make_shared<version_echo>(g); };
+    REQUIRE(n->add_kind("echo", make).code == error_code::ok);
+    CHECK(n->versions("echo", 2, 4).code == error_code::invalid_argument);
+  }
+  REQUIRE(c.at(1).create_group("echo:a").get().message.empty());
+  CHECK(text_of(c.at(2).group("echo:a").propose("").get()) == "3");
+}
+
+TEST_CASE("a factory that throws is called again, and keeps no other group waiting") {
+  cluster c(1, {});
+  const auto is_broken = std::make_shared<std::atomic<bool>>(true);
+  const auto make = [is_broken](const std::string& group) {
+    if (*is_broken && group == "tenant:bad") throw std::runtime_error("no licence");
+    return make_counter(group);
+  };
+  REQUIRE(c.at(1).add_kind("tenant", make).code == error_code::ok);
+  auto bad = c.at(1).create_group("tenant:bad");
+  CHECK(c.at(1).create_group("tenant:good").get().code == error_code::ok);
+  CHECK(c.at(1).create_group("tenant:bad", 500ms).get().code != error_code::ok);
+  *is_broken = false;
+  CHECK(bad.get().code == error_code::ok);
+}
+
+TEST_CASE("a kind's processors may be typed actors") {
+  using actor = processor_actor<>;
+  cluster c(1, {});
+  const auto make = [](actor::pointer self, const replica& own, const std::string& group) {
+    return own.behavior(self, std::make_shared<counter>(group));
+  };
+  REQUIRE(add_actor_kind<actor>(c.at(1), "tenant", make).code == error_code::ok);
+  for (const char* group : {"tenant:a", "tenant:b"}) {
+    REQUIRE(c.at(1).create_group(group).get().code == error_code::ok);
+    CHECK(text_of(c.at(1).group(group).propose("4").get()) == "4");
+  }
+  CHECK(c.at(1).remove_group("tenant:a").get().code == error_code::ok);
+}
+
+TEST_CASE("a node that stops completes the changes in progress") {
+  tenant_cluster c(3);
+  c.stop(raft::node_id{2});
+  c.stop(raft::node_id{3});
+  auto waiting = c.at(1).create_group("tenant:a");
+  c.at(1).stop();
+  CHECK(waiting.get().code == error_code::shutting_down);
+  CHECK(c.at(1).create_group("tenant:a").get().code == error_code::shutting_down);
+}
+
+}  // namespace
+}  // namespace kinds_test

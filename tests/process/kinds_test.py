@@ -1,0 +1,195 @@
+"""The groups of a kind, through HTTP and troupectl, with examples/tenants."""
+
+import pathlib
+import unittest
+
+from actor_routes_test import AUTH, request
+from cluster import Cluster
+from ctl import ctl, ctl_json
+from programs import program
+from waiting import wait_until
+
+GROUPS = "/admin/v1/groups/"
+LIST = "/admin/v1/kinds/tenant/groups"
+
+
+class KindsCase(unittest.TestCase):
+    def start(self, size=3, flags=(), placed=False):
+        cluster = self.enterContext(Cluster(size, flags))
+        for node in cluster.nodes:
+            node.program = program("tenants")
+        cluster.start()
+        if placed:
+            self.ctl(cluster, "placement", "enable")
+        return cluster
+
+    def ctl(self, cluster, *arguments, code=0, **how):
+        done = ctl(",".join(node.http_address for node in cluster.running()), *arguments, **how)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return (done.stdout if code == 0 else done.stderr).decode().strip()
+
+    def fill(self, cluster, count):
+        names = [f"tenant:{number:02}" for number in range(count)]
+        for name in names:
+            self.assertEqual(request(cluster.nodes[0], "PUT", GROUPS + name).status, 200)
+            written = request(cluster.nodes[-1], "POST", f"{GROUPS}{name}/command", name)
+            self.assertEqual(written.body, b"1")
+        return names
+
+    def assert_filled(self, cluster, names):
+        self.assertEqual(self.ctl(cluster, "group", "list", "tenant").split(), names)
+        for name in names:
+            read = request(cluster.running()[0], "GET", f"{GROUPS}{name}/query")
+            self.assertEqual(read.body.decode(), name + "\n")
+
+    def back_up(self, cluster, *more):
+        path = str(pathlib.Path(cluster.directory) / "backup")
+        return path, self.ctl(cluster, "backup", path, *more)
+
+
+class RoutesTest(KindsCase):
+    def test_groups_are_created_listed_and_removed(self):
+        node = self.start(1).nodes[0]
+        for key in ("b", "a", "acme.example", "a"):
+            self.assertEqual(request(node, "PUT", f"{GROUPS}tenant%3A{key}").json(),
+                             {"created": True})
+        self.assertEqual(node.get_json(LIST + "?limit=2"),
+                         {"groups": ["tenant:a", "tenant:acme.example"],
+                          "next": "tenant:acme.example"})
+        self.assertEqual(node.get_json(LIST + "?after=tenant:acme.example"),
+                         {"groups": ["tenant:b"], "next": None})
+        self.assertEqual(node.group("tenant:a")["kind"], "tenant")
+        self.assertEqual(request(node, "DELETE", GROUPS + "tenant:a").json(), {"removed": True})
+        for method, target, body, status in (("DELETE", GROUPS + "tenant:a", None, 404),
+                                             ("POST", GROUPS + "tenant:a/command", "x", 404),
+                                             ("PUT", GROUPS + "tenant:a%20b", None, 400),
+                                             ("PUT", GROUPS + "tenant:c", '{"replicas":5}', 400),
+                                             ("PUT", GROUPS + "tenant:c?ifAbsent=1", None, 400),
+                                             ("PUT", GROUPS + "other:c", None, 422),
+                                             ("GET", LIST + "?limit=0", None, 400)):
+            self.assertEqual(request(node, method, target, body).status, status, target)
+
+    def test_a_permission_covers_only_its_keys_and_never_their_data(self):
+        cluster = self.start(1, AUTH)
+        self.ctl(cluster, "user", "first-admin", stdin=b"secret\n")
+        admin = ("--token", self.ctl(cluster, "login", "nacos", stdin=b"secret\n"))
+        self.ctl(cluster, *admin, "user", "add", "ann", stdin=b"secret\n")
+        self.ctl(cluster, *admin, "role", "grant", "signup", "ann")
+        self.ctl(cluster, *admin, "permission", "grant", "signup", "@group:tenant:eu-*", "w")
+        ann = ("--token", self.ctl(cluster, "login", "ann", stdin=b"secret\n"))
+
+        self.ctl(cluster, *ann, "group", "create", "tenant:eu-1")
+        self.assertIn("lacks the permission w on @group:tenant:us-1",
+                      self.ctl(cluster, *ann, "group", "create", "tenant:us-1", code=1))
+        self.ctl(cluster, *ann, "group", "list", "tenant", code=1)
+        self.ctl(cluster, *ann, "group", "call", "tenant:eu-1", "note", code=1)
+        self.ctl(cluster, *ann, "group", "remove", "kv", code=1)
+        self.ctl(cluster, *admin, "permission", "grant", "signup", "@group:tenant:*", "r")
+        self.assertEqual(self.ctl(cluster, *ann, "group", "list", "tenant"), "tenant:eu-1")
+        self.ctl(cluster, *ann, "group", "remove", "tenant:eu-1")
+
+    def test_what_a_person_reads_sums_up_the_kind(self):
+        cluster = self.start()
+        self.fill(cluster, 40)
+        node = cluster.nodes[0]
+        for command in (["status", "--check"], ["group", "list"]):
+            shown = self.ctl(cluster, *command)
+            self.assertRegex(shown, r"tenant +40 +40")
+            self.assertNotIn("tenant:", shown)
+        self.ctl(cluster, "doctor")
+        metrics = request(node, "GET", "/metrics").body.decode()
+        self.assertIn('troupe_kind_replicas{kind="tenant"} 40', metrics)
+        self.assertNotIn("tenant:", metrics)
+        self.assertNotIn("tenant:", node.log.read_text())
+        summary = node.get_json("/admin/v1/groups?kinds=summary&with=tenant:07")
+        self.assertEqual([each["name"] for each in summary["groups"] if "kind" in each],
+                         ["tenant:07"])
+
+        cluster.nodes[1].kill()
+        cluster.nodes[2].kill()
+        wait_until(lambda: node.get_json("/admin/v1/groups")["kinds"][0]["leaderless"] == 40,
+                   "no group has a leader")
+        metrics = request(node, "GET", "/metrics").body.decode()
+        self.assertEqual(metrics.count('troupe_group_leader_known{group="tenant:'), 16)
+
+
+class RecoveryTest(KindsCase):
+    def test_a_backup_creates_its_groups_in_a_new_cluster(self):
+        old = self.start(4, placed=True)
+        names = self.fill(old, 20)
+        path, shown = self.back_up(old)
+        self.assertRegex(shown, r"tenant: 20 groups +- +\d+")
+        for placed in (False, True):
+            new = self.start(4, placed=placed)
+            self.assertIn("every endpoint has these hashes", self.ctl(new, "restore", path))
+            self.assert_filled(new, names)
+            self.ctl(new, "group", "create", "tenant:later")
+            new.kill_all()
+
+    def test_one_tenant_is_saved_and_restored_alone(self):
+        cluster = self.start(1)
+        names = self.fill(cluster, 3)
+        self.assertIn("does not exist",
+                      self.ctl(cluster, "backup", "-", "--group", "tenant:9", code=1))
+        path, _ = self.back_up(cluster, "--group", "tenant:01", "--group", "tenant:02")
+        self.ctl(cluster, "group", "remove", "tenant:01")
+        restored = ctl_json(cluster.endpoints(), "restore", path, "--group", "tenant:01")
+        self.assertEqual([each["group"] for each in restored["groups"]], ["tenant:01"])
+        self.assert_filled(cluster, names)
+
+    def test_old_backups_are_deleted_although_groups_come_and_go(self):
+        cluster = self.start(1)
+        self.fill(cluster, 3)
+        folder = pathlib.Path(cluster.directory) / "backups"
+        self.ctl(cluster, "backup", str(folder), "--keep", "1")
+        self.ctl(cluster, "group", "remove", "tenant:00")
+        self.ctl(cluster, "backup", str(folder), "--keep", "1")
+        self.assertEqual(len(list(folder.glob("*.backup"))), 1)
+
+    def test_a_rescue_keeps_the_groups_and_not_a_removed_one(self):
+        cluster = self.start(placed=True)
+        names = self.fill(cluster, 4)
+        self.ctl(cluster, "group", "remove", names.pop())
+        self.assert_filled(cluster, names)
+        cluster.nodes[1].kill()
+        cluster.nodes[2].kill()
+        self.ctl(cluster, "rescue", "--yes", "--adopt")
+        self.assert_filled(cluster, names)
+
+    def test_an_erasure_leaves_nothing_of_a_removed_group(self):
+        cluster = self.start()
+        self.fill(cluster, 2)
+        secret = b"a-secret-note-of-tenant-zero"
+        request(cluster.nodes[0], "POST", GROUPS + "tenant:00/command", secret)
+
+        def files_with_secret():
+            return [path for node in cluster.nodes for path in node.data.rglob("*")
+                    if path.is_file() and secret in path.read_bytes()]
+
+        self.assertNotEqual(files_with_secret(), [])
+        self.ctl(cluster, "group", "remove", "tenant:00")
+        self.ctl(cluster, "erase")
+        cluster.kill_all()
+        self.assertEqual(files_with_secret(), [])
+
+    def test_a_kind_that_no_program_adds_is_one_finding_and_can_be_removed(self):
+        cluster = self.start(1)
+        self.fill(cluster, 20)
+        node = cluster.nodes[0]
+        node.kill()
+        node.program = program("module_server")
+        cluster.start()
+
+        def findings():
+            return [each["evidence"] for each in node.get_json("/admin/v1/health")["findings"]
+                    if each["kind"] == "unregistered"]
+
+        self.assertEqual(wait_until(findings, "the finding"),
+                         ["kind tenant on node 1: the program does not add it"])
+        self.assertRegex(self.back_up(cluster)[1], r"tenant: 20 groups")
+        self.ctl(cluster, "app", "remove", "tenant", "--yes")
+        wait_until(lambda: "unregistered" not in node.get_json("/admin/v1/groups"), "the deletion")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,101 @@
+// kinds: groups that are created and removed while the program runs, such as one for each tenant. A
+// kind is a factory for processors: see node::add_kind() and docs/concepts/kinds.md. Independent of
+// whether the caller is a node or a client.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "raft/expected.hpp"
+#include "troupe/error.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe {
+
+class processor;
+
+namespace codec {
+struct catalog_request;
+}
+
+/// Makes the processor of the group with this name, `KIND:KEY`. It is called each time a node starts
+/// to hold the group: after its creation, a restart or a move. The object lives as long as that
+/// replica, and its processor::group() is not used. The calls come one at a time from a thread of
+/// the node, so it should be quick, and must not wait for a request. If it throws or returns null,
+/// the node logs that and tries again.
+using processor_factory = std::function<std::shared_ptr<processor>(const std::string& group)>;
+
+struct group_list_options {
+  std::string after{};         ///< list the names after this one, such as group_page::next
+  std::uint32_t limit = 1000;  ///< 1 to 10,000
+  std::chrono::milliseconds timeout{5'000};
+};
+
+struct group_page {
+  std::vector<std::string> groups;  ///< whole names, sorted by their bytes
+  std::string next;                 ///< for group_list_options::after; empty on the last page
+};
+
+/// The base of node and client. A group's name is `KIND:KEY`, and a key has 1 to 128 letters,
+/// digits, '.', '_' or '-'. Upper and lower case differ.
+///
+/// No function blocks, and any thread may call them. `done` is called once, from any thread, and
+/// must not block. See troupe::group for where a future may be waited for. A change continues
+/// through elections until it is done or its timeout has passed. These errors are common to all:
+///   invalid_argument   the name is malformed
+///   refused            no node has added the kind, or the cluster is below feature level 6
+///   overloaded         16,384 changes are in progress on the node
+///   no_leader          the timeout has passed, and nothing was changed
+///   outcome_unknown    the change may have been made, or may still finish; repeat the call
+class group_catalog {
+ public:
+  using listed = raft::expected<group_page, error>;
+
+  static constexpr std::chrono::minutes group_change_timeout{1};
+
+  group_catalog(const group_catalog&) = delete;
+  group_catalog& operator=(const group_catalog&) = delete;
+
+  /// Succeeds once the group accepts commands, also if it existed before. Further errors: refused
+  /// (the cluster has 10,000 groups, or placement is paused), unknown_group (removed meanwhile).
+  void create_group(const std::string& group, std::function<void(error)> done);
+  void create_group(const std::string& group, std::chrono::milliseconds timeout,
+                    std::function<void(error)> done);
+  [[nodiscard]] std::future<error> create_group(
+      const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
+
+  /// Deletes the group and its data, also on nodes that are down now. After success, requests get
+  /// unknown_group, and the name can be used for a new group. That needs a majority of the group's
+  /// voters. Further error: unknown_group (there is no such group).
+  ///
+  /// A node can also erase a group that was added with node::add(), once every node runs without
+  /// its processor. That has no timeout, and after refused nothing was changed.
+  void remove_group(const std::string& group, std::function<void(error)> done);
+  void remove_group(const std::string& group, std::chrono::milliseconds timeout,
+                    std::function<void(error)> done);
+  [[nodiscard]] std::future<error> remove_group(
+      const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
+
+  /// One page of a kind's groups. It reflects every change that had succeeded before the call.
+  void list_groups(const std::string& kind, const group_list_options& options,
+                   std::function<void(listed)> done);
+  [[nodiscard]] std::future<listed> list_groups(const std::string& kind,
+                                                const group_list_options& options = {});
+
+ protected:
+  group_catalog() = default;
+  virtual ~group_catalog() = default;
+
+ private:
+  void change(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+              std::function<void(error)> done);
+  virtual void ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                           completion done) = 0;
+};
+
+}  // namespace troupe

@@ -1,0 +1,65 @@
+// recovery: backup, restore and rescue for a program that embeds its nodes. troupectl does the same
+// through HTTP, with the same files. Independent of HTTP. Link troupe::troupe.
+//
+// The cluster must be at feature level 6. Call a function on any one node. Each blocks until it is
+// done, so it fails with invalid_argument on one of the node's own threads. After node::stop() it
+// fails with shutting_down.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "raft/types.hpp"
+#include "troupe/error.hpp"
+
+namespace troupe {
+
+class node;
+
+/// Lets the node take part in the functions below, and resumes a restore that it was running when
+/// it last stopped. Call it on every node at each start, after adding the processors. A
+/// troupe::server does that itself.
+error enable_recovery(node& on);
+
+/// Writes all groups to a file, which appears only when it is complete. It has every write that was
+/// acknowledged before the call. Each group is consistent by itself, and so are the shards of an
+/// app together. Errors: storage_failed; no_leader if a group could not be read for `timeout`;
+/// refused if the file was written, but may be missing writes to a group that no node runs.
+error back_up(node& on, const std::string& file,
+              std::chrono::milliseconds timeout = std::chrono::seconds{30});
+
+struct restore_options {
+  /// Only these groups, apps or kinds, such as "tenant:acme"; empty: all.
+  std::vector<std::string> only{};
+  bool replace = false;  ///< discard the data that these groups have; otherwise that is an error
+  std::chrono::milliseconds timeout = std::chrono::hours{1};
+};
+
+/// Gives groups the data of a backup, and creates those that belong to a kind. Other groups stay as
+/// they are. Stop the writes first: those during a restore may be discarded. Every voter must be
+/// running. Errors: invalid_argument, unknown_group (a processor or kind is not added), refused,
+/// storage_failed. After change_pending, another restore is running, or this one has taken longer
+/// than `timeout` and goes on; repeat the call to wait for it.
+error restore(node& on, const std::string& file, const restore_options& options = {});
+
+/// A restored app of durable actors is stopped, because the cluster that it was saved from may
+/// still run its timers and effects. Call this once that cluster is gone. May be repeated.
+error start_app(node& on, const std::string& app);
+
+struct rescue_options {
+  /// With placement: keep the groups whose creation was lost with the directory's majority.
+  bool adopt = false;
+  /// With placement: replace each group without a surviving replica with an empty one.
+  bool recreate_empty = false;
+  std::chrono::milliseconds timeout = std::chrono::minutes{1};
+};
+
+/// Lets the cluster continue after the nodes `lost` have taken a majority with them. **Writes that
+/// only they received are lost, even acknowledged ones, and they must never run with their data
+/// again.** All other nodes must be running. With placement, it also removes the lost nodes, and
+/// resumes placement. Errors: refused, which names the groups that need one of the options;
+/// change_pending after `timeout`. It may be repeated after either.
+error rescue_cluster(node& on, std::vector<raft::node_id> lost, const rescue_options& options = {});
+
+}  // namespace troupe
