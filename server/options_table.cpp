@@ -5,6 +5,9 @@
 namespace troupe::apps {
 namespace {
 
+constexpr char newest_level_text[] = {'0' + static_cast<char>(codec::newest_group_level), '\0'};
+static_assert(newest_level_text[0] <= '9');
+
 using outcome = raft::expected<void, std::string>;
 using o = trouped_options;
 
@@ -81,7 +84,7 @@ const setting settings[] = {
     {node,
      "level-max",
      "N",
-     "5",
+     newest_level_text,
      "keeps a rollback possible: the feature level stays at N until troupectl finish-upgrade",
      number<&o::level_max>,
      {.least = 0, .most = static_cast<std::uint64_t>(codec::newest_group_level)}},

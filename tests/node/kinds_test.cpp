@@ -114,7 +114,9 @@ TEST_CASE("changes of one name take effect in the order of their calls") {
 TEST_CASE("a client creates, lists and removes groups, and follows a name to its new group") {
   tenant_cluster c(4);
   c.place();
-  const auto connected = client::connect({{c.members().at(raft::node_id{4})}});
+  client_options options;
+  options.endpoints = {c.members().at(raft::node_id{4})};
+  const auto connected = client::connect(options);
   auto& remote = **connected;
   std::vector<std::future<error>> created;
   for (const char* key : {"c", "a", "b", "10", "9"}) {
