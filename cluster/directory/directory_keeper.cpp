@@ -12,7 +12,9 @@
 namespace troupe::groups {
 namespace {
 
-constexpr std::size_t corrections_max = 256;
+constexpr std::size_t corrections_max = 2'048;
+/// Comparing the records takes time in proportion to the groups, so more of them make it rarer.
+constexpr std::chrono::microseconds pause_per_recorded_group{50};
 constexpr std::chrono::seconds member_change_timeout{5};
 constexpr std::chrono::seconds following_max{5};
 
@@ -96,13 +98,16 @@ clock::time_point directory_keeper::step(clock::time_point now) {
     is_dirty_ = true;
     check_at_ = now;
   }
-  const auto next = follow_groups(now);
+  auto next = follow_groups(now);
   if (is_dirty_ && in_flight_ == request::none && now >= retry_at_) {
     if (nodes.configuration_of(placement::directory_group).contains(facts_->self)) {
       correct_records(unreachable);
     }
     is_dirty_ = false;
+    const auto recorded = std::ssize(groups_->all());
+    retry_at_ = now + (pause_per_recorded_group * recorded);
   }
+  if (is_dirty_ && now < retry_at_) next = std::min(next, retry_at_);
   return std::min(next, now + (facts_->tick * facts_->heartbeat_ticks));
 }
 

@@ -21,6 +21,9 @@ constexpr const char* peers_part = "#peers";
 constexpr int requests_per_timeout = 3;
 /// A program's groups are founded together if it adds each within this many ticks of the last.
 constexpr int registration_ticks = 3;
+/// A program that keeps adding has them founded in batches. Each batch costs time in proportion to
+/// all groups, so the batches must grow with them.
+constexpr std::chrono::milliseconds batching_per_founded_group{2};
 /// Deciding takes time in proportion to the number of groups; this bounds its share of a core.
 constexpr int pause_per_work = 5;
 /// Each replica that starts changes the state, which is then written and sent as a whole. Nothing
@@ -71,7 +74,8 @@ class keeper {
   void added() {
     const auto now = clock_.now();
     first_added_ = std::min(first_added_, now);
-    register_at_ = std::min(now + (registration_ticks * facts().tick), first_added_ + timeout());
+    const auto longest = timeout() + (batching_per_founded_group * std::ssize(stored_.groups));
+    register_at_ = std::min(now + (registration_ticks * facts().tick), first_added_ + longest);
     const bool may_found_cluster = stored_.groups.empty() && !facts().listed.empty();
     if (may_found_cluster) {
       register_at_ = std::max(register_at_, started_ + listening_before_founding);

@@ -156,8 +156,8 @@ TEST_CASE("backup: unregistered groups are listed in a field that older readers 
 
 TEST_CASE("backup: a newer format is rejected with its version number") {
   auto file = saved();
-  file[11] = 4;
-  CHECK(read(file).find("has format 4, and this program reads up to 3") != std::string::npos);
+  file[11] = 5;
+  CHECK(read(file).find("has format 5, and this program reads up to 4") != std::string::npos);
 }
 
 TEST_CASE("backup: an app with shards makes it format 2, which lists the app after the groups") {

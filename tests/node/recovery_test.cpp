@@ -63,6 +63,10 @@ TEST_CASE("one group of a kind is restored alone, and over data only on request"
   CHECK(restore(c.at(1), file.path, {.only = {"tenant:c"}}).code == error_code::invalid_argument);
   REQUIRE(restore(c.at(1), file.path, {.only = {"tenant:b"}}).message == "");
   CHECK(sums(c) == "5207");
+  c.remove("tenant:b");
+  c.create("tenant:b");  // so the same call is no repetition
+  REQUIRE(restore(c.at(1), file.path, {.only = {"tenant:b"}}).message == "");
+  CHECK(sums(c) == "5207");
   REQUIRE(restore(c.at(1), file.path, {.only = {"tenant"}, .replace = true}).message == "");
   CHECK(sums(c) == "1207");
 }

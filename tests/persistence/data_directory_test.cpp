@@ -119,7 +119,7 @@ TEST_CASE("directory: another format version is refused as mismatch, not as dama
   const auto refused = failure_of(scratch.path(), wanted);
   CHECK(refused.code() == status_code::mismatch);
   says(refused, "format version 9");
-  says(refused, "reads versions 2 to 7");
+  says(refused, "reads versions 2 to 8");
 }
 
 TEST_CASE("directory: what it holds of a later level is told to programs that do not know it") {

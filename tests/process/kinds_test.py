@@ -146,6 +146,15 @@ class RecoveryTest(KindsCase):
         self.ctl(cluster, "backup", str(folder), "--keep", "1")
         self.assertEqual(len(list(folder.glob("*.backup"))), 1)
 
+    def test_a_backup_of_one_tenant_does_not_replace_that_of_all(self):
+        cluster = self.start(1)
+        self.fill(cluster, 2)
+        folder = pathlib.Path(cluster.directory) / "backups"
+        for group in ("tenant", "tenant:00", "tenant:00"):
+            self.ctl(cluster, "backup", str(folder), "--keep", "1", "--group", group)
+        self.assertEqual(sorted(path.name[:6] for path in folder.glob("*.backup")),
+                         ["000001", "000003"])
+
     def test_a_rescue_keeps_the_groups_and_not_a_removed_one(self):
         cluster = self.start(placed=True)
         names = self.fill(cluster, 4)

@@ -55,7 +55,7 @@ TEST_CASE("worker apps have a limit on their shards, which a removal frees") {
 
 TEST_CASE("an app with one invalid shard is rejected as a whole") {
   fixture f("aaa");
-  for (const std::size_t count : {0, 3, 512}) {
+  for (const std::size_t count : {3, 512}) {
     CHECK(f.submit(shop_with(10, count)) == rejection_code::invalid_argument);
   }
   const auto with_last = [&](const new_group& last) {

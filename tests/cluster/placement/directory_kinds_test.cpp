@@ -64,6 +64,18 @@ TEST_CASE("the target of a move must also be out of a removed group's quorum") {
   CHECK(f.state.closing.empty());
 }
 
+TEST_CASE("a cancelled move may have left a removed group with a smaller quorum") {
+  fixture f("abcde");
+  f.given(create_app{"shop", 1, {}});
+  f.given(create_group{"shop:a", {first, ids({1, 2, 3, 4, 5})}});
+  f.converge(first);
+  f.given(f.move(first, ids({1, 2, 3})));
+  f.given(cancel_move{first, f.group(first).generation});
+  f.given(remove_group{first});
+  for (const auto node : ids({3, 4, 5})) f.given(confirm_deletion{first, node, {}});
+  CHECK(f.state.closing.contains(first));  // nodes 1 and 2 are a majority of the move's voters
+}
+
 TEST_CASE("removed groups leave nothing in the directory, and a late node still deletes them") {
   with_kind f;
   CHECK(f.next_on(3, f.replica) == replica_action::keep);
