@@ -10,8 +10,8 @@
 
 #include "actors/system_clock.hpp"
 #include "backup/cluster_survey.hpp"
+#include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
-#include "backup/resharding/resharder.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
 #include "codec/short_listing.hpp"

@@ -3,8 +3,8 @@
 #include <map>
 
 #include "backup/best_survivor.hpp"
+#include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
-#include "backup/resharding/resharder.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"

@@ -5,8 +5,8 @@
 #include <fstream>
 #include <thread>
 
+#include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
-#include "backup/resharding/resharder.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "codec/checksum.hpp"
 #include "codec/group_name.hpp"

@@ -5,7 +5,7 @@
 #include <future>
 
 #include "backup/awaited.hpp"
-#include "backup/resharding/resharder.hpp"
+#include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"

@@ -1,5 +1,6 @@
 #include "bench/bench_node.hpp"
 
+#include <atomic>
 #include <future>
 #include <nlohmann/json.hpp>
 
@@ -7,6 +8,22 @@
 #include "processors/key_value_messages.hpp"
 
 namespace troupe::bench {
+namespace {
+
+std::atomic<std::size_t> leaderships;
+
+class load_processor final : public named_key_value {
+ public:
+  using named_key_value::named_key_value;
+  void leader_started(raft::term /*term*/) override { ++leaderships; }
+  void leader_stopped() override { --leaderships; }
+};
+
+}  // namespace
+
+std::size_t groups_led() {
+  return leaderships;
+}
 
 std::string load_group_name(std::size_t number, bool is_of_kind) {
   return (is_of_kind ? "load:" : "load-") + std::to_string(number);
@@ -18,12 +35,12 @@ raft::expected<std::unique_ptr<bench_node>, std::string> bench_node::start(node_
   if (!opened) return raft::unexpected(opened.error().setting + ": " + opened.error().message);
   std::unique_ptr<bench_node> started(new bench_node(std::move(*opened)));
   for (std::size_t i = 0; i < groups; ++i) {
-    const auto added = started->node_->add(std::make_shared<named_key_value>(load_group_name(i)));
+    const auto added = started->node_->add(std::make_shared<load_processor>(load_group_name(i)));
     if (added.code != error_code::ok) return raft::unexpected(added.message);
   }
   if (groups > 0) return started;
   const auto added = started->node_->add_kind(
-      "load", [](const std::string& group) { return std::make_shared<named_key_value>(group); });
+      "load", [](const std::string& group) { return std::make_shared<load_processor>(group); });
   if (added.code != error_code::ok) return raft::unexpected(added.message);
   return started;
 }

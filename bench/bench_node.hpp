@@ -17,6 +17,9 @@ namespace troupe::bench {
 /// The groups are load-0, load-1, …, and those of the kind are load:0, load:1, …
 [[nodiscard]] std::string load_group_name(std::size_t number, bool is_of_kind = false);
 
+/// By this process. Unlike a summary, it visits no group, so it can be polled during a failover.
+[[nodiscard]] std::size_t groups_led();
+
 /// How the groups of one node stand.
 struct groups_summary {
   std::size_t groups = 0;

@@ -9,7 +9,7 @@
 
 namespace troupe::bench {
 
-class named_key_value final : public processors::key_value {
+class named_key_value : public processors::key_value {
  public:
   explicit named_key_value(std::string name) : name_(std::move(name)) {}
   [[nodiscard]] std::string group() const override { return name_; }

@@ -186,7 +186,8 @@ void node::internals::start_replica_keeper() {
       read_directory([&](const placement::directory& state) {
         has_kinds = std::ranges::any_of(state.apps, [](auto& app) { return app.second.is_kind(); });
       });
-      return node_.raise_level(level_of(has_kinds ? codec::feature::kinds : codec::feature::shards));
+      const auto needed = has_kinds ? codec::feature::kinds : codec::feature::shards;
+      return node_.raise_level(level_of(needed));
     }
     bool start(raft::group_id id, const persistence::replica_record& shard) override {
       if (node_.groups->find(shard.name())) return false;

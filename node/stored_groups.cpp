@@ -39,9 +39,8 @@ group_problem unregistered_shard_problem(const persistence::replica_record& shar
       shard.is_of_kind()
           ? "this node stores the group, but its kind is not added. Add the kind again"
           : "this node stores the shard, but its app is not registered. Register the app again";
-  return {
-      problem_kind::unregistered,
-      what + persistence::worded(", or delete the data with troupectl app remove " + shard.app, "")};
+  const auto advice = ", or delete the data with troupectl app remove " + shard.app;
+  return {problem_kind::unregistered, what + persistence::worded(advice, "")};
 }
 
 error stopping_error() {

@@ -160,9 +160,11 @@ error add_actor_kind(node& on, const std::string& kind, Make make) {
     return add_actor_processor_kind(on, kind, [make](const std::string& group) -> processor_maker {
       return [make, group](caf::actor_system& system,
                            const std::shared_ptr<persistence::group_state>& data) {
+        using behavior = typename Actor::behavior_type;
         return actors::processor_actor(
-            system.spawn([make, group, data](typename Actor::pointer self) ->
-                         typename Actor::behavior_type { return make(self, replica(data), group); }));
+            system.spawn([make, group, data](typename Actor::pointer self) -> behavior {
+              return make(self, replica(data), group);
+            }));
       };
     });
   }

@@ -23,11 +23,11 @@ namespace codec {
 struct catalog_request;
 }
 
-/// Makes the processor of the group with this name, `KIND:KEY`. It is called each time a node starts
-/// to hold the group: after its creation, a restart or a move. The object lives as long as that
-/// replica, and its processor::group() is not used. The calls come one at a time from a thread of
-/// the node, so it should be quick, and must not wait for a request. If it throws or returns null,
-/// the node logs that and tries again.
+/// Makes the processor of the group with this name, `KIND:KEY`. It is called each time a node
+/// starts to hold the group: after its creation, a restart or a move. The object lives as long as
+/// that replica, and its processor::group() is not used. The calls come one at a time from a thread
+/// of the node, so it should be quick, and must not wait for a request. If it throws or returns
+/// null, the node logs that and tries again.
 using processor_factory = std::function<std::shared_ptr<processor>(const std::string& group)>;
 
 struct group_list_options {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "backup/cluster_survey.hpp"
+#include "backup/directory_calls.hpp"
 #include "backup/resharding/frozen_shards.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/directory/apply.hpp"

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "actors/logging.hpp"
+#include "backup/directory_calls.hpp"
 #include "backup/placed_restore.hpp"
 #include "backup/resharding/rules.hpp"
 #include "backup/resharding/shard_builder.hpp"
@@ -61,21 +62,6 @@ build_record erase_unused_in(const node_parts& parts, const placement::directory
 }
 
 }  // namespace
-
-raft::expected<std::shared_ptr<const placement::directory>, error> current_directory(node& on) {
-  const auto& cluster = on.inside().cluster;
-  awaited<error> caught_up;
-  cluster->catch_up(caught_up.taker());
-  auto why = caught_up.wait(no_response());
-  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
-  return cluster->snapshot();
-}
-
-error change_directory(node& on, const placement::command& asked) {
-  awaited<directory_result> done;
-  on.inside().cluster->propose(asked, std::nullopt, done.taker());
-  return done.wait({{error_code::outcome_unknown, "no response", {}}, std::nullopt}).why;
-}
 
 std::shared_ptr<resharder> resharder::start(const std::shared_ptr<node>& running) {
   return running->inside().cluster ? std::make_shared<resharder>(running) : nullptr;

@@ -19,11 +19,6 @@
 
 namespace troupe::groups {
 
-// Both block.
-/// A linearizable read.
-raft::expected<std::shared_ptr<const placement::directory>, error> current_directory(node& on);
-error change_directory(node& on, const placement::command& asked);
-
 class resharder {
  public:
   /// Null for a node without a directory, which has no apps.

@@ -57,8 +57,8 @@ class GroupNode:
                 self.ready = json.loads(line.removeprefix("ready "))
         return self.ready
 
-    def status(self):
-        self.process.stdin.write(b"status\n")
+    def status(self, command=b"status"):
+        self.process.stdin.write(command + b"\n")
         self.process.stdin.flush()
         line = self.line(time.monotonic() + ANSWER_SECONDS)
         if line is None:

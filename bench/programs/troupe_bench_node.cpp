@@ -127,6 +127,7 @@ class service {
 
   std::string response_to(const std::string& command) {
     if (command == "status") return troupe::bench::as_json(node_.summary());
+    if (command == "led") return std::to_string(troupe::bench::groups_led());
     std::istringstream words(command);
     std::string verb;
     std::size_t first = 0;
@@ -134,7 +135,7 @@ class service {
     const bool is_valid = words >> verb >> first >> count &&
                           (verb == "create" || verb == "write" || verb == "remove");
     const auto failure = is_valid ? node_.change(verb, first, count)
-                                  : "use status, or create, write or remove with FIRST COUNT";
+                                  : "use status, led, or create, write or remove FIRST COUNT";
     return (failure.empty() ? nlohmann::json::object() : nlohmann::json{{"error", failure}}).dump();
   }
 

@@ -84,7 +84,10 @@ struct group_changer::events {
 class group_changer::changes {
  public:
   explicit changes(const group_changer& owner)
-      : node_(owner.node_), backend_(owner.backend_), others_(owner.others_), inbox_(*owner.inbox_) {}
+      : node_(owner.node_),
+        backend_(owner.backend_),
+        others_(owner.others_),
+        inbox_(*owner.inbox_) {}
 
   clock::time_point step(clock::time_point now) {
     now_ = now;
@@ -440,7 +443,8 @@ void group_changer::list(const codec::catalog_request& request, std::chrono::mil
     if (why.code != error_code::ok) return done(raft::unexpected(why));
     const bool is_expected = expects_kind(node, request.name);
     raft::expected<codec::catalog_page, error> page = codec::catalog_page{};
-    node.cluster->read([&](const auto& state) { page = page_of_kind(state, request, is_expected); });
+    node.cluster->read(
+        [&](const auto& state) { page = page_of_kind(state, request, is_expected); });
     if (!page) return done(raft::unexpected(std::move(page).error()));
     done(response{raft::bytes(codec::encode_catalog_page(*page)), {}, {}});
   };

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "backup/directory_calls.hpp"
 #include "backup/resharding/operations.hpp"
 #include "durable/protocol.hpp"
 #include "http/admin/blocking_route.hpp"

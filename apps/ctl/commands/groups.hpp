@@ -5,7 +5,8 @@
 
 namespace troupe::apps {
 
-/// One line per group, and one per kind in place of its groups. `groups` comes from GET /admin/v1/groups.
+/// One line per group, and one per kind in place of its groups. `groups` comes from
+/// GET /admin/v1/groups.
 void print_groups(const nlohmann::json& groups);
 
 }  // namespace troupe::apps
