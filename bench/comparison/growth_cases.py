@@ -18,6 +18,7 @@ NOT_TIMED = {
     r"|DELETE /admin/v1/groups/|troupectl (leader|member (?!list)|rescue|restore"
     r"|group (remove|pin|unpin|skip|set-aside|keep)|app (start|reset-time))"
     r"|POST .*/set-aside|troupectl (app (pause$|reshard)|erase)": "changes the cluster",
+    r"PUT /admin/v1/groups/[^/]*$|/kinds/|troupectl group create": "timed by bench/group_churn",
     r"POST /admin/v1/level|troupectl finish-upgrade": "reads no data",
     r"(POST|PUT|DELETE) /admin/v1/(placement|nodes)/|/move$|troupectl (placement (enable|pause"
     r"|resume)|node drain|group move|app remove)|DELETE /admin/v1/apps/": "changes the placement",
