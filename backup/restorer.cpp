@@ -27,6 +27,7 @@
 #include "persistence/durable_file.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sealed_record.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 
@@ -316,8 +317,9 @@ error restorer::objection_to(const std::vector<std::string>& groups, bool replac
     if (*found && !states_->is_unused(group)) {
       return {error_code::refused,
               "group " + group +
-                  " has data already: restore into a new cluster, or use --replace to discard the "
-                  "groups' data",
+                  " has data already: restore into a new cluster, or use " +
+                  persistence::worded("--replace", "restore_options::replace") +
+                  " to discard the groups' data",
               {}};
     }
   }

@@ -166,7 +166,10 @@ raft::expected<std::unique_ptr<node>, start_failure> node::internals::open(
   parts->stored = std::make_shared<groups::stored_groups>(
       parts->system(), *parts->log, *parts->states, parts->options.data_directory);
   parts->stored->after_erasing = [&inside = *parts](auto id) { return inside.forget_group(id); };
-  parts->stored->after_adding = [apps = parts->apps] { apps->finish_adding(); };
+  parts->stored->after_adding = [apps = parts->apps, keeper = parts->keeper] {
+    apps->finish_adding();
+    if (const auto to = keeper->get()) actors::send(*to, groups::groups_added{});
+  };
   groups::serve_removals(removal_parts_of(*parts));
   std::unique_ptr<node> opened(new node(std::move(parts)));
   if (auto why = start_directory(*opened->internals_); why.code != error_code::ok) {

@@ -296,9 +296,9 @@ class keeper {
     first_added_ = register_at_ = clock::time_point::max();
     auto all = node_.groups->all();
     std::erase_if(all, [](const auto& entry) { return entry->is_shard(); });
-    // A program that has added nothing yet founds no cluster.
+    // A program that has added nothing yet founds no cluster, unless it has finished adding.
     const bool is_idle = all.size() == 1 && all.front()->id() == placement::directory_group;
-    if (is_idle && !has_apps()) return;
+    if (is_idle && !has_apps() && (!node_.apps || node_.apps->is_adding())) return;
     for (const auto& entry : all) founder_.registered(entry->id());
     anchor_.poll_soon();
     if (std::exchange(is_settled_, false)) decide_at_ = {};

@@ -43,6 +43,7 @@ struct group_change {
   std::vector<change_waiter> waiters{};
   bool has_begun = false;
   bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
+  bool was_created = false;  ///< if it is then removed, this change must not bring it back
   raft::group_id removing{};
   std::string obstacle = "other changes are ahead of it";
 };
@@ -50,6 +51,10 @@ struct group_change {
 bool expects_kind(const cluster_parts& node, std::string_view kind) {
   const auto added = node.apps->find(kind);
   return added ? added->is_kind() : node.apps->is_adding();
+}
+
+error removed_meanwhile(const std::string& group) {
+  return {error_code::unknown_group, "group '" + group + "' was removed meanwhile", {}};
 }
 
 /// Code ok unless the cluster needs an upgrade.
@@ -208,7 +213,10 @@ class group_changer::changes {
         continue;
       }
       if (of_read.code != error_code::ok) {
-        pause(group, "the directory cannot be read: " + of_read.message);
+        const bool is_founded = facts().nodes->founding_of(placement::directory_group).is_founded;
+        pause(group, is_founded ? "the directory cannot be read: " + of_read.message
+                                : "a new cluster waits until each of its nodes is running, and has "
+                                  "added something or called finish_adding()");
         continue;
       }
       const auto step = next_step(group, change);
@@ -239,6 +247,9 @@ class group_changer::changes {
                                : next_creation_step(state, group, is_expected);
     });
     change.removing = step.removing;
+    if (change.was_created && step.next != group_step::action::finish) {
+      return {group_step::action::fail, removed_meanwhile(group)};
+    }
     return step;
   }
 
@@ -277,12 +288,13 @@ class group_changer::changes {
   /// An attempt is short, so that groups without a leader do not keep the others waiting.
   void await_leader(const std::string& group, group_change& change) {
     commit_to(change, no_leader_yet);
+    change.was_created = true;
     ++in_flight_;
     backend_->barrier(
         group, 2 * facts().election_timeout(), true, [inbox = inbox_, group](const result& r) {
           events::progress progress{group, {}, r || r.error().code == error_code::unknown_group};
           if (!r && progress.is_final) {
-            progress.why = {r.error().code, "group '" + group + "' was removed meanwhile", {}};
+            progress.why = removed_meanwhile(group);
           } else if (!r) {
             progress.why = {error_code::no_leader, no_leader_yet, {}};
           }

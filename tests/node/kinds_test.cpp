@@ -88,6 +88,28 @@ TEST_CASE("a removed group is gone on every node, also on one that was down") {
   }
 }
 
+TEST_CASE("a creation in progress does not bring back a group that another node has removed") {
+  tenant_cluster c(3);
+  for (int i = 0; i < 20; ++i) {
+    const auto name = "tenant:" + std::to_string(i);
+    auto created = c.at(1).create_group(name);
+    REQUIRE(eventually([&] { return c.at(2).remove_group(name).get().code == error_code::ok; }));
+    created.wait();
+  }
+  CHECK(c.at(3).list_groups("tenant").get().value().groups.empty());
+}
+
+TEST_CASE("a node that finishes adding with nothing does not hold up a new cluster") {
+  cluster c(3, {});
+  for (const std::uint64_t id : {1, 2}) {
+    REQUIRE(c.at(id).add_kind("tenant", make_counter).code == error_code::ok);
+  }
+  CHECK_THAT(c.at(1).create_group("tenant:a", std::chrono::seconds{6}).get().message,
+             Catch::Contains("finish_adding"));
+  c.at(3).finish_adding();
+  CHECK(c.at(1).create_group("tenant:a").get().message == "");
+}
+
 TEST_CASE("a session of a removed group does not reach its successor") {
   tenant_cluster c(3, keep_leaders);
   c.create("tenant:a");
