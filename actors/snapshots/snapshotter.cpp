@@ -108,8 +108,8 @@ exported export_state(snapshotter_state& state, const export_job& job, std::shar
                          manifest.error().message());
     return {nullptr};
   }
-  log_info("group {}: snapshot at index {} exported", state.options.name_of(job.group),
-           to_string(manifest->point.index));
+  log_as(state.options.routine_of(job.group), "group {}: snapshot at index {} exported",
+         state.options.name_of(job.group), to_string(manifest->point.index));
   return {deleted_aside(
       state, std::make_shared<const exported_snapshot>(std::move(directory), std::move(*manifest)),
       std::move(turn))};
@@ -121,8 +121,8 @@ installed install(snapshotter_state& state, const install_job& job) {
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
   if (done.ok()) {
-    log_info("group {}: snapshot at index {} installed", state.options.name_of(job.group),
-             to_string(job.point.index));
+    log_as(state.options.routine_of(job.group), "group {}: snapshot at index {} installed",
+           state.options.name_of(job.group), to_string(job.point.index));
   } else if (done.code() == persistence::status_code::io_error) {
     state.options.fatal("installing a snapshot failed: " + persistence::with_remedy(done));
   } else {

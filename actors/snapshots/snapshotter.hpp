@@ -19,6 +19,7 @@
 #include <string>
 
 #include "actors/fatal.hpp"
+#include "actors/logging.hpp"
 #include "actors/messages.hpp"
 #include "persistence/log_store.hpp"
 #include "persistence/state_store.hpp"
@@ -32,6 +33,7 @@ struct snapshotter_options {
   fatal_handler fatal;
   /// For log messages.
   std::function<std::string(raft::group_id)> name_of = [](auto id) { return to_string(id); };
+  std::function<severity(raft::group_id)> routine_of = [](auto) { return severity::info; };
   std::size_t exports_max = 8;
 };
 

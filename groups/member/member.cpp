@@ -560,10 +560,11 @@ void member::stop_replicators() {
 
 void member::set_timer(clock::time_point now) {
   const auto ticks = core().ticks_until_due();
-  if (const auto& entry = replica_.entry) {
-    entry->set_dormant(ticks == std::numeric_limits<std::uint32_t>::max());
-  }
-  wake_by(std::min({ticks_->after(ticks), candidacy_.next(), status_.next_deadline(now),
+  const bool is_dormant = ticks == std::numeric_limits<std::uint32_t>::max();
+  if (const auto& entry = replica_.entry) entry->set_dormant(is_dormant);
+  // The ticker keeps each wake-up and its actor until it is due, so "never" must not be a time.
+  const auto core_due = is_dormant ? clock::time_point::max() : ticks_->after(ticks);
+  wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now),
                     membership_.joining_until().value_or(clock::time_point::max()),
                     changes_.next_deadline(ticks_->after(1))}));
 }

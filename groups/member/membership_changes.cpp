@@ -135,7 +135,8 @@ void membership_changes::change(change_request&& r) {
 
   const auto at = core.propose_configuration(wanted);
   if (!at) return decline(std::move(r), at.error());
-  actors::log_info("group {}: changing its members at index {}", group, to_string(at->first));
+  actors::log_as(replica_.spec.routine(), "group {}: changing its members at index {}", group,
+                 to_string(at->first));
   if (stage.is_unfinished) {
     return r.done->fail(
         error_code::not_caught_up,
@@ -195,8 +196,9 @@ void membership_changes::promote_learner(clock::time_point now) {
        .changes = {{raft::change_kind::add_voter, ready}},
        .context = context_of(facts.nodes->book_of(core.peers().members()), others)});
   if (!at) return;
-  actors::log_info("group {}: node {} has caught up; promoting it to voter at index {}",
-                   replica_.spec.name, to_string(ready), to_string(at->first));
+  actors::log_as(replica_.spec.routine(),
+                 "group {}: node {} has caught up; promoting it to voter at index {}",
+                 replica_.spec.name, to_string(ready), to_string(at->first));
 }
 
 void membership_changes::pause_plan_until(clock::time_point time) {
@@ -220,8 +222,9 @@ void membership_changes::follow_plan(clock::time_point now) {
   auto step = plan_->next_step(core, generation_, now);
   next_plan_step_ = step.next_at;
   if (!step.transfer_to.is_none()) {
-    actors::log_info("group {}: this node is to stop voting; transferring leadership to node {}",
-                     group, to_string(step.transfer_to));
+    actors::log_as(replica_.spec.routine(),
+                   "group {}: this node is to stop voting; transferring leadership to node {}",
+                   group, to_string(step.transfer_to));
     if (core.transfer_leadership(step.transfer_to)) status_.transfer_started();
   }
   if (!step.change) return;
@@ -230,7 +233,8 @@ void membership_changes::follow_plan(clock::time_point now) {
   step.change->context = context_of(facts.nodes->book_of(target->members()), {}, step.generation);
   const auto at = core.propose_configuration(*step.change);
   if (const auto text = describe_change(*step.change); at && !text.empty()) {
-    actors::log_info("group {}: {} at index {}", group, text, to_string(at->first));
+    actors::log_as(replica_.spec.routine(), "group {}: {} at index {}", group, text,
+                   to_string(at->first));
   }
 }
 

@@ -110,8 +110,13 @@ actors::snapshotter_actor start_snapshotter(registry_self self) {
     const auto entry = groups->find(id);
     return entry ? entry->name() : to_string(id);
   };
+  const auto routine_of = [groups = s.groups](raft::group_id id) {
+    const auto entry = groups->find(id);
+    return entry && entry->is_of_kind() ? actors::severity::debug : actors::severity::info;
+  };
   s.snapshotter = actors::spawn_snapshotter(
-      self->system(), {s.log, s.states, o.snapshots_path + "/outgoing", s.fatal, name_of});
+      self->system(),
+      {s.log, s.states, o.snapshots_path + "/outgoing", s.fatal, name_of, routine_of});
   o.snapshotter->set(s.snapshotter);
   return s.snapshotter;
 }

@@ -1,4 +1,5 @@
 // Many idle groups in virtual time, when a node is lost and returns.
+#include "group_fixture.hpp"
 #include "virtual_cluster.hpp"
 
 namespace lost_node_test {
@@ -81,6 +82,35 @@ TEST_CASE("a group that gets a request does not wait for its turn to elect a lea
   // The election timeout is 300 ms.
   REQUIRE(c.t.pass_until([&] { return c.heard.size() == orphans.size(); }, 300ms));
   CHECK(std::ranges::count(c.heard, "x ok") == std::ssize(orphans));
+}
+
+TEST_CASE("a quiesced replica leaves nothing with the ticker, which would keep it forever") {
+  scripted_group g;
+  auto facts = std::make_shared<groups::node_facts>(*g.node.facts);
+  facts->quiesce_after_ticks = 20;
+  g.node.facts = std::move(facts);
+  const auto latest = std::make_shared<actors::clock::time_point>();
+  g.node.ticker = g.t.keep(
+      g.t.system->spawn([latest, real = g.node.ticker]() -> actors::ticker_actor::behavior_type {
+        return {[latest, real](const actors::wake_request& request) {
+                  *latest = std::max(*latest, request.when);
+                  actors::send(real, request);
+                },
+                [](actors::woken) {}};
+      }));
+  g.start();
+  const auto term = g.lead();
+  for (const std::uint64_t peer : {2, 3}) {
+    g.from(peer, term, raft::append_response{true, raft::log_index{1}, {}, {}, {}});
+  }
+  REQUIRE(g.t.pass_until([&] {
+    const raft::heartbeat_response response{.round = raft::read_round{1}, .quiesced = true};
+    for (const std::uint64_t peer : {2, 3}) g.from(peer, term, response);
+    g.sync();
+    return g.status().core.quiesced;
+  }));
+  g.t.pass(5s);
+  CHECK(*latest < g.t.now() + 1min);
 }
 
 TEST_CASE("a node that returns catches up in groups that have quiesced without it") {
