@@ -59,7 +59,6 @@ class backup_saver {
   backup_saver(node& on, durable::app_views& views, std::chrono::milliseconds timeout)
       : node_(on), views_(views), timeout_(timeout) {}
   ~backup_saver() {
-    for (const auto& [app, view] : of_apps_) views_.drop(view.name);
     if (!unfinished_.empty()) ::unlink(unfinished_.c_str());
   }
   backup_saver(const backup_saver&) = delete;
@@ -76,6 +75,7 @@ class backup_saver {
       }
     }
     while (why.code == error_code::ok && next != head_.groups.end()) why = save_alone(*next++);
+    for (const auto& [app, view] : of_apps_) views_.drop(view.name);
     if (why.code == error_code::ok) why = write(writer_.end());
     if (why.code == error_code::ok) why = keep_as(path);
     if (why.code != error_code::ok || incomplete_.empty()) return why;
@@ -104,8 +104,9 @@ class backup_saver {
   error obtain(T& value, const std::function<raft::expected<T, error>()>& attempt) const {
     return repeat_for(timeout_, [&] {
       auto got = attempt();
-      if (got) value = *std::move(got);
-      return got ? error{} : got.error();
+      if (!got) return got.error();
+      value = *std::move(got);
+      return error{};
     });
   }
 

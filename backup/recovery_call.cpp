@@ -40,7 +40,7 @@ error check_recovery_nodes(node& on, const backup_services& services) {
     return check_level(facts, codec::feature::kinds, "recovery without troupectl");
   }
   for (const auto id : services.rescuer->reached()) {
-    const auto why = services.rescuer->ping(id);
+    auto why = services.rescuer->ping(id);
     if (why.code == error_code::ok) continue;
     if (why.code != error_code::unknown_group) return why;
     return {error_code::refused, "node " + to_string(id) + " has not called enable_recovery()", {}};

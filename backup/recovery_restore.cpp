@@ -49,7 +49,7 @@ raft::expected<wanted_restore, error> wanted_from(const std::string& file,
   }
   for (const auto& name : options.only) {
     if (used.contains(name)) continue;
-    return invalid(file + " has no group, whole app or kind named '" + name + "'");
+    return invalid((file + " has no group, whole app or kind named '").append(name).append("'"));
   }
   for (const auto& app : head->apps) {
     if (prefixes.contains(app.name)) wanted.apps.push_back(app);

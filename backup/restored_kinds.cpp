@@ -62,7 +62,7 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
 
 error create_groups(node& on, const std::vector<codec::backup_app>& apps,
                     const std::vector<std::string>& groups, const std::function<bool()>& pause) {
-  const error stopping{error_code::shutting_down, "the node is stopping", {}};
+  error stopping{error_code::shutting_down, "the node is stopping", {}};
   const auto missing = groups_to_create(on, apps, groups);
   if (!missing || missing->empty()) return missing ? error{} : missing.error();
   const auto end = std::chrono::steady_clock::now() + group_creation_timeout;

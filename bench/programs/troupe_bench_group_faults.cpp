@@ -160,6 +160,7 @@ class run {
   void work_under_faults() {
     std::atomic<bool> is_over{false};
     std::vector<std::future<void>> writers;
+    writers.reserve(writer_count);
     for (std::size_t w = 0; w < writer_count; ++w) {
       writers.push_back(std::async(std::launch::async, [&, w, seed = random_()] {
         for (std::mt19937_64 own(seed); !is_over; std::this_thread::sleep_for(5ms)) {

@@ -132,6 +132,17 @@ class planner {
     proposals_.emplace_back(command, std::move(success));
   }
 
+  /// The repair of one node may move thousands of a kind's groups.
+  [[nodiscard]] actors::severity severity_of(const placement::command& command) const {
+    const auto* const move = std::get_if<placement::move_group>(&command);
+    bool is_of_kind = false;
+    node_.cluster->read([&](const placement::directory& state) {
+      const auto* group = move == nullptr ? nullptr : placement::lookup(state.groups, move->group);
+      is_of_kind = group != nullptr && state.is_kind(group->app);
+    });
+    return is_of_kind ? actors::severity::debug : actors::severity::info;
+  }
+
   void send_proposals() {
     const actors::gather<bool> all(
         [inbox = inbox_](bool has_failed) {
@@ -142,10 +153,11 @@ class planner {
     for (auto& [command, success] : std::exchange(proposals_, {})) {
       const bool is_move = std::holds_alternative<placement::move_group>(command) ||
                            std::holds_alternative<placement::cancel_move>(command);
-      auto done = [all, is_move, success = std::move(success)](const directory_result& outcome) {
+      auto done = [all, is_move, how = severity_of(command),
+                   success = std::move(success)](const directory_result& outcome) {
         if (outcome.why.code == error_code::ok) {
           if (is_move) actors::note_event(actors::event_kind::move, success);
-          return actors::log_info("{}", success);
+          return actors::log_as(how, "{}", success);
         }
         actors::log_debug("not applied ({}): {}", success, outcome.why.message);
         all.update([](bool& has_failed) { has_failed = true; });
