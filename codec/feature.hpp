@@ -47,6 +47,8 @@ enum class feature : std::uint8_t {
   ordered_sessions = 5,
   /// The exception for reading the value of a failed result names its error.
   named_missing_values = 5,
+  /// A leader announces a commit index with a message that gets no response.
+  commit_notices = 6,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// The directory places groups on nodes, and configuration entries carry its generations.

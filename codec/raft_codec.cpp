@@ -10,6 +10,7 @@
 #include "codec/entry_form.hpp"
 #include "codec/invariant.hpp"
 #include "codec/packing.hpp"
+#include "codec/prefetch.hpp"
 #include "codec/tape.hpp"
 
 namespace troupe::codec {
@@ -100,6 +101,7 @@ constexpr std::tuple forms{
     form<raft::log_end_response>(14,
                                  field{"log_end_response.index", &raft::log_end_response::index},
                                  field{"log_end_response.term", &raft::log_end_response::term}),
+    form<raft::commit_notice>(15, field{"commit_notice.commit", &raft::commit_notice::commit}),
 };
 
 constexpr bool types_rise = std::apply(
@@ -142,8 +144,11 @@ void pack(string_packer& p, const raft::entries& entries) {
     broken_invariant("an append request holds more than append_entries_max entries");
   }
   p.pack_array(static_cast<std::uint32_t>(entries.size()));
-  for (const raft::entry_ptr& e : entries) {
-    pack_entry(p, *e);
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (i + prefetch_distance < entries.size()) {
+      prefetch(entries[i + prefetch_distance]->data.view());
+    }
+    pack_entry(p, *entries[i]);
   }
 }
 

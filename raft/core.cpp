@@ -223,6 +223,9 @@ void core::tick_leader(std::uint32_t count) {
     tell_of_commit(l);
   }
   if (l.heartbeat_elapsed >= options_.heartbeat_ticks) {
+    l.heartbeat_elapsed = ticks_since_appends(l).value_or(l.heartbeat_elapsed);
+  }
+  if (l.heartbeat_elapsed >= options_.heartbeat_ticks) {
     l.heartbeat_elapsed = 0;
     const bool wants_round = wants_read_round() || (trusts_leases() && l.has_committed);
     if (wants_round && reads_.may_start()) {

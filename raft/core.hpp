@@ -89,6 +89,9 @@ struct core_options {
   std::uint64_t seed = 1;
   /// Counts only with asks_what_is_committed, and for a log that has seen a term.
   log_origin origin = log_origin::own;
+  /// If set, gives each entry that this member creates its checksum. Otherwise the host computes
+  /// it each time it encodes the entry.
+  std::uint64_t (*checksum_of)(const entry&) = nullptr;
 };
 
 /// Why a request was refused. In every case it surely did not happen: a retry is safe.
@@ -186,6 +189,9 @@ class core {
   /// then quiesce without a peer that is not connected, and a change wakes only the replicas that
   /// it concerns. `peer` need not be a member. Every peer counts as connected at first.
   void link_changed(node_id peer, bool is_connected);
+  /// Every member understands commit_notice. Until this call, a leader sends an empty append
+  /// instead, to which each follower responds.
+  void allow_commit_notices() { may_send_commit_notices_ = true; }
 
   // ---- requests ---------------------------------------------------------------------------
   /// Appends one entry for each element, of type data or session. All are accepted or none.
@@ -340,6 +346,7 @@ class core {
   [[nodiscard]] bool follow(const message& m);
   void receive(const message& m, append_request& r);
   void receive(const message& m, heartbeat_request& r);
+  void receive(const message& m, commit_notice& r);
   void receive(const message& m, install_snapshot& r);
   void reject(node_id leader, const append_request& r);
   void append_from_leader(append_request& r);
@@ -362,9 +369,12 @@ class core {
   void send_all(progress& p);
   void post_append(progress& p, append_request r, std::uint64_t bytes);
   void broadcast_append(leader_state& l);
-  /// True when appends went to everybody, false when they will later.
+  /// True if the commit index was sent to every follower, false if it will be later.
   bool announce_commit(leader_state& l, log_index before);
   void tell_of_commit(leader_state& l);
+  void send_commit(progress& p);
+  /// The ticks since every follower was last sent an append, if those can replace a heartbeat.
+  [[nodiscard]] std::optional<std::uint32_t> ticks_since_appends(const leader_state& l) const;
   void broadcast_heartbeat(leader_state& l, read_round round);
   /// Raft §5.3, §5.4.2. True when the commit index rose; then after_commit() must follow.
   [[nodiscard]] bool advance_commit(leader_state& l);
@@ -442,6 +452,7 @@ class core {
   std::uint32_t randomised_timeout_ = 0;
   bool is_quiesced_ = false;
   bool is_storage_stalled_ = false;
+  bool may_send_commit_notices_ = false;
   bool has_voted_ = false;             ///< for another member, whose outcome is not known yet
   std::vector<node_id> disconnected_;  ///< as link_changed() has reported
   std::uint64_t promised_until_ = 0;  ///< lease reads: until then no election of ours, no vote

@@ -117,10 +117,23 @@ void core::log_stable(write_sequence sequence) {
 }
 
 // A follower's replies travel inside the write, so it needs the notice only to apply entries that
-// are committed but not yet durable here.
+// are committed but not yet durable here. A leader also needs it if its own log would complete a
+// majority. Until then it waits for a follower's response, which is an input.
 bool core::awaits_storage() const {
-  const bool follows = std::holds_alternative<follower_state>(role_);
-  return issued_ != durable_ && (!follows || log_.commit() > log_.stable());
+  if (issued_ == durable_) {
+    return false;
+  }
+  if (const auto* l = std::get_if<leader_state>(&role_)) {
+    const auto once_stable = agreed<log_index>(peers(), [this, l](node_id id) {
+      return id == options_.self ? log_.last() : match_of(*l, id);
+    });
+    if (once_stable > log_.commit()) {
+      return true;
+    }
+  } else if (!std::holds_alternative<follower_state>(role_)) {
+    return true;
+  }
+  return log_.commit() > log_.stable();
 }
 
 }  // namespace troupe::raft

@@ -35,8 +35,8 @@ struct entry {
   /// Only for configuration entries: peers = voters, old peers = outgoing, learners, old learners
   /// = learners_next.
   std::optional<configuration> peers;
-  /// XXH3-64 over term, index, type, data and peers; set by the codec when the entry is first
-  /// encoded or read, 0 while it has never left the core.
+  /// XXH3-64 over term, index, type, data and peers; 0 in an entry that a core without
+  /// core_options::checksum_of has created.
   std::uint64_t checksum = 0;
 
   /// What the entry counts for in every byte limit.

@@ -137,6 +137,14 @@ void core::receive(const message& m, heartbeat_request& r) {
   promise(m.from, hard_.term, heartbeat_response{.round = r.round, .quiesced = quiesced});
 }
 
+// Raft §5.3, log matching: if our entry at that index has the leader's term, our log equals the
+// leader's up to there. So the notice is safe whatever was lost or reordered before it.
+void core::receive(const message& m, commit_notice& r) {
+  if (follow(m) && log_.holds(r.commit, m.term)) {
+    commit_to(r.commit);
+  }
+}
+
 void core::receive(const message& m, install_snapshot& r) {
   if (!follow(m)) {
     return;

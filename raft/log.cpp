@@ -104,6 +104,8 @@ entries log::slice(log_index first, log_index last, std::uint64_t bytes_max) con
   }
   entries found;
   found.reserve(static_cast<std::size_t>(end - begin));
+  // Counting a reference waits for its cache line. Asking for all first lets those waits overlap.
+  std::for_each(begin, end, [](const slot& s) { __builtin_prefetch(s.held.get(), 1); });
   std::transform(begin, end, std::back_inserter(found), [](const slot& s) { return s.held; });
   return found;
 }

@@ -25,6 +25,7 @@ struct namer {
   const char* operator()(const commit_response&) const { return "MsgCommitResp"; }
   const char* operator()(const log_end_request&) const { return "MsgLogEnd"; }
   const char* operator()(const log_end_response&) const { return "MsgLogEndResp"; }
+  const char* operator()(const commit_notice&) const { return "MsgCommitNotice"; }
 };
 
 }  // namespace

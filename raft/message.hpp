@@ -121,11 +121,18 @@ struct log_end_response {
   friend bool operator==(const log_end_response&, const log_end_response&) = default;
 };
 
+/// The entry at `commit` is of the sender's term, and is committed. Gets no response: a follower
+/// that does not have that entry ignores the notice, and the next heartbeat repeats the index.
+struct commit_notice {
+  log_index commit;
+  friend bool operator==(const commit_notice&, const commit_notice&) = default;
+};
+
 using message_body =
     std::variant<append_request, append_response, vote_request, vote_response, heartbeat_request,
                  heartbeat_response, install_snapshot, timeout_now, read_index_request,
                  read_index_response, commit_request, commit_response, log_end_request,
-                 log_end_response>;
+                 log_end_response, commit_notice>;
 
 struct message {
   node_id from;

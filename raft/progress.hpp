@@ -63,7 +63,7 @@ class progress {
   log_index fetching_from;          ///< the host reads entries from here on for it; none: no fetch
   read_round acked_round;           ///< newest heartbeat round that it answered
   std::uint64_t answered_poll = 0;  ///< the newest member_poll when it last responded
-  log_index told_commit;            ///< the one that its newest append carried
+  log_index told_commit;            ///< the one that its newest append or commit notice carried
   std::uint64_t outbox_epoch = 0;   ///< the output that its newest append is still part of
   std::size_t outbox_at = 0;        ///< where in that output
   std::uint64_t outbox_bytes = 0;   ///< and how much it holds

@@ -56,12 +56,14 @@ expected<proposed, refusal> core::propose(std::span<const bytes> commands,
 }
 
 void core::append_own(entry_type type, bytes data, std::optional<configuration> peers) {
-  append_entry(std::make_shared<const entry>(entry{.term = hard_.term,
-                                                   .index = next(log_.last()),
-                                                   .type = type,
-                                                   .data = std::move(data),
-                                                   .peers = std::move(peers),
-                                                   .checksum = 0}));
+  auto e = std::make_shared<entry>();
+  e->term = hard_.term;
+  e->index = next(log_.last());
+  e->type = type;
+  e->data = std::move(data);
+  e->peers = std::move(peers);
+  e->checksum = options_.checksum_of == nullptr ? 0 : options_.checksum_of(*e);
+  append_entry(std::move(e));
 }
 
 void core::append_entry(entry_ptr e) {

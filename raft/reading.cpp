@@ -78,7 +78,7 @@ void core::answer_read(const read_rounds::request& r, log_index index) {
     // The follower cannot serve the read before it knows that the index is committed.
     auto* p = leading() == nullptr ? nullptr : find(*leading(), r.asker);
     if (p != nullptr && p->told_commit < index) {
-      send_append(*p, true);
+      send_commit(*p);
     }
     send(r.asker, read_index_response{.id = r.id, .index = index});
   }

@@ -246,8 +246,12 @@ void core::broadcast_append(leader_state& l) {
 bool core::announce_commit(leader_state& l, log_index before) {
   const auto changed_at = configurations_.latest_index();
   const bool has_changed = changed_at > before && changed_at <= log_.commit();
-  if (options_.commit_notice_ticks == 0 || has_changed) {
+  if (has_changed) {
     broadcast_append(l);
+    return true;
+  }
+  if (options_.commit_notice_ticks == 0) {
+    tell_of_commit(l);
     return true;
   }
   if (!l.commit_notice_at) {
@@ -260,12 +264,48 @@ void core::tell_of_commit(leader_state& l) {
   l.commit_notice_at.reset();
   for (auto& p : l.followers) {
     if (p.told_commit < log_.commit()) {
-      send_append(p, true);
+      send_commit(p);
     }
   }
 }
 
+// An append carries the commit index for free if there are entries to send, or if one is already in
+// this output. Otherwise a notice saves the follower's response, and the leader's step for it.
+void core::send_commit(progress& p) {
+  const bool needs_no_append = p.state() == progress_state::replicate &&
+                               p.next_index() > log_.last() && p.outbox_epoch != output_epoch_;
+  if (may_send_commit_notices_ && needs_no_append && log_.holds(log_.commit(), hard_.term)) {
+    p.told_commit = log_.commit();
+    send(p.id, commit_notice{log_.commit()});
+  } else {
+    send_append(p, true);
+  }
+}
+
+// An append restarts a follower's election timer, and its response shows that the follower is
+// there. So while appends flow both ways, the next heartbeat is due one interval after the last
+// append. Appends confirm no read round, renew no lease and withdraw no offer of quiescence. One
+// real round per election timeout remains for all else, such as a follower whose log is a copy.
+std::optional<std::uint32_t> core::ticks_since_appends(const leader_state& l) const {
+  if (trusts_leases() || reads_.has_pending() ||
+      now_ - l.heartbeats_at >= options_.election_timeout_ticks) {
+    return std::nullopt;
+  }
+  std::optional<std::uint32_t> longest;
+  for (const auto& p : l.followers) {
+    const bool is_flowing = p.state() == progress_state::replicate && !p.has_quiesced &&
+                            now_ - p.asked_at < options_.heartbeat_ticks &&
+                            now_ - p.heard_at < options_.heartbeat_ticks;
+    if (!is_flowing) {
+      return std::nullopt;
+    }
+    longest = std::max(longest.value_or(0), static_cast<std::uint32_t>(now_ - p.asked_at));
+  }
+  return longest;
+}
+
 void core::broadcast_heartbeat(leader_state& l, read_round round) {
+  l.heartbeats_at = now_;
   const bool is_offering = wants_quiescence(l);
   for (auto& p : l.followers) {
     const bool quiesce = is_offering && !is_disconnected(p.id);

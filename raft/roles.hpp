@@ -28,7 +28,8 @@ struct candidate_state {
 };
 struct leader_state {
   std::vector<progress> followers;  ///< all other members, sorted by id
-  std::uint32_t heartbeat_elapsed = 0;
+  std::uint32_t heartbeat_elapsed = 0;  ///< ticks since heartbeats, or appends that replace them
+  std::uint64_t heartbeats_at = 0;      ///< in ticks: when real heartbeats were last sent
   bool has_committed = false;  ///< an entry of this term is committed (Raft §8, Thesis §6.4)
   node_id transferee;          ///< none unless a leadership transfer is in progress
   std::uint32_t transfer_elapsed = 0;

@@ -80,6 +80,7 @@ TEST_CASE("the bytes of every message are what they have always been") {
       "97 4d 01 02 07 0c  0c 06",
       "95 4d 01 02 07 0d",
       "97 4d 01 02 07 0e  0c 06",
+      "96 4d 01 02 07 0f  0c",
   };
   const auto messages = samples::every_message();
   REQUIRE(messages.size() == golden.size());
@@ -98,7 +99,7 @@ TEST_CASE("a frame body holds messages of any groups, in order") {
   }
   const auto decoded = codec::decode_messages(raft::bytes(body));
   REQUIRE(decoded.has_value());
-  REQUIRE(decoded->size() == 14);
+  REQUIRE(decoded->size() == 15);
   for (std::size_t i = 0; i < 10; ++i) {
     CHECK((*decoded)[i].group == raft::group_id{i + 1});
     CHECK(same((*decoded)[i].message, samples::every_message()[i]));
@@ -158,7 +159,7 @@ TEST_CASE("a refused message is told by its position, field and limit") {
   using samples::from_hex;
   CHECK(refusal_of(from_hex("95 4d 01 02 07 08  97 4d 01 02 07 06 c0 c2")) ==
         "message 1: heartbeat_response.round: must be a number, is nil");
-  CHECK(refusal_of(from_hex("95 4d 01 02 07 0f")) == "message 0: message.type: 15, at most 14");
+  CHECK(refusal_of(from_hex("95 4d 01 02 07 10")) == "message 0: message.type: 16, at most 15");
   CHECK(refusal_of(from_hex("95 4d 01 02 07 00")) ==
         "message 0: message: no message of type 0 has 5 fields");
   CHECK(refusal_of(from_hex("96 4d 01 02 07 08 00")) ==

@@ -76,6 +76,7 @@ inline std::vector<raft::message> every_message() {
       from_one_to_two(raft::commit_response{log_index{12}, term{6}}),
       from_one_to_two(raft::log_end_request{}),
       from_one_to_two(raft::log_end_response{log_index{12}, term{6}}),
+      from_one_to_two(raft::commit_notice{log_index{12}}),
   };
 }
 

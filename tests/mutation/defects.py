@@ -9,11 +9,12 @@ Defect = collections.namedtuple("Defect", "name says changes")
 
 # A member waits for ever only where several rare things met: tens of thousands of seeds found each
 # of the first two once, 2,000 need not. The next two need a copy whose witness is away, which the
-# simulation does not draw. The next two escape the first 2,000 seeds, and the last costs only an
-# election. A case in tests/raft finds each.
+# simulation does not draw. The next two escape the first 2,000 seeds, and the last four cost only
+# an election or a delay. A case in tests/raft finds each.
 RARE = {"round_waits_for_removed", "stale_candidate_not_told", "copy_waits_for_nobody",
         "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones",
-        "woken_follower_is_silent"}
+        "woken_follower_is_silent", "appends_renew_leases", "unanswered_appends_count",
+        "heartbeat_after_append_is_late"}
 
 DEFECTS = [
     Defect("vote_not_persisted", "a restart forgets for whom the member voted", [
@@ -23,8 +24,23 @@ DEFECTS = [
         ("raft/effects.cpp", "auto& where = is_all_durable() ?",
          "auto& where = PLANTED || is_all_durable() ?")]),
     Defect("commit_not_awaited", "a follower does not await the write of what is committed", [
-        ("raft/effects.cpp", "log_.commit() > log_.stable());",
-         "(!PLANTED && log_.commit() > log_.stable()));")]),
+        ("raft/effects.cpp", "return log_.commit() > log_.stable();",
+         "return !PLANTED && log_.commit() > log_.stable();")]),
+    Defect("own_log_not_awaited", "a leader does not await the write that completes a majority", [
+        ("raft/effects.cpp", "if (once_stable > log_.commit()) {",
+         "if (!PLANTED && once_stable > log_.commit()) {")]),
+    Defect("notice_commits_any_entry", "a commit notice commits an entry of another leader", [
+        ("raft/following.cpp", "follow(m) && log_.holds(r.commit, m.term)",
+         "follow(m) && (PLANTED ? r.commit <= log_.last() : log_.holds(r.commit, m.term))")]),
+    Defect("appends_renew_leases", "appends replace the heartbeats that renew a lease", [
+        ("raft/replication.cpp", "if (trusts_leases() || reads_.has_pending() ||",
+         "if ((!PLANTED && trusts_leases()) || reads_.has_pending() ||")]),
+    Defect("unanswered_appends_count", "appends replace heartbeats although they get no response", [
+        ("raft/replication.cpp", "now_ - p.heard_at < options_.heartbeat_ticks;",
+         "(PLANTED || now_ - p.heard_at < options_.heartbeat_ticks);")]),
+    Defect("heartbeat_after_append_is_late", "the interval counts from the replaced heartbeat", [
+        ("raft/replication.cpp", "  return longest;",
+         "  return PLANTED && longest ? 0 : longest;")]),
     Defect("commits_older_terms", "entries of older terms commit by counting (figure 8)", [
         ("raft/replication.cpp", "|| !log_.holds(index, hard_.term))",
          "|| (!PLANTED && !log_.holds(index, hard_.term)))")]),

@@ -53,7 +53,7 @@ TEST_CASE("a follower that hears of a commit while it writes awaits the write fr
   CHECK(h->awaits_storage());
 }
 
-TEST_CASE("a candidate awaits its own vote, a leader its own log") {
+TEST_CASE("a candidate awaits its own vote, a leader its own log once that completes a majority") {
   auto h = follower_with(disk_of({1, 2, 3}));
   h->campaign();
   take_all(h);
@@ -66,5 +66,11 @@ TEST_CASE("a candidate awaits its own vote, a leader its own log") {
   h->step({node_id{2}, node_id{1}, term{1}, granted()});
   take_all(h);
   REQUIRE(h->soft().role == role::leader);
+  CHECK_FALSE(h->awaits_storage());
+  append_response accepted;
+  accepted.accepted = true;
+  accepted.matched = log_index{1};
+  h->step({node_id{2}, node_id{1}, term{1}, accepted});
+  take_all(h);
   CHECK(h->awaits_storage());
 }

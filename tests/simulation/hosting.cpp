@@ -68,6 +68,7 @@ void world::start(node& n, member& m, bool ran_beside) {
   m.configurations.insert(m.configurations.end(), held.configurations.begin(),
                           held.configurations.end());
   m.core.emplace(options, std::move(held));
+  if (plan_.commit_notices) m.core->allow_commit_notices();
   for (const auto peer : n.disconnected) {
     m.core->link_changed(peer, false);
   }

@@ -272,6 +272,7 @@ plan plan_of(std::uint64_t seed, const plan_changes& changes, bool deletes) {
   set_rates(c, p);
   choose_regime(c, p);
   p.puts_off_notices = c.one_in(2);
+  p.commit_notices = p.core.seed % 3 != 0;
   if (c.one_in(2)) {
     p.faults.add(fault::time_of_day);
   }

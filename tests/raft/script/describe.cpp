@@ -58,6 +58,7 @@ struct body_text {
   }
   std::string operator()(const commit_request&) const { return ""; }
   std::string operator()(const commit_response& r) const { return " " + position(r.term, r.index); }
+  std::string operator()(const commit_notice& r) const { return " commit=" + to_string(r.commit); }
   static std::string round(read_round r) { return r.is_none() ? "" : " round=" + to_string(r); }
 };
 

@@ -8,6 +8,7 @@ member::member(member_setup setup)
     : options(setup.options),
       is_async(setup.is_async),
       holds_snapshots(setup.holds_snapshots),
+      sends_commit_notices(setup.sends_commit_notices),
       durable(std::move(setup.held)) {
   history_.push_back({durable.applied, std::move(setup.content)});
   start();

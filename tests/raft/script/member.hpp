@@ -20,6 +20,7 @@ struct member_setup {
   core_options options;
   bool is_async = false;         ///< writes and applies wait for process-append-thread and -apply-
   bool holds_snapshots = false;  ///< snapshots wait for provide-snapshot
+  bool sends_commit_notices = false;
   disk held;
   std::string content;  ///< the state at `held.applied`
 };
@@ -29,7 +30,10 @@ class member {
   explicit member(member_setup setup);
 
   /// Begins to run from what is durable.
-  void start() { machine.emplace(options, durable.restore()); }
+  void start() {
+    machine.emplace(options, durable.restore());
+    if (sends_commit_notices) machine->allow_commit_notices();
+  }
   /// Everything that is not durable is gone.
   void stop();
   /// The state store is not synced: after a crash it may hold less.
@@ -46,6 +50,7 @@ class member {
   core_options options;
   bool is_async;
   bool holds_snapshots;
+  bool sends_commit_notices;
   bool fails_next_append = false;
   bool keeps_failed_append = false;  ///< the write that failed reached the disk all the same
   disk durable;

@@ -131,6 +131,7 @@ void cluster::start_replica(machine& m, std::uint32_t group) {
   auto state = stored.log.restored();
   state.applied = stored.applied;
   r.core.emplace(options, std::move(state));
+  r.core->allow_commit_notices();
 }
 
 void cluster::run_replica(machine& m, std::uint32_t group) {
