@@ -2,6 +2,8 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
+#include <array>
 #include <memory>
 #include <new>
 
@@ -17,6 +19,12 @@ std::uint64_t checksum64(std::string_view bytes) {
 }
 
 std::uint64_t checksum64(std::string_view first, std::string_view second) {
+  // Copying a short input takes less time than setting up a state.
+  std::array<char, 1024> both;  // NOLINT(cppcoreguidelines-pro-type-member-init)
+  if (const auto size = first.size() + second.size(); size <= both.size()) {
+    std::ranges::copy(second, std::ranges::copy(first, both.begin()).out);
+    return checksum64({both.data(), size});
+  }
   // On the heap, because the shared library promises no layout.
   const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
                                                                        &XXH3_freeState);

@@ -82,7 +82,7 @@ raft::configuration take_configuration(cursor& c) {
   return taken;
 }
 
-void pack_entry(string_packer& p, const raft::entry& e) {
+[[gnu::flatten]] void pack_entry(string_packer& p, const raft::entry& e) {
   const auto data_bytes = static_cast<std::uint32_t>(e.data.size());
   entry_head head;
   msgpack::packer<entry_head>(head)

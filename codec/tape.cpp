@@ -60,8 +60,9 @@ token token_of(const msgpack_head& head) {
 
 }  // namespace
 
-raft::expected<void, decode_error> tape::parse(std::string_view bytes, std::size_t& offset,
-                                               std::size_t tokens_max) {
+[[gnu::flatten]] raft::expected<void, decode_error> tape::parse(std::string_view bytes,
+                                                                std::size_t& offset,
+                                                                std::size_t tokens_max) {
   tokens_.clear();
   auto last = head_kind::none;
   const auto walked =

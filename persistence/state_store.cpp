@@ -339,7 +339,7 @@ raft::expected<pinned_state, status> state_store::impl::pin(raft::group_id group
   const auto key = state_key(generation, state_space::applied);
   const auto point = decode_applied_point(key, moment->get(key).value_or(""));
   if (!point) return unexpected(moment->failure().ok() ? absent : moment->failure());
-  moment->bypass_cache();
+  moment->scan_in_background();
   return pinned_state{*point, make_stored_view(std::move(moment), generation_prefix(generation))};
 }
 

@@ -98,7 +98,7 @@ std::string encode(const erase& c) {
 }
 
 std::string encode(const write_reply& r) {
-  return write_reply_type.encode(r, other_bytes);
+  return write_reply_type.encode(r);  // short enough to need no allocation
 }
 
 std::string encode(const get& q) {

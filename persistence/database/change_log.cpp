@@ -11,6 +11,7 @@
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
+#include "codec/prefetch.hpp"
 
 namespace troupe::persistence {
 namespace {
@@ -154,6 +155,7 @@ char* change_log::room_for(std::size_t bytes) {
     buffer_bytes_ += size;
   }
   free_bytes_ -= bytes;
+  codec::prefetch({free_ + bytes, std::min(bytes, free_bytes_)});  // for the next change
   return std::exchange(free_, free_ + bytes);
 }
 
@@ -307,9 +309,34 @@ std::vector<change> change_log::newest() const {
   key_table known(changes_);
   std::vector<change> last;
   for (auto at = static_cast<position>(changes_.size()); at-- > 0;) {
+    constexpr position ahead = 16;  // the keys have left the CPU's cache since they were written
+    if (at >= ahead) {
+      const auto key = changes_[at - ahead].key();
+      codec::prefetch(key);
+      __builtin_prefetch(key.data() + key.size());  // it may end in another line
+    }
     if (known.exchange(changes_[at], at) == no_position) last.push_back(changes_[at]);
   }
   return sorted_by_key(last);
+}
+
+std::unique_ptr<const change_log> change_log::sorted_copy(std::size_t seen) const {
+  auto copy = std::make_unique<change_log>();
+  auto& copied = copy->changes_;
+  copied.reserve(seen);
+  while (copied.size() < seen) {
+    constexpr std::size_t changes_per_lock = 1024;
+    const auto count = std::min(changes_per_lock, seen - copied.size());
+    const std::lock_guard guard(mutex_);
+    const auto first = changes_.begin() + std::ssize(copied);
+    copied.insert(copied.end(), first, first + static_cast<std::ptrdiff_t>(count));
+  }
+  copied = copy->newest();
+  for (; copy->indexed_ < copied.size(); ++copy->indexed_) {
+    copy->index_.insert(copy->index_.end(), static_cast<position>(copy->indexed_));
+  }
+  copy->indexed_sections_.set();
+  return copy;
 }
 
 std::shared_ptr<change_log> change_log::without_overwritten() const {

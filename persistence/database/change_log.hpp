@@ -78,6 +78,9 @@ class change_log {
   /// A log with the same effect and only the newest change of each key, which shares the buffers
   /// of those changes. No other thread may write.
   [[nodiscard]] std::shared_ptr<change_log> without_overwritten() const;
+  /// The newest of the first `seen` changes of each key, for a reader that scans all of them. It
+  /// sorts them without the lock that commits need. The copy points into this log's buffers.
+  [[nodiscard]] std::unique_ptr<const change_log> sorted_copy(std::size_t seen) const;
 
  private:
   using position = std::uint32_t;
@@ -137,7 +140,7 @@ class change_log {
   std::vector<position> discards_;  ///< ascending
   std::vector<buffer> buffers_;     ///< in the order of their changes
   std::size_t buffer_bytes_ = 0;    ///< of all buffers
-  std::size_t next_buffer_ = 1024;
+  std::size_t next_buffer_ = 512;
   char* free_ = nullptr;  ///< in the last buffer
   std::size_t free_bytes_ = 0;
   mutable std::set<position, order> index_{order{&changes_}};  ///< by key, then oldest first

@@ -56,6 +56,14 @@ class stored_view final : public state_view {
   std::string prefix_;
 };
 
+std::vector<std::unique_ptr<const change_log>> sorted_copies(const std::vector<changes_seen>& of) {
+  std::vector<std::unique_ptr<const change_log>> copies;
+  for (const auto& held : of) {
+    if (!held.is_written) copies.push_back(held.log->sorted_copy(held.count));
+  }
+  return copies;
+}
+
 }  // namespace
 
 bool starts_with_any(std::string_view key, const std::vector<std::string>& prefixes) {
@@ -115,10 +123,16 @@ layered_cursor stored_moment::cursor(const key_range& range, scan_order order,
   if (above != nullptr) {
     layers.push_back({.log = above, .seen = above->size(), .is_committed = false});
   }
-  for (const auto& held : held_) {
-    if (!held.is_written) layers.push_back({held.log.get(), held.count});
+  if (is_background_) {
+    const std::lock_guard guard(mutex_);
+    if (copies_.empty()) copies_ = sorted_copies(held_);
+    for (const auto& copy : copies_) layers.push_back({copy.get(), copy->size()});
+  } else {
+    for (const auto& held : held_) {
+      if (!held.is_written) layers.push_back({held.log.get(), held.count});
+    }
   }
-  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range, order, fills_cache_};
+  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range, order, !is_background_};
 }
 
 void stored_moment::note(const rocksdb::Status& failure) const {

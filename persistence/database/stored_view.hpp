@@ -54,8 +54,9 @@ class stored_moment {
   void note(const rocksdb::Status& failure) const;
   /// Before the moment is shared: all reads count as failed.
   void fail(status why) { failed_ = std::move(why); }
-  /// Before the moment is shared: its scans do not evict other blocks from the cache.
-  void bypass_cache() { fills_cache_ = false; }
+  /// Before the moment is shared: it will be scanned whole, in the background. Its scans then evict
+  /// no other blocks from the cache, and do not make commits wait.
+  void scan_in_background() { is_background_ = true; }
   [[nodiscard]] status failure() const;
 
  private:
@@ -66,11 +67,12 @@ class stored_moment {
   const rocksdb::Snapshot* snapshot_ = nullptr;
   std::shared_ptr<state_gaps> gaps_;
   std::uint64_t gaps_version_ = 0;
-  bool fills_cache_ = true;
+  bool is_background_ = false;
   std::vector<changes_seen> held_;
   std::vector<std::string> discarded_;  ///< the prefixes that `held_` deletes
   mutable std::mutex mutex_;            ///< guards what follows it
   mutable status failed_;
+  mutable std::vector<std::unique_ptr<const change_log>> copies_;  ///< for background scans
 };
 
 /// The keys of the moment that begin with `space_prefix`.

@@ -47,7 +47,7 @@ class shared_batch {
     return starts_with_any(key, discarded_);
   }
   void set_mark() {
-    mark_ = pending_.size();
+    mark_ = pending_.all().size();
     discarded_mark_ = discarded_.size();
   }
   void roll_back() {

@@ -94,7 +94,9 @@ void write_back::note(const std::shared_ptr<held_writes>& group, bool is_pressin
   {
     const std::lock_guard guard(mutex_);
     if (is_new) waiting_.push_back(group);
-    is_pressed_ = is_pressed_ || is_pressing;
+    // The first waiting group has woken the thread for this round.
+    const bool is_awake = is_pressing ? std::exchange(is_pressed_, true) : waiting_.size() > 1;
+    if (is_awake) return;
   }
   wake_.notify_one();
 }

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "codec/prefetch.hpp"
 #include "persistence/replica_record.hpp"
 #include "persistence/segments/log_frames.hpp"
 
@@ -171,7 +172,12 @@ void log_staging::add_run(raft::group_id group, group_log& log,
   c.count = run.size();
   c.entries = run;
   append_run(c.kind, group, c.first, c.term, static_cast<std::uint32_t>(run.size()), frame_);
-  for (const auto& e : run) add_place(append_run_entry(*e, frame_));
+  for (std::size_t i = 0; i < run.size(); ++i) {
+    if (const auto ahead = i + codec::prefetch_distance; ahead < run.size()) {
+      codec::prefetch(run[ahead]->data.view());
+    }
+    add_place(append_run_entry(*run[i], frame_));
+  }
 }
 
 void log_staging::copy_hard_state(raft::group_id group, group_log& log) {

@@ -29,6 +29,20 @@ model range_of(const change_log& log, std::string_view start, std::string_view e
   return as_model(log.range(start, end, seen, 1000));
 }
 
+TEST_CASE("a sorted copy of a change log has the same ranges as its first changes") {
+  change_log log;
+  std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the same keys in every run
+  for (int i = 0; i < 5000; ++i) {
+    const auto key = std::to_string(random() % 700);
+    random() % 4 == 0 ? log.erase("p", key) : log.put("p", key, std::to_string(i));
+  }
+  const auto seen = GENERATE(as<std::size_t>{}, 0, 1, 1024, 1025, 5000);
+  const auto copy = log.sorted_copy(seen);
+  CHECK(copy->size() == range_of(log, "p", "q", seen).size());
+  CHECK(range_of(*copy, "p", "q", copy->size()) == range_of(log, "p", "q", seen));
+  CHECK(range_of(*copy, "p2", "p55", copy->size()) == range_of(log, "p2", "p55", seen));
+}
+
 TEST_CASE("change log: the newest change of a key is found, as of each moment") {
   change_log log;
   log.put("p/", "a", "1");
