@@ -19,6 +19,11 @@ class alarm {
   [[nodiscard]] bool is_set() const { return at_ != clock::time_point::max(); }
   /// Call when woken. A wake-up that was superseded by an earlier one still arrives, harmlessly.
   void rang() { at_ = clock::time_point::max(); }
+  /// For an actor that often sets an earlier time. A superseded wake-up leaves the pending one set,
+  /// so that the two do not each start a chain of their own.
+  void rang(clock::time_point now) {
+    if (now >= at_) rang();
+  }
 
  private:
   clock::time_point at_ = clock::time_point::max();

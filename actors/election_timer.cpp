@@ -1,6 +1,7 @@
 #include "actors/election_timer.hpp"
 
 #include "actors/alarm.hpp"
+#include "actors/direct.hpp"
 
 namespace troupe::actors {
 namespace {
@@ -17,13 +18,14 @@ using self_pointer = election_timer_actor::stateful_pointer<timer_state>;
 
 election_timer_actor::behavior_type make_timer(self_pointer self, ticker_actor ticker,
                                                member_actor member) {
+  allow_direct_turns(*self);
   self->state.ticker = std::move(ticker);
   self->state.member = std::move(member);
   return {
       [=](const arm& a) { self->state.next.set(self, self->state.ticker, a.deadline); },
       [=](woken) {
         self->state.next.rang();
-        send_urgent(self->state.member, due{});
+        send_direct<caf::message_priority::high>(self->state.member, due{});
       },
   };
 }

@@ -8,6 +8,7 @@
 #include "actors/applying/apply_gate.hpp"
 #include "actors/applying/control_entry.hpp"
 #include "actors/applying/late_apply.hpp"
+#include "actors/direct.hpp"
 #include "actors/links/backoff.hpp"
 #include "actors/logging.hpp"
 #include "persistence/remedy.hpp"
@@ -16,7 +17,10 @@
 namespace troupe::actors {
 namespace {
 
+/// A sweep looks at every waiting request, so it is not run for each deadline.
 constexpr std::chrono::milliseconds sweep_interval{100};
+/// The ticker keeps an actor alive until its wake-up, so none is set further ahead.
+constexpr std::chrono::milliseconds sweep_interval_max{1000};
 constexpr std::chrono::milliseconds stall_pause{5};
 /// Between two attempts at an entry that is held back.
 constexpr backoff_limits hold_pauses{std::chrono::milliseconds{20}, std::chrono::seconds{1}};
@@ -46,6 +50,7 @@ struct caller_state {
   std::vector<std::weak_ptr<promise>> asked;
   alarm next_sweep;  ///< also for entries that are applied late
   late_apply late;
+  raft::log_index last_late;  ///< of the entries that were left for later; none if one is held
   bool is_leader = false;
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
@@ -80,7 +85,14 @@ void answer_applied(caller_state& state, const raft::entry& e, reply r) {
   }
 }
 
-void expect(caller_state& state, expect_applied& expected) {
+void sweep_by(self_pointer self, clock::time_point deadline) {
+  const auto now = self->clock().now();
+  self->state.next_sweep.set(self, self->state.options.ticker,
+                             std::clamp(deadline, now + sweep_interval, now + sweep_interval_max));
+}
+
+void expect(self_pointer self, expect_applied& expected) {
+  auto& state = self->state;
   // An index is proposed again only after our log was cut below it. Others may still hold what
   // stood there, and may yet commit it when we do not stay leader.
   while (!state.proposals.empty() && state.proposals.back().index >= expected.first) {
@@ -89,10 +101,13 @@ void expect(caller_state& state, expect_applied& expected) {
     state.proposals.pop_back();
   }
   auto index = expected.first;
+  auto first_deadline = clock::time_point::max();
   for (auto& p : expected.proposals) {
+    first_deadline = std::min(first_deadline, p.deadline);
     state.proposals.push_back({index, expected.term, std::move(p)});
     index = next(index);
   }
+  sweep_by(self, first_deadline);
 }
 
 void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
@@ -118,9 +133,14 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   }
 }
 
-/// Queries wait here, where their deadline is watched, while the processor is inside a call.
+/// Queries wait here, where their deadline is watched, while the processor is inside a call. Even
+/// a local read also waits for the entries that were left for later, so it is no older for that.
+bool may_serve_queries(const caller_state& state) {
+  return state.last_late <= state.applied && !state.data->monitor().is_blocked();
+}
+
 void serve_ready_queries(caller_state& state) {
-  if (state.data->monitor().is_blocked()) return;
+  if (!may_serve_queries(state)) return;
   const auto end = state.queries.upper_bound(state.applied);
   std::vector<waiting_query> ready;
   for (auto it = state.queries.begin(); it != end; ++it) ready.push_back(std::move(it->second));
@@ -155,6 +175,7 @@ std::string lacked(const persistence::status& why) {
 void hold(self_pointer self, const apply_done& done) {
   auto& state = self->state;
   const auto first = state.applying.front()->index;
+  state.last_late = {};  // local reads go on meanwhile
   const auto held = state.options.hold->now();
   if (!held || held->index != first) {
     log_error("group {}: cannot apply entry {} yet; retrying: {}", state.options.group,
@@ -265,6 +286,7 @@ void apply_without_processor(self_pointer self) {
 /// log keeps them all, and the replica applies them when it starts again.
 void pass_over_queued(self_pointer self) {
   auto& state = self->state;
+  state.last_late = {};
   auto unknown = reply::refused("the replica on this node has stopped applying; others may not");
   unknown.code = error_code::outcome_unknown;
   send_urgent(state.options.member, applied{state.queued.back()->index, {}});
@@ -280,7 +302,7 @@ void apply_next(self_pointer self) {
   auto& state = self->state;
   if (state.is_resting || !state.applying.empty() || state.queued.empty()) return;
   state.handed_over = self->clock().now();
-  state.late.handed_over();
+  state.late.handed_over(state.handed_over);
   if (const auto& read = state.data->reload_status(); !read.ok()) {
     return self->quit(caf::make_error(caf::sec::runtime_error, read.message()));
   }
@@ -294,8 +316,8 @@ void apply_next(self_pointer self) {
   }
   // No timeout: a slow processor is waited for, one that dies takes this actor with it.
   state.data->monitor().set_awaited(true);
-  self->request(state.options.processor, caf::infinite,
-                is_skipped ? take_skipped(state) : take_batch(state))
+  request_direct(self, state.options.processor,
+                 is_skipped ? take_skipped(state) : take_batch(state))
       .then(
           [=](apply_done& done) {
             self->state.data->monitor().set_awaited(false);
@@ -310,6 +332,7 @@ void resume(self_pointer self) {
   auto& state = self->state;
   state.is_resting = false;
   if (state.gate->has_lost_processor()) {
+    state.last_late = {};
     for (const auto& one : std::exchange(state.asked, {})) {
       if (const auto done = one.lock()) done->fail(error_code::no_leader, "a handler has hung");
     }
@@ -322,18 +345,16 @@ void resume(self_pointer self) {
   apply_next(self);
 }
 
-void sweep_later(self_pointer self) {
-  auto& state = self->state;
-  if (state.next_sweep.is_set() || (state.proposals.empty() && state.queries.empty())) return;
-  state.next_sweep.set(self, state.options.ticker, self->clock().now() + sweep_interval);
-}
-
 void expire(self_pointer self) {
   auto& state = self->state;
-  state.next_sweep.rang();
   const auto now = self->clock().now();
+  state.next_sweep.rang(now);
+  auto first_deadline = clock::time_point::max();
   std::erase_if(state.proposals, [&](waiting_at& w) {
-    if (w.proposal.deadline > now) return false;
+    if (w.proposal.deadline > now) {
+      first_deadline = std::min(first_deadline, w.proposal.deadline);
+      return false;
+    }
     w.proposal.done->fail(error_code::outcome_unknown,
                           "not applied in time; it may still be applied");
     return true;
@@ -344,25 +365,41 @@ void expire(self_pointer self) {
     return true;
   });
   serve_ready_queries(state);
-  sweep_later(self);
-  apply_next(self);
+  if (!state.proposals.empty()) sweep_by(self, first_deadline);
+  if (!state.queries.empty()) sweep_by(self, now);  // no message says when the processor is free
+  if (state.last_late <= state.applied || now >= state.late.due()) return apply_next(self);
+  state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
 
 void take_committed(self_pointer self, raft::entries& entries) {
   auto& state = self->state;
-  const auto now = self->clock().now();
   const bool is_awaited = state.is_leader || !state.proposals.empty() || !state.queries.empty();
-  const bool is_late = !is_awaited && state.options.may_apply_late &&
-                       state.late.may_wait(entries, now) && state.options.may_apply_late(entries);
+  const bool may_wait = !is_awaited && state.options.may_apply_late &&
+                        state.late.may_wait(entries, self->clock().now()) &&
+                        state.options.may_apply_late(entries);
   state.gate->read_ahead(entries);
   std::move(entries.begin(), entries.end(), std::back_inserter(state.queued));
-  if (!is_late) return apply_next(self);
-  // An alarm that is already set will do. With a second one, each would keep setting another.
-  if (state.next_sweep.is_set()) return;
-  state.next_sweep.set(self, state.options.ticker, now + late_apply::delay_max);
+  if (!may_wait) return apply_next(self);
+  // A processor that is busy, or cannot go on, gets them as soon as it is able to.
+  if (!state.applying.empty() || state.is_resting) return;
+  state.last_late = state.queued.back()->index;
+  state.next_sweep.set(self, state.options.ticker, state.late.due());
+}
+
+void take_queries(self_pointer self, serve_queries& ready) {
+  auto& state = self->state;
+  const auto now = self->clock().now();
+  state.late.queried(now);
+  apply_next(self);
+  if (ready.index <= state.applied && may_serve_queries(state)) {
+    return ask_processor(state, std::move(ready.queries));
+  }
+  for (auto& q : ready.queries) state.queries.emplace(ready.index, std::move(q));
+  sweep_by(self, now);
 }
 
 fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_options options) {
+  allow_direct_turns(*self);
   auto& initial = self->state;
   initial.options = std::move(options);
   initial.options.data = initial.data = monitored_state::of(initial.options.data);
@@ -376,22 +413,9 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
     if (!m.reason) self->quit(caf::make_error(caf::sec::runtime_error, "its processor has exited"));
   });
   return {
-      [=](expect_applied& expected) {
-        expect(self->state, expected);
-        sweep_later(self);
-      },
+      [=](expect_applied& expected) { expect(self, expected); },
       [=](committed& entries) { take_committed(self, entries.entries); },
-      [=](serve_queries& ready) {
-        auto& state = self->state;
-        // Entries that were left for later go to the processor first, so a local read sees them.
-        state.late.interrupt();
-        apply_next(self);
-        if (ready.index <= state.applied && !state.data->monitor().is_blocked()) {
-          return ask_processor(state, std::move(ready.queries));
-        }
-        for (auto& q : ready.queries) state.queries.emplace(ready.index, std::move(q));
-        sweep_later(self);
-      },
+      [=](serve_queries& ready) { take_queries(self, ready); },
       [=](const leadership& l) {
         auto& state = self->state;
         state.elected = l.state.is_leader ? std::optional(l) : std::nullopt;

@@ -39,14 +39,14 @@ struct fsm_caller_options {
   ticker_actor ticker;
   std::shared_ptr<persistence::group_state> data;
   fatal_handler fatal;
-  std::size_t batch_entries_max = 4096;
+  std::size_t batch_entries_max = 256;  ///< so few that a batch stays in the CPU's cache
   std::uint64_t batch_bytes_max = 1U << 20U;
   std::string group = {};  ///< its name, for the log
   std::shared_ptr<apply_hold> hold = std::make_shared<apply_hold>();
   /// If set, the processor gets what this returns in place of a skipped command, to clean up after
   /// it. See groups::request_gate::mark_skipped.
   std::function<raft::bytes(const raft::bytes&, const std::set<std::string>&)> mark_skipped = {};
-  /// Whether nothing but queries needs these entries on this replica now. A busy follower then
+  /// Whether nothing but queries needs these entries on this replica now. A follower then
   /// collects entries (applying/late_apply.hpp) until a query comes.
   std::function<bool(const raft::entries&)> may_apply_late = {};
   /// Called after a `compare` entry is applied, and before the next entry is. Must not block.

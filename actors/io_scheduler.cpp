@@ -16,6 +16,7 @@
 #include "actors/applying/processor_threads.hpp"
 #include "actors/caf.hpp"
 #include "actors/contained.hpp"
+#include "actors/direct.hpp"
 #include "actors/held_thread.hpp"
 #include "actors/own_thread.hpp"
 #include "persistence/thread_name.hpp"
@@ -232,6 +233,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
   void run(caf::resumable& actor, unit& here) {
     const auto then = [&] {
+      if (allows_direct_turns(actor)) return take_plain_turn(actor, max_throughput_);
       const held_thread watched([&] { return name_of(actor); });
       return take_turn(actor, here);
     }();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "actors/direct.hpp"
+
 namespace troupe::actors {
 namespace {
 
@@ -19,6 +21,7 @@ void pass_collected(batcher_state& state) {
 }
 
 log_writer_actor::behavior_type make_batcher(batcher_self self, batch_writer_actor writer) {
+  allow_direct_turns(*self);
   self->state.writer = std::move(writer);
   self->link_to(self->state.writer);
   return {

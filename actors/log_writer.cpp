@@ -20,6 +20,9 @@ namespace {
 /// Between two attempts where the disk is full.
 constexpr std::chrono::milliseconds shortage_pause{200};
 constexpr std::chrono::seconds look_pause{1};
+/// Reading the free space delays a write, so small writes in quick succession share one reading.
+constexpr std::chrono::milliseconds busy_look_pause{5};
+constexpr std::uint64_t look_bytes = 256U << 10U;
 /// A disk that is well takes a hundredth of it. Told again after the pause.
 constexpr std::chrono::milliseconds slow_write{500};
 constexpr std::chrono::minutes slow_write_pause{1};
@@ -36,6 +39,8 @@ struct writer_state {
   clock::time_point next_attempt;  ///< then
   bool lacks_space = false;        ///< that is why it waits
   clock::time_point slow_told_until{};
+  clock::time_point next_look{};
+  std::uint64_t unlooked_bytes = 0;  ///< queued since the free space was read for a write
 };
 
 /// Woken once a second to look at the disk.
@@ -49,12 +54,12 @@ std::uint64_t size_of(const raft::write& w) {
 }
 
 /// The last sequence of each member stands for all before it.
-void announce(const writer_state& state) {
+void announce(const writer_state& state, clock::time_point now) {
   std::map<raft::group_id, const append_job*> last;
   for (const auto& job : state.queued) last[job.group] = &job;
   for (const auto& [group, job] : last) {
     const auto sequence = job->write->sequence;
-    if (job->mark && !job->mark->move_to(sequence)) continue;
+    if (job->mark && !job->mark->move_to(sequence, now)) continue;
     send_urgent(job->member, log_stable{sequence});
   }
 }
@@ -174,7 +179,7 @@ bool write_as_owner(self_pointer self) {
     return true;
   }
   release_replies(state);
-  announce(state);
+  announce(state, ended);
   return true;
 }
 
@@ -185,7 +190,12 @@ void write_queued(self_pointer self) {
     return;
   // Whoever looks meanwhile sees for how long the disk has kept us.
   if (!state.is_waiting) state.options.watch->begin(now);
-  look_at_disk(self);
+  state.unlooked_bytes += state.queued_bytes;
+  if (now >= state.next_look || state.unlooked_bytes >= look_bytes) {
+    state.next_look = now + busy_look_pause;
+    state.unlooked_bytes = 0;
+    look_at_disk(self);
+  }
   bool is_done = true;
   state.options.fence->run_as(state.epoch, [&] { is_done = write_as_owner(self); });
   if (!is_done) {

@@ -253,7 +253,7 @@ using peer_link_actor =
 
 // ---- replicator --------------------------------------------------------------------------------
 
-/// Append requests for one follower, in order.
+/// Append requests and commit notices for one follower, in order.
 struct replicate {
   std::vector<raft::message> messages;
 };

@@ -1,5 +1,6 @@
 #include "actors/replicator.hpp"
 
+#include "actors/direct.hpp"
 #include "actors/links/frame_batch.hpp"
 #include "codec/raft_codec.hpp"
 
@@ -31,6 +32,7 @@ void send_in_pieces(const replicator_options& o, const std::vector<raft::message
 
 replicator_actor::behavior_type make_replicator(replicator_actor::pointer self,
                                                 replicator_options options) {
+  allow_direct_turns(*self);
   return {
       [=](const replicate& job) {
         const auto begun = self->clock().now();

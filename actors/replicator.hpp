@@ -1,7 +1,7 @@
 // replicator: carries appends to one follower: encodes them off the member's back and has lagging
 // parts of the log read from disk. What is sent, and how much may be in flight, the core decides.
 //
-//   accepts  replicate   append requests, in order
+//   accepts  replicate   append requests and commit notices, in order
 //            raft::fetch entries that the core no longer holds
 //   sends    outbound_encoded to the peer link, in pieces that fit into frames; fetch_job to the
 //            log reader

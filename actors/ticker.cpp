@@ -2,6 +2,8 @@
 
 #include <map>
 
+#include "actors/direct.hpp"
+
 namespace troupe::actors {
 namespace {
 
@@ -43,6 +45,7 @@ void wake_due(ticker_self self) {
 }
 
 ticker_actor::behavior_type make_ticker(ticker_self self, std::chrono::milliseconds tick) {
+  allow_direct_turns(*self);
   self->state.tick = tick;
   return {
       [=](const wake_request& request) {

@@ -182,6 +182,8 @@ struct group_spec {
   /// Set by the replica keeper for a shard; empty for a group that is on every node.
   std::string app{};
   bool is_of_kind = false;  ///< `app` is a kind
+  /// processor::followers_may_apply_late. If the group has a gate, that decides instead.
+  bool followers_may_apply_late = false;
 
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
   /// A name that no later group can have: that of codec::exact_group_name() for a kind's group.

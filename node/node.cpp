@@ -42,6 +42,16 @@ auto answer_once(std::function<void(Answer)> done, Answer if_dropped) {
       .callback([](Answer& kept, Answer given) { kept = std::move(given); });
 }
 
+/// Without the group's name and ID.
+groups::group_spec spec_of(std::shared_ptr<processor> p,
+                           const std::shared_ptr<groups::query_pool>& queries) {
+  groups::group_spec spec;
+  spec.followers_may_lag = p->followers_may_lag();
+  spec.followers_may_apply_late = p->followers_may_apply_late();
+  spec.make_processor = groups::host_maker(std::move(p), queries);
+  return spec;
+}
+
 error no_such_group(const std::string& group) {
   return {error_code::unknown_group, "No corresponding Raft Group found : " + group, {}};
 }
@@ -190,22 +200,18 @@ error node::add(std::shared_ptr<processor> p, bool needed) {
   if (auto* const gated = dynamic_cast<groups::gated_processor*>(p.get())) {
     if (auto added = gated->add_with_gate(*this)) return *std::move(added);
   }
-  const bool followers_may_lag = p->followers_may_lag();
-  return internals_->add({name, codec::group_id_of(name),
-                          groups::host_maker(std::move(p), internals_->queries),
-                          followers_may_lag});
+  auto spec = spec_of(std::move(p), internals_->queries);
+  spec.name = name;
+  spec.id = codec::group_id_of(name);
+  return internals_->add(std::move(spec));
 }
 
 error node::add_kind(const std::string& kind, processor_factory make) {
   if (!make) return {error_code::invalid_argument, "kind '" + kind + "' has no factory", {}};
   return internals_->add_kind(
       kind, [make = std::move(make), queries = internals_->queries](const std::string& group) {
-        groups::group_spec spec;
-        if (auto made = make(group)) {
-          spec.followers_may_lag = made->followers_may_lag();
-          spec.make_processor = groups::host_maker(std::move(made), queries);
-        }
-        return spec;
+        auto made = make(group);
+        return made ? spec_of(std::move(made), queries) : groups::group_spec{};
       });
 }
 

@@ -174,6 +174,12 @@ class processor {
   /// are that much older. Linearizable reads are not affected.
   [[nodiscard]] virtual bool followers_may_lag() const { return false; }
 
+  /// Return true to let a follower that gets no queries apply its commands in larger batches, up to
+  /// 500 ms late. That saves CPU time on a node with many busy groups. Any query, and becoming the
+  /// leader, makes it apply them first. Keep the default if code on a follower depends on
+  /// committed(), or reads what this object keeps in memory.
+  [[nodiscard]] virtual bool followers_may_apply_late() const { return false; }
+
   // Hooks. An exception from a hook is logged and otherwise ignored.
 
   /// Rebuild anything that the object caches from `view`. Called before the first apply(), and

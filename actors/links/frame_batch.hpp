@@ -2,6 +2,7 @@
 // sockets or of what the objects are.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -37,6 +38,7 @@ class frame_batch {
   /// Once they have `bytes_goal`, further frames stay for the next call.
   [[nodiscard]] std::string take_frames(std::size_t bytes_goal = SIZE_MAX) {
     std::string frames;
+    frames.reserve(std::min(bytes(), bytes_goal) + (bodies_.size() * codec::frame_header_bytes));
     std::size_t taken = 0;
     auto body = bodies_.begin();
     for (; body != bodies_.end() && taken < bytes_goal; ++body) {

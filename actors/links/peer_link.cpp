@@ -4,6 +4,7 @@
 #include <unordered_map>
 
 #include "actors/alarm.hpp"
+#include "actors/direct.hpp"
 #include "actors/links/frame_batch.hpp"
 #include "actors/links/peer_dialer.hpp"
 #include "actors/logging.hpp"
@@ -55,7 +56,8 @@ void write_queued(self_pointer self) {
   if (state.writing || !state.is_up()) return;
   // A follower that catches up fills the queue, and copying all of it takes 25 ms.
   constexpr std::size_t portion = 1U << 20U;
-  auto frames = state.messages.take_frames(portion) + state.requests.take_frames(portion);
+  auto frames = state.messages.take_frames(portion);
+  frames += state.requests.take_frames(portion);
   state.show_queues();
   if (frames.empty()) return;
   state.writing = true;
@@ -209,6 +211,7 @@ void on_replies(link_state& state, link_replies& arrived) {
 }
 
 peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options options) {
+  allow_direct_turns(*self);
   auto& state = self->state;
   state.options = std::move(options);
   const auto& o = state.options;

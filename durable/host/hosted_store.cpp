@@ -95,6 +95,9 @@ class store_replica final : public hosted_store, public shard_gate, private stor
     const auto* const store = dynamic_cast<const deleting_store*>(store_.get());
     return store != nullptr && store->only_deletes(command);
   }
+  [[nodiscard]] bool may_apply_late(const raft::entries& /*committed*/) const override {
+    return polls().size() == 0;
+  }
   [[nodiscard]] bool allows_sessions() const override { return true; }
   [[nodiscard]] bool is_unused() const override { return false; }
   [[nodiscard]] std::string not_ready() const override { return {}; }

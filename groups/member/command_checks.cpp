@@ -68,6 +68,7 @@ void start_gate(const replica_parts& replica) {
 }
 
 void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller) {
+  if (spec.followers_may_apply_late) caller.may_apply_late = [](const auto&) { return true; };
   if (!spec.gate) return;
   caller.may_apply_late = [gate = spec.gate](const raft::entries& committed) {
     return gate->may_apply_late(committed);

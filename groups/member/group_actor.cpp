@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "actors/direct.hpp"
 #include "actors/logging.hpp"
 #include "groups/member/member.hpp"
 #include "persistence/remedy.hpp"
@@ -37,15 +38,6 @@ bool serves_or_loads(self_pointer self) {
 
 // ---- batching ----------------------------------------------------------------------------------
 
-/// The flush arrives behind every message that is in the mailbox now, so one covers them all. An
-/// idle group flushes after each message, and a busy one forms large batches without any timer.
-void flush_later(self_pointer self) {
-  auto& state = self->state;
-  if (state.is_flush_pending || !state.member->serving()) return;
-  state.is_flush_pending = true;
-  actors::send(group_actor(self), actors::flush{});
-}
-
 void flush_now(self_pointer self) {
   auto& member = *self->state.member;
   self->state.is_flush_pending = false;
@@ -54,6 +46,18 @@ void flush_now(self_pointer self) {
   member.advance(now);
   member.flush(now);
   if (member.serving() && member.agreement().is_outdated()) restart(self);
+}
+
+/// The flush comes behind every message that is in the mailbox now, so one covers them all. An idle
+/// group flushes after each message, and a busy one forms large batches without any timer. Call it
+/// last in a handler.
+void flush_later(self_pointer self) {
+  auto& state = self->state;
+  const bool is_exiting = self->getf(caf::abstract_actor::is_shutting_down_flag);
+  if (state.is_flush_pending || !state.member->serving() || is_exiting) return;
+  if (self->mailbox().empty()) return flush_now(self);
+  state.is_flush_pending = true;
+  actors::send(group_actor(self), actors::flush{});
 }
 
 /// Gives the replica an input. One that is not serving drops it, which Raft treats as a lost
@@ -84,7 +88,7 @@ void take_requests(self_pointer self, request_batch& batch) {
     for (auto& r : batch.queries) member.postpone(std::move(r));
     return;
   }
-  for (auto& r : batch.proposals) member.propose(std::move(r));
+  member.propose(std::move(batch.proposals));
   for (auto& r : batch.queries) member.query(std::move(r));
   flush_later(self);
 }
@@ -169,6 +173,7 @@ void take_rescue(self_pointer self, const rescue_request& r) {
 
 group_actor::behavior_type make_group(self_pointer self, const services& node,
                                       const group_spec& spec) {
+  actors::allow_direct_turns(*self);
   auto* const replica = &self->state.member.emplace(
       node, spec,
       role_host{&self->system(), group_actor(self),

@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "actors/applying/monitored_state.hpp"
+#include "actors/direct.hpp"
 #include "actors/fsm_caller.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/replicator.hpp"
 #include "actors/system_clock.hpp"
+#include "codec/raft_codec.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/member/command_checks.hpp"
 #include "groups/replicas/problems.hpp"
@@ -17,6 +19,7 @@
 namespace troupe::groups {
 
 using actors::send;
+using actors::send_direct;
 
 namespace {
 
@@ -29,6 +32,7 @@ raft::core_options core_options_of(const node_facts& facts, const group_spec& sp
   options.quiesce_after_ticks = facts.quiesce_after_ticks;
   options.commit_notice_ticks = spec.followers_may_lag ? 1 : 0;
   options.reads = facts.reads;
+  options.checksum_of = codec::checksum_of;
   // Every replica draws other election timeouts, or their votes would split again and again.
   options.seed = facts.seed ^ (spec.id.value() * 0x9e3779b97f4a7c15ULL) ^ facts.self.value();
   return options;
@@ -52,6 +56,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   replica_.core.emplace(agreement_.applied_to(core_options_of(facts, spec)),
                         std::move(*loaded.state));
   agreement_.report();
+  follow_level();
   start_gate(replica_);
   ticks_.emplace(now, facts.tick);
   status_.started(now);
@@ -65,6 +70,10 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
     entry->set_lacks_data(false);
   }
   set_timer(now);
+}
+
+void member::follow_level() {
+  if (agreement_.supports(codec::feature::commit_notices)) core().allow_commit_notices();
 }
 
 void member::start_actors(std::shared_ptr<persistence::group_state> data) {
@@ -131,6 +140,11 @@ void member::advance(clock::time_point now) {
   core().storage_stalled(is_stalled || yields);
   core().tick(ticks);
   if (node.link_changes->latest() != link_event_) notice_link_events(now);
+}
+
+void member::propose(std::vector<propose_request>&& all) {
+  if (proposals_.empty()) return proposals_.swap(all);
+  std::ranges::move(all, std::back_inserter(proposals_));
 }
 
 void member::query(query_request&& r) {
@@ -210,6 +224,7 @@ void member::woken() {
 
 void member::agreed(const codec::agreement& on) {
   agreement_.applied(on);
+  follow_level();
   changes_.look_soon();
 }
 
@@ -263,7 +278,7 @@ void member::flush(clock::time_point now) {
 
   agreement_.flushed();
   snapshots_.flushed();
-  writes_.measure(replica_.leads(), now, replica_.node.figures->stages);
+  writes_.measure(replica_.leads(), replica_.node.figures->stages);
   proposal_times_.committed(core().commit(), now);
   set_timer(now);
 }
@@ -280,15 +295,18 @@ void member::campaign_if_due(clock::time_point now) {
 /// one entry type and one expected term, so a proposal that names a term goes alone.
 void member::propose_collected(clock::time_point now) {
   reject_if_disk_is_full(replica_, proposals_);
-  std::vector<propose_request> batch;
-  batch.reserve(proposals_.size());
-  for (auto& r : std::exchange(proposals_, {})) {
-    const bool joins = batch.empty() || (!r.expected_term && !batch.back().expected_term &&
-                                         batch.back().in_session == r.in_session);
-    if (!joins) propose_together(std::exchange(batch, {}), now);
-    batch.push_back(std::move(r));
+  const auto differ = [](const propose_request& a, const propose_request& b) {
+    return a.expected_term || b.expected_term || a.in_session != b.in_session;
+  };
+  auto all = std::exchange(proposals_, {});
+  auto first = all.begin();
+  for (auto last = first; (last = std::adjacent_find(first, all.end(), differ)) != all.end();) {
+    ++last;
+    propose_together({std::make_move_iterator(first), std::make_move_iterator(last)}, now);
+    first = last;
   }
-  if (!batch.empty()) propose_together(std::move(batch), now);
+  all.erase(all.begin(), first);
+  if (!all.empty()) propose_together(std::move(all), now);
 }
 
 void member::propose_together(std::vector<propose_request> batch, clock::time_point now) {
@@ -345,7 +363,7 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
     expected.proposals.push_back({r.deadline, std::move(r.done)});
   }
   proposal_times_.taken(at.last, batch.size(), oldest, now);
-  send(replica_.fsm_caller, std::move(expected));
+  send_direct(replica_.fsm_caller, std::move(expected));
 }
 
 /// The proposal is not in the log. It fails, unless another node or a later leader may take it.
@@ -427,7 +445,7 @@ bool member::handle_output(clock::time_point now) {
     snapshots_.export_for(out.snapshots);
     if (!out.committed.empty()) {
       changes_.committed(out.committed);
-      send(replica_.fsm_caller, actors::committed{std::move(out.committed)});
+      send_direct(replica_.fsm_caller, actors::committed{std::move(out.committed)});
     }
     serve_reads(out.reads);
     for (const auto id : out.reads_failed) postpone(reads_.failed(id));
@@ -476,23 +494,31 @@ void member::leader_found(raft::node_id leader) {
   }
 }
 
-/// Appends carry the commands, so each follower's replicator encodes them while this actor goes
-/// on. The other messages are small, and go straight to the peer's link.
+/// A follower's replicator encodes its appends, and the commit notices that must not overtake them.
+/// The other messages are small, and go straight to the peer's link.
 void member::send_messages(std::vector<raft::message>&& messages) {
-  std::map<raft::node_id, actors::replicate> appends;
-  std::map<raft::node_id, std::vector<raft::message>> others;
-  for (auto& m : messages) {
-    if (std::holds_alternative<raft::install_snapshot>(m.body)) {
-      snapshots_.send(std::move(m));
+  const auto is_replicated = [](const raft::message& m) {
+    return std::holds_alternative<raft::append_request>(m.body) ||
+           std::holds_alternative<raft::commit_notice>(m.body);
+  };
+  for (auto next = messages.begin(); next != messages.end();) {
+    if (std::holds_alternative<raft::install_snapshot>(next->body)) {
+      snapshots_.send(std::move(*next++));
       continue;
     }
-    const bool is_append = std::holds_alternative<raft::append_request>(m.body);
-    auto& queue = is_append ? appends[m.to].messages : others[m.to];
-    queue.push_back(std::move(m));
-  }
-  for (auto& [peer, job] : appends) send(replicator_for(peer), std::move(job));
-  for (auto& [peer, out] : others) {
-    replica_.node.links->send(peer, actors::outbound{replica_.spec.id, std::move(out)});
+    const auto peer = next->to;
+    const bool to_replicator = is_replicated(*next);
+    const auto end = std::find_if(next, messages.end(), [&](const raft::message& m) {
+      return m.to != peer || is_replicated(m) != to_replicator ||
+             std::holds_alternative<raft::install_snapshot>(m.body);
+    });
+    std::vector<raft::message> run(std::make_move_iterator(next), std::make_move_iterator(end));
+    next = end;
+    if (to_replicator) {
+      send_direct(replicator_for(peer), actors::replicate{std::move(run)});
+    } else {
+      replica_.node.links->send(peer, actors::outbound{replica_.spec.id, std::move(run)});
+    }
   }
 }
 
@@ -533,7 +559,7 @@ void member::serve_reads(const std::vector<raft::read_ready>& ready) {
       }
       job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
     }
-    if (!job.queries.empty()) send(replica_.fsm_caller, std::move(job));
+    if (!job.queries.empty()) send_direct(replica_.fsm_caller, std::move(job));
   }
 }
 
@@ -574,7 +600,7 @@ void member::set_timer(clock::time_point now) {
 void member::wake_by(clock::time_point deadline) {
   if (deadline >= wakes_at_) return;
   wakes_at_ = deadline;
-  send(timer_, actors::arm{deadline});
+  send_direct(timer_, actors::arm{deadline});
 }
 
 }  // namespace troupe::groups

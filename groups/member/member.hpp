@@ -49,6 +49,7 @@ class member {
   /// to the links.
   void advance(clock::time_point now);
   void propose(propose_request&& r) { proposals_.push_back(std::move(r)); }
+  void propose(std::vector<propose_request>&& all);
   void query(query_request&& r);
   void receive(actors::peer_messages& arrived);
   void stable(raft::write_sequence through) { writes_.stable(core(), through); }
@@ -91,6 +92,7 @@ class member {
  private:
   [[nodiscard]] raft::core& core() { return *replica_.core; }
 
+  void follow_level();
   void start_actors(std::shared_ptr<persistence::group_state> data);
   void install(const raft::install_snapshot& snapshot);
 

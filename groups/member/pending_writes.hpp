@@ -39,11 +39,11 @@ class pending_writes {
     return !poll(core);
   }
 
-  /// Drops the durable writes. Only a leader records their latency: a follower notices them only at
-  /// its next input.
-  void measure(bool is_leader, time_point now, actors::write_stages& stages) {
+  /// Drops the durable writes. Only a leader records their latency: a follower's next input may
+  /// come several writes later.
+  void measure(bool is_leader, actors::write_stages& stages) {
     for (; !queued_.empty() && queued_.front().sequence <= durable_; queued_.pop_front()) {
-      if (is_leader) stages.log.add(now - queued_.front().at);
+      if (is_leader) stages.log.add(mark_->moved_at() - queued_.front().at);
     }
   }
 

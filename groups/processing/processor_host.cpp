@@ -7,8 +7,10 @@
 #include "actors/apply_command.hpp"
 #include "actors/applying/monitored_state.hpp"
 #include "actors/aside.hpp"
+#include "actors/direct.hpp"
 #include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
+#include "codec/prefetch.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::groups {
@@ -34,10 +36,12 @@ struct stalled_batch {
 struct served_processor {
   explicit served_processor(std::shared_ptr<processor> p)
       : object(std::move(p)),
-        loads_aside(dynamic_cast<const troupe::loads_aside*>(object.get()) != nullptr) {}
+        loads_aside(dynamic_cast<const troupe::loads_aside*>(object.get()) != nullptr),
+        is_quick(dynamic_cast<const never_blocks*>(object.get()) != nullptr) {}
 
   const std::shared_ptr<processor> object;
   const bool loads_aside;
+  const bool is_quick;  ///< it has asked to run on the I/O threads
   std::timed_mutex busy;
   std::atomic<std::uint64_t> newest_host{0};  ///< the only one that still has something to say
   std::atomic<raft::term> leading_term{};     ///< none unless leader_stopped() is due
@@ -194,6 +198,33 @@ void commit(self_pointer self, stalled_batch batch) {
 
 using apply_answer = caf::typed_response_promise<actors::apply_done>;
 
+/// Reading the clock costs a tenth of a small command. So while commands are quick, it is read
+/// after every few, and after each again once they are not.
+class turn_clock {
+ public:
+  turn_clock(caf::actor_clock& source, std::size_t commands)
+      : source_(source), commands_(commands), read_at_(source.now()), end_(read_at_ + turn) {}
+
+  /// False after the last command.
+  [[nodiscard]] bool is_up_after(std::size_t applied) {
+    constexpr std::chrono::microseconds quick{20};
+    constexpr std::size_t stride_max = 8;
+    if (applied < next_reading_ || applied == commands_) return false;
+    const auto before = std::exchange(read_at_, source_.now());
+    stride_ = read_at_ - before < quick ? std::min(2 * stride_, stride_max) : 1;
+    next_reading_ = applied + stride_;
+    return read_at_ >= end_;
+  }
+
+ private:
+  caf::actor_clock& source_;
+  std::size_t commands_;
+  clock::time_point read_at_;
+  clock::time_point end_;
+  std::size_t stride_ = 1;
+  std::size_t next_reading_ = 1;
+};
+
 /// Applies for as long as a turn lasts, one command at the least, and none after one that could not
 /// be applied.
 void apply_some(self_pointer self, const actors::apply_batch& job, stalled_batch& batch) {
@@ -204,14 +235,17 @@ void apply_some(self_pointer self, const actors::apply_batch& job, stalled_batch
     return;
   }
   batch.done.replies.reserve(job.commands.size());
-  const auto end = self->clock().now() + turn;
+  turn_clock time(self->clock(), job.commands.size());
   for (std::size_t i = 0; i < job.commands.size(); ++i) {
+    if (const auto ahead = i + codec::prefetch_distance; ahead < job.commands.size()) {
+      codec::prefetch(job.commands[ahead].data.view());
+    }
     batch.done.replies.push_back(actors::apply_command(
         job.commands[i], *batch.write, [&](const command& c, persistence::state_batch& data) {
           return served.object->apply(c, data);
         }));
     const bool has_failed = !batch.done.replies.back().success && !batch.write->read_status().ok();
-    if (has_failed || (i + 1 < job.commands.size() && self->clock().now() >= end)) break;
+    if (has_failed || time.is_up_after(i + 1)) break;
   }
   batch.change = job.change_at(batch.done.replies.size());
   batch.done.applied = batch.change.index;
@@ -356,6 +390,7 @@ host_actor::behavior_type make_host(self_pointer self, std::shared_ptr<served_pr
   s.served = std::move(served);
   s.number = ++s.served->newest_host;
   s.pool = std::move(pool);
+  if (s.served->is_quick) actors::allow_direct_turns(*self);
   s.data = actors::monitored_state::of(data);
   begin(self, begin_again);
   return {
@@ -385,9 +420,8 @@ processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_p
                          const std::shared_ptr<persistence::group_state>& data) {
     replace_if_abandoned(*current, *data);
     const auto served = *current;
-    const bool is_quick = dynamic_cast<const never_blocks*>(served->object.get()) != nullptr;
-    const actors::spawns_as kind(is_quick ? actors::actor_kind::internal
-                                          : actors::actor_kind::processor_host);
+    const actors::spawns_as kind(served->is_quick ? actors::actor_kind::internal
+                                                  : actors::actor_kind::processor_host);
     return served->object->may_block()
                ? actors::processor_actor(
                      actors::spawn_blocking(system, make_host, served, pool, data))

@@ -1,7 +1,5 @@
 #include "groups/requests/inbound_service.hpp"
 
-#include <map>
-
 #include "codec/address.hpp"
 #include "codec/group_name.hpp"
 #include "codec/session_codec.hpp"
@@ -11,10 +9,11 @@
 namespace troupe::groups {
 namespace {
 
-/// Elections and heartbeats overtake what callers have queued; appends keep their place.
+/// Elections and heartbeats overtake what callers have queued; replication keeps its order.
 bool is_urgent(const raft::message& m) {
   return !std::holds_alternative<raft::append_request>(m.body) &&
-         !std::holds_alternative<raft::append_response>(m.body);
+         !std::holds_alternative<raft::append_response>(m.body) &&
+         !std::holds_alternative<raft::commit_notice>(m.body);
 }
 
 completion reply_to(std::uint64_t id, std::shared_ptr<actors::reply_sink> sink) {
@@ -95,25 +94,22 @@ void inbound_service::filter(const codec::hello& from, std::vector<codec::group_
   facts_->nodes->filter(from, arrived);
 }
 
+/// Consecutive messages of one group and one priority share a mailbox message.
 void inbound_service::messages(std::vector<codec::group_message> arrived) {
-  struct sorted {
-    actors::peer_messages urgent;
-    actors::peer_messages others;
-  };
-  std::map<raft::group_id, sorted> by_group;
-  for (auto& m : arrived) {
-    // A snapshot comes through the intake, which sets its source to a directory of this node.
-    if (std::holds_alternative<raft::install_snapshot>(m.message.body)) continue;
-    auto& group = by_group[m.group];
-    auto& queue = is_urgent(m.message) ? group.urgent : group.others;
-    queue.messages.push_back(std::move(m.message));
-  }
-  for (auto& [id, group] : by_group) {
+  for (auto next = arrived.begin(); next != arrived.end();) {
+    const auto id = next->group;
+    const bool urgent = is_urgent(next->message);
+    actors::peer_messages run;
+    for (; next != arrived.end() && next->group == id && is_urgent(next->message) == urgent;
+         ++next) {
+      // A snapshot comes through the intake, which sets its source to a directory of this node.
+      if (std::holds_alternative<raft::install_snapshot>(next->message.body)) continue;
+      run.messages.push_back(std::move(next->message));
+    }
     const auto entry = groups_->find(id);
     const auto member = entry ? entry->actor() : std::nullopt;
-    if (!member) continue;
-    if (!group.urgent.messages.empty()) actors::send_urgent(*member, std::move(group.urgent));
-    if (!group.others.messages.empty()) actors::send(*member, std::move(group.others));
+    if (!member || run.messages.empty()) continue;
+    urgent ? actors::send_urgent(*member, std::move(run)) : actors::send(*member, std::move(run));
   }
 }
 

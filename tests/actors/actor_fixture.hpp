@@ -20,6 +20,7 @@
 
 #include "actors/messages.hpp"
 #include "actors/ticker.hpp"
+#include "tests/actors/direct_turns.hpp"
 #include "tests/actors/result_text.hpp"
 
 namespace troupe::testing {
@@ -66,8 +67,12 @@ class test_system {
     caf::anon_send_exit(h, caf::exit_reason::kill);
   }
 
-  /// From now on chance, seeded, says who handles its next message.
-  void shuffle(std::uint64_t seed) { chance_.emplace(seed); }
+  /// From now on chance, seeded, says who handles its next message. An even seed also turns direct
+  /// turns off.
+  void shuffle(std::uint64_t seed) {
+    chance_.emplace(seed);
+    direct_.emplace(seed % 2 == 1);
+  }
 
   /// `who` is the next to run, if it has anything to do.
   template <class Handle>
@@ -128,6 +133,7 @@ class test_system {
   caf::scheduler::test_coordinator* scheduler_ = nullptr;
   std::vector<caf::actor> to_end_;
   std::optional<std::mt19937_64> chance_;
+  std::optional<direct_turns> direct_;
 };
 
 /// True when the actor has ended by the time that everybody is at rest.

@@ -253,11 +253,25 @@ TEST_CASE("an FSM caller with nothing to wait for asks for no wake-up") {
   r.expect(1, 1, 1, 5s);
   r.ask(1, "q", 5s);
   r.t.run();
-  CHECK(r.t.timers() == 1);
+  CHECK(r.t.timers() > 0);
   r.commit(1, 1, 1);
   r.t.pass(1s);
   CHECK(r.heard->size() == 2);
   CHECK(r.t.timers() == 0);
+}
+
+TEST_CASE("each proposal fails at its own deadline, in whatever order the deadlines come") {
+  caller_rig r;
+  r.expect(1, 1, 1, 2500ms);
+  r.expect(1, 2, 1, 300ms);
+  r.expect(1, 3, 1, 700ms);
+  std::size_t failed = 0;
+  for (const auto until_deadline : {300ms, 400ms, 1800ms}) {
+    r.t.pass(until_deadline - 10ms);
+    CHECK(r.heard->size() == failed);
+    r.t.pass(10ms);
+    CHECK(r.heard->size() == ++failed);
+  }
 }
 
 TEST_CASE("a failed store stops the node: nothing is answered, nothing more is applied") {

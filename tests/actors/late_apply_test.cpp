@@ -1,4 +1,4 @@
-// A busy follower collects committed entries, but never while something waits for them.
+// A follower collects committed entries, but never while something waits for them.
 #include "actors/applying/late_apply.hpp"
 
 #include "fsm_caller_fixture.hpp"
@@ -12,7 +12,7 @@ using actors::late_apply;
 struct busy_follower : caller_rig {
   busy_follower() {
     may_apply_late = true;
-    commit_each(late_apply::busy_commits);
+    commit_each(1);
     REQUIRE(unapplied() == 0);
   }
   void commit_each(std::uint64_t count, std::chrono::milliseconds gap = 1ms) {
@@ -36,8 +36,44 @@ TEST_CASE("late apply: a busy follower applies what it has collected as one batc
   r.t.pass(late_apply::delay_max + 5ms);
   CHECK(r.unapplied() == 0);
   CHECK(r.processor->batches.back().size() == 5);
-  r.commit_each(std::uint64_t{3} * late_apply::busy_commits, late_apply::delay_max + 1ms);
+  r.commit_each(3, late_apply::delay_max + 1ms);
   CHECK(r.unapplied() == 0);
+}
+
+TEST_CASE("late apply: a group with few writes still applies only two batches a second") {
+  busy_follower r;
+  r.commit_each(100, 100ms);
+  CHECK(r.processor->batches.size() <= 21);
+  CHECK(r.unapplied() <= 5);
+}
+
+TEST_CASE("late apply: a follower that gets queries applies at once, until they stop") {
+  busy_follower r;
+  r.ask(0, "q");
+  r.commit_each(4, 100ms);
+  CHECK(r.processor->batches.size() == 5);
+  r.commit_each(3, 100ms);
+  CHECK(r.unapplied() == 3);
+}
+
+TEST_CASE("late apply: local reads see every collected entry, although those take several turns") {
+  busy_follower r;
+  r.commit_each(5);
+  r.processor->commands_per_turn = 1;
+  r.ask(0, "first");
+  r.ask(0, "second");
+  REQUIRE(r.t.pass_until([&] { return !r.heard->empty(); }));
+  CHECK(r.processor->query_jobs == std::vector<std::size_t>{2});
+  CHECK(r.processor->commands_before_query == r.committed);
+}
+
+TEST_CASE("late apply: a local read does not wait for a collected entry that cannot be applied") {
+  busy_follower r;
+  r.commit_each(5);
+  r.processor->lacks_for = "c4";
+  r.ask(0, "q");
+  r.t.pass(200ms);
+  CHECK(*r.heard == answers{"q"});
 }
 
 TEST_CASE("late apply: whatever needs the entries gets them at once") {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cluster_fixture.hpp"
+#include "tests/actors/direct_turns.hpp"
 
 namespace killed_actors_test {
 
@@ -157,6 +158,29 @@ TEST_CASE("ending any role of the leader's node loses nothing that was acknowled
   }
   const int before = l.count;
   CHECK(eventually([&] { return l.count > before + 50; }));
+  l.stop();
+  check_history(c, l);
+}
+
+TEST_CASE("ending a role that takes direct turns loses nothing, with those turns on and off") {
+  const auto role = GENERATE(as<std::string>{}, "group", "fsm_caller", "processor",
+                             "election_timer", "replicator");
+  const bool is_direct = GENERATE(true, false);
+  CAPTURE(role, is_direct);
+  const direct_turns setting(is_direct);
+  struct quick_recorder : recorder, never_blocks {
+    [[nodiscard]] bool followers_may_apply_late() const override { return true; }
+  };
+  cluster c(3, {}, [](node_options& o) { o.threads = 2; });
+  for (auto& [id, n] : c.nodes()) {
+    REQUIRE(n->add(std::make_shared<quick_recorder>()).code == error_code::ok);
+  }
+  load l(*c.nodes().at(c.await_leader()));
+  for (int round = 0; round < 3; ++round) {
+    const int before = l.count;
+    REQUIRE(eventually([&] { return l.count > before + 50; }));
+    if (round < 2) end_role(*c.nodes().at(c.await_leader()), role);
+  }
   l.stop();
   check_history(c, l);
 }

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "actors/direct.hpp"
 #include "apps/simulator/nodes/log_disk.hpp"
 #include "apps/simulator/nodes/machine.hpp"
 #include "apps/simulator/nodes/network.hpp"
@@ -173,6 +174,7 @@ node_world::node_world(std::uint64_t seed, std::chrono::milliseconds election_ti
       directory_(make_scratch_directory()),
       network_(std::make_unique<network>(*this)) {
   spdlog::set_level(is_verbose ? spdlog::level::info : spdlog::level::off);
+  actors::has_direct_turns = seed % 2 == 1;
 }
 
 void node_world::stop_all() {

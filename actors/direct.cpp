@@ -1,0 +1,78 @@
+#include "actors/direct.hpp"
+
+#include <chrono>
+
+#include "actors/held_thread.hpp"
+#include "codec/invariant.hpp"
+
+namespace troupe::actors {
+namespace {
+
+/// A bit of an actor's flags that CAF 0.17 does not use.
+constexpr int allows_direct_turns_flag = 0x00800000;
+constexpr int turns_on_stack_max = 8;
+constexpr std::chrono::milliseconds stack_time_max{5};
+/// An actor that other threads keep busy must not hold up the sender for long.
+constexpr std::size_t direct_messages_max = 10;
+
+thread_local int turns_on_stack = 0;
+thread_local std::chrono::steady_clock::time_point stack_deadline;
+
+caf::mailbox_element_ptr next_message(caf::scheduled_actor& actor) {
+  actor.mailbox().fetch_more();
+  auto& queues = actor.mailbox().queue().queues();
+  auto& urgent = std::get<caf::scheduled_actor::urgent_queue_index>(queues);
+  auto& normal = std::get<caf::scheduled_actor::normal_queue_index>(queues);
+  return urgent.empty() ? normal.take_front() : urgent.take_front();
+}
+
+/// False if the actor has exited. CAF catches an exception of the handler, and ends the actor.
+bool handle_next_message(caf::scheduled_actor& actor) {
+  using outcome = caf::scheduled_actor::activation_result;
+  const auto message = next_message(actor);
+  const auto handled = message ? actor.reactivate(*message) : outcome::success;
+  if (handled == outcome::skipped) codec::broken_invariant("a direct turn has skipped a message");
+  return handled == outcome::success || (handled == outcome::dropped && !actor.finalize());
+}
+
+}  // namespace
+
+void allow_direct_turns(caf::scheduled_actor& self) {
+  if (!self.getf(caf::abstract_actor::is_detached_flag)) self.setf(allows_direct_turns_flag);
+}
+
+bool allows_direct_turns(const caf::resumable& job) {
+  return job.subtype() == caf::resumable::scheduled_actor &&
+         static_cast<const caf::scheduled_actor&>(job).getf(allows_direct_turns_flag);
+}
+
+caf::resumable::resume_result take_plain_turn(caf::resumable& job, std::size_t messages_max) {
+  auto& actor = static_cast<caf::scheduled_actor&>(job);
+  const held_thread watched([&] { return actor.name(); });
+  if (turns_on_stack++ == 0) stack_deadline = actor.clock().now() + stack_time_max;
+  actor.context(actor.home_system().dummy_execution_unit());  // its other sends are queued
+  auto then = caf::resumable::resume_later;
+  for (std::size_t handled = 1; then == caf::resumable::resume_later; ++handled) {
+    if (!handle_next_message(actor)) {
+      then = caf::resumable::done;
+    } else if (actor.mailbox().try_block()) {
+      then = caf::resumable::awaiting_message;
+    } else if (handled == messages_max || actor.clock().now() >= stack_deadline) {
+      break;
+    }
+  }
+  --turns_on_stack;
+  return then;
+}
+
+/// CAF has added a reference to `woken`, which the scheduler would release after the turn.
+void senders_stack::exec_later(caf::resumable* woken) {
+  const bool runs_here = has_direct_turns.load(std::memory_order_relaxed) &&
+                         turns_on_stack < turns_on_stack_max && allows_direct_turns(*woken);
+  if (runs_here && take_plain_turn(*woken, direct_messages_max) != caf::resumable::resume_later) {
+    return caf::intrusive_ptr_release(woken);
+  }
+  system().scheduler().enqueue(woken);
+}
+
+}  // namespace troupe::actors
