@@ -13,6 +13,8 @@ struct load_options {
   std::vector<std::string> endpoints;  ///< host:port; none where the nodes are our own
   std::string group = "kv";
   std::size_t groups = 1;  ///< more than one: those of group_names(), loaded in turn
+  /// Each request goes to a random group instead of the caller's next one.
+  bool random_groups = false;
   std::size_t clients = 64;
   std::size_t depth = 1;  ///< requests that each client keeps under way
   /// Requests a second, due at fixed times whatever becomes of them: an open loop. 0: a closed one,

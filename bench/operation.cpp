@@ -14,7 +14,8 @@ std::string key_name(std::uint64_t number) {
 
 operation operation_source::next() {
   auto key = key_name(key_(random_));
-  return {is_read_(random_), visits_++ % groups_, std::move(key)};
+  const std::uint64_t visit = random_groups_ ? random_() : visits_++;
+  return {is_read_(random_), visit % groups_, std::move(key)};
 }
 
 std::string sample_value(std::size_t bytes) {

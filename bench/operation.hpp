@@ -22,10 +22,12 @@ struct operation {
 class operation_source {
  public:
   /// Callers begin at different groups and visit all in turn: no group gets more than another.
+  /// They then form convoys, which share batches; `random_groups` prevents that.
   operation_source(const load_options& options, std::uint64_t seed)
       : key_(0, options.keys - 1),
         is_read_(options.reads),
         groups_(options.groups),
+        random_groups_(options.random_groups),
         visits_(seed) {
     std::seed_seq spread{seed};  // a small engine's neighbouring seeds go on side by side
     random_.seed(spread);
@@ -39,6 +41,7 @@ class operation_source {
   std::uniform_int_distribution<std::uint64_t> key_;
   std::bernoulli_distribution is_read_;
   std::size_t groups_;
+  bool random_groups_;
   std::uint64_t visits_;
 };
 

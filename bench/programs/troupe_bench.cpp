@@ -59,6 +59,8 @@ void describe(CLI::App& app, arguments& given) {
   app.add_option("--groups", given.load.groups,
                  "load NAME-0 to NAME-(N-1) round-robin, where NAME is --group (default 1: NAME)")
       ->check(CLI::Range(1, 100'000));
+  app.add_flag("--random-groups", given.load.random_groups,
+               "choose one of the --groups at random for each request");
   app.add_option("--clients", given.load.clients, "concurrent clients (default 64)")
       ->check(CLI::Range(1, 100'000));
   app.add_option("--depth", given.load.depth, "requests in flight per client (default 1)")

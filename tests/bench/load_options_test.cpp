@@ -76,6 +76,24 @@ TEST_CASE("callers visit all groups in turn, each beginning at another") {
   CHECK(visits == std::vector<int>(5, 6));
 }
 
+TEST_CASE("with random groups, a caller visits all groups about equally, but not in turn") {
+  load_options o;
+  o.groups = 4;
+  o.random_groups = true;
+  operation_source source(o, 1);
+  std::vector<int> visits(4);
+  int repeats = 0;
+  std::size_t previous = 0;
+  for (int i = 0; i < 4'000; ++i) {
+    const auto group = source.next().group;
+    ++visits.at(group);
+    repeats += group == previous ? 1 : 0;
+    previous = group;
+  }
+  for (const auto count : visits) CHECK((count > 850 && count < 1'150));
+  CHECK((repeats > 850 && repeats < 1'150));
+}
+
 TEST_CASE("a caller asks for the same in every run") {
   load_options o;
   o.reads = 0.5;
