@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from comparison import cluster_pool, clusters, databases, scale_out_scenarios
 from comparison.actor_scenarios import BUSY, Results, Run, ratio
+from comparison.placed_cluster import PlacedCluster
 
 WARMUP_SECONDS = 0.5
 PAYLOAD_BYTES = 16 + 256  # the key and value of a put-large
@@ -53,6 +54,8 @@ COMPARISONS = {
                               "16 shards", "1 shard", 0.5)},
     "builds": {
         "calls": Row(CALLS, "now", "before", at_most=0.55, figure="cpu_us"),
+        "calls-256": Row(CALLS._replace(name="calls on 256 shards"),
+                         "now, 256 shards", "before, 256 shards", 1.6),
         "keyed": Row(HTTP_CALLS._replace(name="keyed calls", operation="keyed"), "now", "before"),
         "map": Row(LARGE._replace(name="100 KB map", operation="large_map"), "now", "before", 5),
         "string": Row(LARGE._replace(name="100 KB string", operation="large_string"),
@@ -141,7 +144,13 @@ def shards(run: Run) -> None:
 
 
 def builds(run: Run) -> None:
-    compare(run, lambda name: run.nodes(name, run.args.before if name == "before" else None))
+    def create(name: str) -> clusters.Cluster:
+        program = run.args.before if name.startswith("before") else run.node_program
+        if not name.endswith("256 shards"):
+            return run.nodes(name, program)
+        return PlacedCluster(program.parent, run.directory / name, 3, {"BENCH_SHARDS": 256})
+
+    compare(run, create)
 
 
 def device_bytes(directory: pathlib.Path) -> int:
