@@ -61,10 +61,10 @@ class Pool:
         return peer_clusters.Troupe(programs, directory, TROUPE_FLAGS.get(system, []),
                                     (1,) if "thread" in system else (1, 2, 3))
 
-    def is_given(self, system: str | None) -> bool:
+    def is_given(self, system: str) -> bool:
         """False for an optional system that the user did not name."""
         return bool({"Nacos": self.args.nacos or self.args.nacos_at,
-                     "baseline": self.args.baseline}.get(system or "", True))
+                     "baseline": self.args.baseline}.get(system, True))
 
     def get(self, system: str | None) -> Any:
         """Starts the cluster unless it runs. A start that took long to fail is not repeated."""
@@ -111,5 +111,6 @@ class Pool:
             return str(self.running[system].version())
         if system == "etcd":
             return str(build.first_line([build.etcd_program(self.args), "--version"]).split()[-1])
-        return {"r-nacos": peer_programs.RNACOS, "baseline": self.args.baseline_name,
-                "dragonboat": f"v4, commit {peer_programs.DRAGONBOAT[-12:-5]}"}[system]
+        if system.startswith("dragonboat"):
+            return f"v4, commit {peer_programs.DRAGONBOAT[-12:-5]}"
+        return {"r-nacos": peer_programs.RNACOS, "baseline": str(self.args.baseline_name)}[system]

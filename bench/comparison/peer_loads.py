@@ -18,6 +18,7 @@ from comparison import cluster_pool, peer_clusters
 
 Sample = dict[str, Any]
 BUSY = 256  # clients
+PIPELINED_CLIENTS = 64  # share the writes in flight if there are more than BUSY
 KEYS = 10_000
 ACTORS = 100_000
 WARM_START_S = 0.3
@@ -108,22 +109,35 @@ def puts(target: str) -> Load:
     return measure
 
 
-def in_process(depth: int, groups: int = 1) -> Load:
-    """64 callers with `depth` writes in flight each. The CPU time includes the callers."""
-    def measure(turn: Turn) -> Sample:
-        found = turn.output_of(turn.args.apps / "troupe-bench", "--target", "inprocess",
-                               "--depth", depth, "--groups", groups, "--keys", KEYS // groups,
-                               "--directory", turn.directory, "--output", "json", *turn.times)
+@dataclasses.dataclass(frozen=True)
+class Writes:
+    """A load whose callers share a process with three replicas, and count in its CPU time."""
+
+    groups: int
+    in_flight: int
+    is_random: bool = False  # otherwise each caller visits the groups in turn
+
+    def run(self, turn: Turn, *program: object) -> Sample:
+        clients = self.in_flight if self.in_flight <= BUSY else PIPELINED_CLIENTS
+        found = turn.output_of(*program, "--groups", self.groups, "--keys", KEYS // self.groups,
+                               "--clients", clients, "--depth", self.in_flight // clients,
+                               *(["--random-groups"] if self.is_random else []),
+                               "--directory", turn.directory, *turn.times)
         return sample_of(found, found["cpu_us_per_operation"])
+
+
+def in_process(writes: Writes, is_baseline: bool = False) -> Load:
+    def measure(turn: Turn) -> Sample:
+        apps = turn.args.baseline if is_baseline else turn.args.apps
+        return writes.run(turn, apps / "troupe-bench", "--target", "inprocess", "--output", "json")
     return measure
 
 
-def dragonboat(depth: int) -> Load:
-    def measure(turn: Turn) -> Sample:
-        found = turn.output_of(turn.args.peers / "dragonboat" / "load", "--depth", depth,
-                               "--keys", KEYS, "--directory", turn.directory, *turn.times)
-        return sample_of(found, found["cpu_us_per_operation"])
-    return measure
+def dragonboat(writes: Writes, state: str = "memory") -> Load:
+    """Its Pebble log store is the faster one for small batches, and Tan for large ones."""
+    log = "pebble" if writes.in_flight <= BUSY else "tan"
+    return lambda turn: writes.run(turn, turn.args.peers / "dragonboat" / "load", "--log", log,
+                                   "--state", state)
 
 
 def actors(operation: str) -> Load:

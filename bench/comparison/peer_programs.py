@@ -14,6 +14,7 @@ BENCH = pathlib.Path(__file__).resolve().parent.parent
 RNACOS = "0.8.8"
 ETCD = "v3.7.5"
 DRAGONBOAT = "v4.0.0-20250723143628-076c7f6497dc"
+DRAGONBOAT_MODULE = "github.com/lni/dragonboat/v4"
 ETCD_SERVER = "go.etcd.io/etcd/server/v3"
 TOOLS = {"go": "Go 1.21 or later", "cargo": "a current Rust toolchain"}
 
@@ -34,12 +35,14 @@ def build_go(folder: pathlib.Path, program: str, package: str) -> None:
     run(folder, "go", "build", "-mod=mod", "-buildvcs=false", "-o", program, package)
 
 
-def build_go_load(folder: pathlib.Path, source: str, *modules: str) -> None:
-    """Builds bench/SOURCE as FOLDER/load, in a module that requires `modules`."""
+def build_go_load(folder: pathlib.Path, source: str, *modules: str, path: str = "load") -> None:
+    """Builds bench/SOURCE as FOLDER/load, in a module named `path` that requires `modules`."""
     if not (folder / "go.mod").exists():
-        run(folder, "go", "mod", "init", "load")
+        run(folder, "go", "mod", "init", path)
+    run(folder, "go", "mod", "edit", "-module", path)
     run(folder, "go", "get", *modules)
-    shutil.copy(BENCH / source / "main.go", folder)
+    for file in (BENCH / source).glob("*.go"):
+        shutil.copy(file, folder)
     build_go(folder, "load", ".")
 
 
@@ -50,8 +53,9 @@ def build_etcd(peers: pathlib.Path) -> None:
 
 
 def build_dragonboat(peers: pathlib.Path) -> None:
-    build_go_load(peers / "dragonboat", "dragonboat_load",
-                  f"github.com/lni/dragonboat/v4@{DRAGONBOAT}")
+    """A module below dragonboat's path may import its internal packages."""
+    build_go_load(peers / "dragonboat", "dragonboat_load", f"{DRAGONBOAT_MODULE}@{DRAGONBOAT}",
+                  path=f"{DRAGONBOAT_MODULE}/load")
 
 
 def build_rnacos(peers: pathlib.Path) -> None:

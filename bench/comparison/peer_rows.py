@@ -2,9 +2,11 @@
 
 import dataclasses
 
-from comparison.peer_loads import Load, actors, dragonboat, idle_memory, in_process, nacos, puts
+from comparison.peer_loads import (Load, Writes, actors, dragonboat, idle_memory, in_process, nacos,
+                                   puts)
 
-PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", "baseline")
+ON_PEBBLE = "dragonboat on Pebble"
+PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", ON_PEBBLE, "baseline")
 AGAINST_NACOS = ", against Nacos"
 
 
@@ -37,6 +39,14 @@ class Row:
     comparisons: list[Comparison]
     restarted: tuple[str, ...] = ()
 
+    def brief(self) -> "Row":
+        """Keeps the first comparison, those with a target, and their sides."""
+        kept = [one for one in self.comparisons
+                if one is self.comparisons[0] or one.at_least or one.at_most]
+        names = {name for one in kept for name in (one.ours, one.theirs)}
+        return dataclasses.replace(self, comparisons=kept,
+                                   sides=[side for side in self.sides if side.name in names])
+
 
 def beside(load: Load, *systems: str) -> list[Side]:
     return [Side(system, system, load) for system in ("Troupe", *systems)]
@@ -54,6 +64,25 @@ def two_threads(title: str, load: str) -> Row:
                [Comparison("1 thread", 1.8, ours="2 threads")])
 
 
+def beside_dragonboat(writes: Writes, ours: str = "Troupe") -> list[Side]:
+    return [Side(ours, None, in_process(writes)), Side("dragonboat", None, dragonboat(writes)),
+            Side(ON_PEBBLE, None, dragonboat(writes, "pebble")),
+            Side("baseline", None, in_process(writes, is_baseline=True))]
+
+
+def many_groups(writes: Writes) -> Row:
+    """The targets against the baseline are for commit ad45342d."""
+    over_dragonboat, over_baseline = {16: (1.7, None), 256: (3, 1.8),
+                                      1_000: (None, 1.8)}[writes.groups]
+    return Row(f"{writes.groups:,} groups {'at random' if writes.is_random else 'in turn'}, "
+               f"{writes.in_flight:,} writes in flight", beside_dragonboat(writes),
+               [Comparison("dragonboat", over_dragonboat), Comparison(ON_PEBBLE),
+                Comparison("baseline", over_baseline)])
+
+
+IN_TURN, AT_RANDOM = (
+    {f"{order}_{groups}x{in_flight}": many_groups(Writes(groups, in_flight, order == "random"))
+     for groups in (16, 256, 1_000) for in_flight in (256, 4_096)} for order in ("turn", "random"))
 ONE_PER_NODE = ("--connections", 3)
 MIXED = ("--write-every", 100)
 
@@ -81,14 +110,22 @@ ROWS = {
     "read_mixed": beside_rnacos("configuration read, 1% writes", nacos("read", *MIXED)),
     "group": Row(
         "4,096 writes in flight",
-        [Side("one group", None, in_process(64)), Side("100 groups", None, in_process(64, 100)),
-         Side("dragonboat", None, dragonboat(64))],
-        [Comparison("dragonboat", 1.6, ours="one group"),
+        [Side("100 groups", None, in_process(Writes(100, 4_096))),
+         *beside_dragonboat(Writes(1, 4_096), "one group")],
+        [Comparison("dragonboat", 1.15, ours="one group"),
+         Comparison(ON_PEBBLE, 2, ours="one group"), Comparison("baseline", ours="one group"),
          Comparison("one group", 0.9, ours="100 groups")]),
     "group_shallow": Row(
         "64 writes in flight",
-        [Side("one group", None, in_process(1)), Side("100 groups", None, in_process(1, 100))],
+        [Side("one group", None, in_process(Writes(1, 64))),
+         Side("100 groups", None, in_process(Writes(100, 64)))],
         [Comparison("one group", 0.7, ours="100 groups")]),
+    "group_single": Row(
+        "one write in flight", beside_dragonboat(Writes(1, 1)),
+        [Comparison("dragonboat", at_most=0.4, figure="p50_ms"),
+         Comparison(ON_PEBBLE, figure="p50_ms"), Comparison("baseline", figure="p50_ms")]),
+    **IN_TURN,
+    **AT_RANDOM,
     "kv": Row(
         "key-value puts, 256 clients",
         [Side("native client", "Troupe", puts("native")), Side("HTTP", "Troupe", puts("http")),

@@ -1,6 +1,9 @@
 // dragonboat_load: runs the write load of `troupe-bench --target inprocess` on dragonboat, with the
-// same options and JSON output. Three replicas in this process talk over loopback TCP and sync
-// their logs. Their state is a map in memory, which is less work than Troupe's RocksDB.
+// same options and JSON output. Three hosts in this process have a replica of every group, talk
+// over loopback TCP and sync their logs.
+//
+// The Tan store in which groups share a log is in an internal package of dragonboat. Go allows that
+// import because peer_programs.py gives this module a path below dragonboat's.
 package main
 
 import (
@@ -9,7 +12,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand"
 	"net"
 	"os"
@@ -20,51 +22,34 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/client"
 	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/internal/tan"
 	"github.com/lni/dragonboat/v4/logger"
-	"github.com/lni/dragonboat/v4/plugin/tan"
-	"github.com/lni/dragonboat/v4/statemachine"
+	"github.com/lni/dragonboat/v4/raftio"
 )
 
 const (
-	shard    = 1
-	replicas = 3
-	keyBytes = 16 // as long as troupe-bench's keys
-	timeout  = 10 * time.Second
+	replicas     = 3
+	timeout      = 10 * time.Second
+	startTimeout = 90 * time.Second
+	pause        = 100 * time.Millisecond // between two checks of the leaders
+	tanLogs      = 16                     // Tan chooses a log by the group's ID modulo this
 )
 
 var (
-	clients    = flag.Int("clients", 64, "concurrent clients")
-	depth      = flag.Int("depth", 1, "requests in flight per client")
-	seconds    = flag.Float64("seconds", 5, "measured time")
-	warmup     = flag.Float64("warmup", 1, "warm-up time")
-	valueBytes = flag.Int("value-bytes", 256, "size of a value")
-	keys       = flag.Int64("keys", 10000, "number of keys")
-	directory  = flag.String("directory", os.TempDir(), "where the replicas keep their data")
-	logStore   = flag.String("log", "tan", "dragonboat's log store: tan or pebble")
+	clients      = flag.Int("clients", 64, "concurrent clients")
+	depth        = flag.Int("depth", 1, "requests in flight per client")
+	seconds      = flag.Float64("seconds", 5, "measured time")
+	warmup       = flag.Float64("warmup", 1, "warm-up time")
+	valueBytes   = flag.Int("value-bytes", 256, "size of a value")
+	keys         = flag.Int64("keys", 10000, "number of keys in each group")
+	groups       = flag.Int("groups", 1, "number of groups, which are loaded round-robin")
+	randomGroups = flag.Bool("random-groups", false, "choose a group at random for each request")
+	directory    = flag.String("directory", os.TempDir(), "where the replicas keep their data")
+	logStore     = flag.String("log", "tan", "dragonboat's log store: tan or pebble")
+	stateStore   = flag.String("state", "memory", "where the state is kept: memory or pebble")
 )
-
-// store maps keys to values. A write returns its log index, as a Troupe put returns its version.
-type store map[[keyBytes]byte][]byte
-
-var errUnused = errors.New("the load neither reads nor takes snapshots")
-
-func (s store) Update(e statemachine.Entry) (statemachine.Result, error) {
-	key := [keyBytes]byte(e.Cmd)
-	s[key] = append(s[key][:0], e.Cmd[keyBytes:]...)
-	return statemachine.Result{Value: e.Index}, nil
-}
-
-func (store) Lookup(any) (any, error) { return nil, errUnused }
-func (store) Close() error            { return nil }
-
-func (store) SaveSnapshot(io.Writer, statemachine.ISnapshotFileCollection, <-chan struct{}) error {
-	return errUnused
-}
-
-func (store) RecoverFromSnapshot(io.Reader, []statemachine.SnapshotFile, <-chan struct{}) error {
-	return errUnused
-}
 
 func check(err error) {
 	if err != nil {
@@ -84,32 +69,98 @@ func freeAddresses() map[uint64]string {
 	return addresses
 }
 
-// startReplicas returns the host of the leader.
-func startReplicas(root string) *dragonboat.NodeHost {
+// groupID puts all groups into one Tan log.
+func groupID(group int) uint64 { return uint64(group+1) * tanLogs }
+
+// sharedTan creates Tan stores in which groups share a log, and so its syncs.
+type sharedTan struct{}
+
+func (sharedTan) Name() string { return tan.Factory.Name() }
+
+func (sharedTan) Create(host config.NodeHostConfig, busy config.LogDBCallback,
+	directories, logs []string) (raftio.ILogDB, error) {
+	return tan.CreateLogMultiplexedTan(host, busy, directories, logs)
+}
+
+// tuned has one step worker and one log for all groups, which makes the largest batches.
+func tuned() config.ExpertConfig {
+	expert := config.GetDefaultExpertConfig()
+	expert.Engine.ExecShards = 1
+	switch *logStore {
+	case "tan":
+		expert.LogDBFactory = sharedTan{}
+		// By default Tan allocates 2 GiB of buffers, and writes cost more CPU time.
+		expert.LogDB = config.GetTinyMemLogDBConfig()
+	case "pebble":
+		expert.LogDB.Shards = 1
+	default:
+		check(fmt.Errorf("--log: %s is neither tan nor pebble", *logStore))
+	}
+	return expert
+}
+
+// startHost sets Troupe's heartbeat interval and election timeout, with the fewest ticks.
+func startHost(root string, id uint64, members map[uint64]string) *dragonboat.NodeHost {
+	folder := filepath.Join(root, fmt.Sprint(id))
+	host, err := dragonboat.NewNodeHost(config.NodeHostConfig{NodeHostDir: folder,
+		RTTMillisecond: 100, RaftAddress: members[id], Expert: tuned()})
+	check(err)
+	var start func(config.Config) error
+	switch *stateStore {
+	case "memory":
+		start = func(replica config.Config) error {
+			return host.StartConcurrentReplica(members, false, newInMemory, replica)
+		}
+	case "pebble":
+		newOnPebble := openPebble(folder + "-state")
+		start = func(replica config.Config) error {
+			return host.StartOnDiskReplica(members, false, newOnPebble, replica)
+		}
+	default:
+		check(fmt.Errorf("--state: %s is neither memory nor pebble", *stateStore))
+	}
+	for group := range *groups {
+		check(start(config.Config{ShardID: groupID(group), ReplicaID: id, ElectionRTT: 10,
+			HeartbeatRTT: 1, CheckQuorum: true}))
+	}
+	return host
+}
+
+type target struct {
+	leader  *dragonboat.NodeHost
+	session *client.Session
+}
+
+// startGroups spreads the leaders of several groups evenly over the hosts, as troupe-bench does.
+func startGroups(root string) []target {
 	members := freeAddresses()
-	hosts := map[uint64]*dragonboat.NodeHost{}
-	for id, address := range members {
-		settings := config.NodeHostConfig{NodeHostDir: filepath.Join(root, fmt.Sprint(id)),
-			RTTMillisecond: 50, RaftAddress: address}
-		if *logStore == "tan" {
-			settings.Expert.LogDBFactory = tan.Factory
+	hosts := make([]*dragonboat.NodeHost, replicas)
+	var starting sync.WaitGroup
+	for i := range hosts {
+		starting.Add(1)
+		go func() {
+			defer starting.Done()
+			hosts[i] = startHost(root, uint64(i+1), members)
+		}()
+	}
+	starting.Wait()
+	for end := time.Now().Add(startTimeout); time.Now().Before(end); time.Sleep(pause) {
+		var targets []target
+		for group := range *groups {
+			id, wanted := groupID(group), uint64(group%replicas+1)
+			leader, _, known, _ := hosts[wanted-1].GetLeaderID(id)
+			if known && (leader == wanted || *groups == 1) {
+				host := hosts[leader-1]
+				targets = append(targets, target{host, host.GetNoOPSession(id)})
+			} else if known {
+				_ = hosts[leader-1].RequestLeaderTransfer(id, wanted) // repeated until it succeeds
+			}
 		}
-		host, err := dragonboat.NewNodeHost(settings)
-		check(err)
-		hosts[id] = host
-	}
-	for id, host := range hosts {
-		check(host.StartReplica(members, false,
-			func(uint64, uint64) statemachine.IStateMachine { return store{} },
-			config.Config{ShardID: shard, ReplicaID: id, ElectionRTT: 20, HeartbeatRTT: 2,
-				CheckQuorum: true}))
-	}
-	for end := time.Now().Add(timeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if id, _, known, _ := hosts[1].GetLeaderID(shard); known {
-			return hosts[id]
+		if len(targets) == *groups {
+			return targets
 		}
 	}
-	check(errors.New("no leader was elected"))
+	check(errors.New("the leaders were not elected and spread in time"))
 	return nil
 }
 
@@ -119,15 +170,15 @@ type measured struct {
 }
 
 // write keeps --depth proposals in flight until `until`, and counts those that end after `from`.
-func write(leader *dragonboat.NodeHost, seed int64, from, until time.Time) (m measured) {
+// It waits for the oldest one, because a goroutine for each proposal lowers the rate.
+func write(targets []target, caller int, from, until time.Time) (m measured) {
 	type proposal struct {
 		state *dragonboat.RequestState
 		began time.Time
 	}
-	random := rand.New(rand.NewSource(seed))
+	random := rand.New(rand.NewSource(int64(caller) + 1))
 	command := make([]byte, keyBytes+*valueBytes)
 	random.Read(command[keyBytes:])
-	session := leader.GetNoOPSession(shard)
 	inFlight := make([]proposal, *depth)
 	for turn := 0; ; turn++ {
 		oldest := &inFlight[turn%*depth]
@@ -144,7 +195,15 @@ func write(leader *dragonboat.NodeHost, seed int64, from, until time.Time) (m me
 		if began.After(until) {
 			return m
 		}
-		binary.BigEndian.PutUint64(command, uint64(random.Int63n(*keys)))
+		// As in troupe-bench, each request in flight starts at another group and visits all.
+		first, visits := caller*len(inFlight)+turn%len(inFlight), turn/len(inFlight)
+		group := (first + visits) % *groups
+		if *randomGroups {
+			group = random.Intn(*groups)
+		}
+		leader, session := targets[group].leader, targets[group].session
+		binary.BigEndian.PutUint64(command, groupID(group))
+		binary.BigEndian.PutUint64(command[8:], uint64(random.Int63n(*keys)))
 		state, err := leader.Propose(session, command, timeout) // copies the command
 		// A full proposal queue is back pressure, not a failure.
 		for errors.Is(err, dragonboat.ErrSystemBusy) && time.Now().Before(until) {
@@ -167,13 +226,14 @@ func cpuMicrosecondsAt(when time.Time) float64 {
 
 func main() {
 	flag.Parse()
-	for _, name := range []string{"dragonboat", "raft", "rsm", "transport", "logdb", "config", "tan"} {
+	loggers := []string{"dragonboat", "raft", "rsm", "transport", "logdb", "config", "tan"}
+	for _, name := range loggers {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
 	root, err := os.MkdirTemp(*directory, "dragonboat-")
 	check(err)
 	defer os.RemoveAll(root)
-	leader := startReplicas(root)
+	targets := startGroups(root)
 
 	from := time.Now().Add(time.Duration(*warmup * float64(time.Second)))
 	until := from.Add(time.Duration(*seconds * float64(time.Second)))
@@ -183,7 +243,7 @@ func main() {
 		running.Add(1)
 		go func() {
 			defer running.Done()
-			each[i] = write(leader, int64(i)+1, from, until)
+			each[i] = write(targets, i, from, until)
 		}()
 	}
 	cpuBefore := cpuMicrosecondsAt(from)

@@ -3,6 +3,8 @@
 import re
 from typing import NamedTuple
 
+from comparison.peer_rows import AT_RANDOM, IN_TURN, ON_PEBBLE
+
 RATE, P50 = "per second", "p50 ms"
 BEST = r"\d\d+|[2-9]"  # the best of several numbers of clients; one client is another load
 
@@ -119,10 +121,15 @@ TABLES = {
         sharded("one chain", "one chain", P50)],
     "raft": [
         Row("writes to one Raft group", "raft", "group, one group",
-            (Versus("dragonboat", "group, dragonboat"),)),
+            (Versus("dragonboat", "group, dragonboat"), Versus(ON_PEBBLE, f"group, {ON_PEBBLE}"))),
         Row("writes to 100 groups", "raft", "group, 100 groups",
             own("one group", "group, one group", shown=False)),
-        Row("native puts", "raft", "kv, native client", (Versus("etcd", "kv, etcd"),))],
+        Row("one write", "raft", "group_single, Troupe",
+            (Versus("dragonboat", "group_single, dragonboat"),), P50),
+        *(Row(row.title, part, f"{name}, Troupe", (Versus("dragonboat", f"{name}, dragonboat"),))
+          for part, rows in (("groups", IN_TURN), ("random_groups", AT_RANDOM))
+          for name, row in rows.items()),
+        Row("native puts", "kv", "kv, native client", (Versus("etcd", "kv, etcd"),))],
     "failover": [
         Row("longest time without a write", "failover", "Troupe", (Versus("etcd", "etcd"),),
             "gap ms")],

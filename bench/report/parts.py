@@ -5,7 +5,7 @@ Figures map "SERIES, UNIT" to one value per round, as in the output of bench/act
 
 from typing import Any
 
-from comparison import databases, dbos, figures, peer_programs, restate, temporal
+from comparison import databases, dbos, figures, peer_programs, peer_rows, restate, temporal
 from report import peer_table
 
 Figures = dict[str, list[float]]
@@ -47,7 +47,10 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
         "tables": f"workers tables {times(5, seconds=2)}",
         "shards": f"actors shards --rows calls,calls-256,messages,chain,chains {times(5, few)}",
         "related": f"actors shards --rows related-chains {times(7, few, 2)}",
-        "raft": f"peers --rows group,kv {times(5, '--warmup 0.3')}",
+        **{part: f"peers --brief --rows {','.join(rows)} {times(7, '--warmup 0.3')}"
+           for part, rows in (("raft", ("group", "group_single")), ("groups", peer_rows.IN_TURN),
+                              ("random_groups", peer_rows.AT_RANDOM))},
+        "kv": f"peers --rows kv {times(5, '--warmup 0.3')}",
         "failover": "failover --etcd --rounds " + ("1 --seconds 4" if is_quick else "5"),
         "nacos": f"peers --rows {NACOS_ROWS} {times(5, '--warmup 0.3')}"}
     return {name: line.split() for name, line in lines.items()}

@@ -58,6 +58,18 @@ class PeerTableTest(unittest.TestCase):
         self.assertEqual(judged("read", row), ("not measured", ""))
         self.assertIn("2 without a result", peer_table.as_text({"read": row}))
 
+    def test_a_brief_row_keeps_its_first_comparison_and_those_with_a_target(self) -> None:
+        def sides(name: str) -> list[str]:
+            return [side.name for side in peer_rows.ROWS[name].brief().sides]
+
+        self.assertEqual(sides("turn_16x256"), ["Troupe", "dragonboat"])
+        self.assertEqual(sides("random_1000x4096"), ["Troupe", "dragonboat", "baseline"])
+
+    def test_every_comparison_names_sides_of_its_row(self) -> None:
+        for name, row in peer_rows.ROWS.items():
+            compared = {side for one in row.comparisons for side in (one.ours, one.theirs) if side}
+            self.assertLessEqual(compared, {side.name for side in row.sides}, name)
+
 
 if __name__ == "__main__":
     unittest.main()
