@@ -256,6 +256,8 @@ groups::founding_inputs cluster::founding_inputs_of(const machine& m) const {
 
 void cluster::run_founder(machine& m) {
   auto& p = *m.running;
+  // A node that crashes before this step cannot have saved a rejection, and has reached no history.
+  m.disk.rejected_by.merge(p.rejected_by);
   if (std::exchange(p.has_update, false)) {
     auto entry = p.founder.step(founding_inputs_of(m));
     if (!entry.groups.empty()) {

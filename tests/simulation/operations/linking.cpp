@@ -117,7 +117,7 @@ void cluster::dial(machine& from, machine& to) {
 
 void cluster::reject(machine& m, const machine& by) {
   const bool is_history = knows_other_storage(by, m) || by.disk.replicas[0].cluster_id != 0;
-  if (is_history) m.disk.rejected_by.insert(by.disk.storage);
+  if (is_history) m.running->rejected_by.insert(by.disk.storage);
   m.running->founder.rejected(by.id, is_history);
   m.running->down.insert(by.id);
   m.running->has_update = true;

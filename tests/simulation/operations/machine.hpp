@@ -78,6 +78,7 @@ struct process {
   std::uint64_t saved_version = 0;
   std::uint64_t asked_round = 0;
   bool has_update = true;  ///< for the founder
+  std::set<std::uint64_t> rejected_by{};  ///< not yet in the disk's `rejected_by`
 };
 
 struct flags {
