@@ -17,6 +17,35 @@ constexpr std::size_t direct_messages_max = 10;
 
 thread_local int turns_on_stack = 0;
 thread_local std::chrono::steady_clock::time_point stack_deadline;
+thread_local bool is_stack_logged = false;
+
+/// The turns on one stack share a time limit. If they block the thread, the log names only the
+/// innermost one that took too long.
+class turn_on_stack {
+ public:
+  explicit turn_on_stack(caf::scheduled_actor& actor)
+      : clock_(actor.clock()), name_(actor.name()), began_(clock_.now()) {
+    if (turns_on_stack++ > 0) return;
+    stack_deadline = began_ + stack_time_max;
+    is_stack_logged = false;
+  }
+  turn_on_stack(const turn_on_stack&) = delete;
+  turn_on_stack& operator=(const turn_on_stack&) = delete;
+  ~turn_on_stack() {  // NOLINT(bugprone-exception-escape): only bad_alloc is possible
+    --turns_on_stack;
+    const auto took = clock_.now() - began_;
+    if (took > held_thread_max && !std::exchange(is_stack_logged, true)) {
+      note_held_thread(name_, took);
+    }
+  }
+
+  [[nodiscard]] bool is_over() const { return clock_.now() >= stack_deadline; }
+
+ private:
+  caf::actor_clock& clock_;
+  const char* name_;
+  std::chrono::steady_clock::time_point began_;
+};
 
 caf::mailbox_element_ptr next_message(caf::scheduled_actor& actor) {
   actor.mailbox().fetch_more();
@@ -48,21 +77,13 @@ bool allows_direct_turns(const caf::resumable& job) {
 
 caf::resumable::resume_result take_plain_turn(caf::resumable& job, std::size_t messages_max) {
   auto& actor = static_cast<caf::scheduled_actor&>(job);
-  const held_thread watched([&] { return actor.name(); });
-  if (turns_on_stack++ == 0) stack_deadline = actor.clock().now() + stack_time_max;
+  const turn_on_stack turn(actor);
   actor.context(actor.home_system().dummy_execution_unit());  // its other sends are queued
-  auto then = caf::resumable::resume_later;
-  for (std::size_t handled = 1; then == caf::resumable::resume_later; ++handled) {
-    if (!handle_next_message(actor)) {
-      then = caf::resumable::done;
-    } else if (actor.mailbox().try_block()) {
-      then = caf::resumable::awaiting_message;
-    } else if (handled == messages_max || actor.clock().now() >= stack_deadline) {
-      break;
-    }
+  for (std::size_t handled = 1;; ++handled) {
+    if (!handle_next_message(actor)) return caf::resumable::done;
+    if (actor.mailbox().try_block()) return caf::resumable::awaiting_message;
+    if (handled == messages_max || turn.is_over()) return caf::resumable::resume_later;
   }
-  --turns_on_stack;
-  return then;
 }
 
 /// CAF has added a reference to `woken`, which the scheduler would release after the turn.

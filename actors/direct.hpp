@@ -11,6 +11,7 @@
 #pragma once
 
 #include <atomic>
+#include <caf/detail/scope_guard.hpp>
 #include <cstddef>
 #include <utility>
 
@@ -55,11 +56,10 @@ void send_direct(const Handle& to, Message m) {
 template <class Self, class Handle, class Message>
 auto request_direct(Self* self, const Handle& to, Message m) {
   senders_stack here(self->home_system());
-  auto* const usual = self->context();
+  const auto restore =
+      caf::detail::make_scope_guard([self, usual = self->context()] { self->context(usual); });
   self->context(&here);
-  auto response = self->request(to, caf::infinite, std::move(m));
-  self->context(usual);
-  return response;
+  return self->request(to, caf::infinite, std::move(m));
 }
 
 }  // namespace troupe::actors

@@ -50,7 +50,7 @@ struct caller_state {
   std::vector<std::weak_ptr<promise>> asked;
   alarm next_sweep;  ///< also for entries that are applied late
   late_apply late;
-  raft::log_index last_late;  ///< of the entries that were left for later; none if one is held
+  raft::log_index last_late;  ///< queries wait for this entry, because it was left for later
   bool is_leader = false;
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
@@ -364,6 +364,8 @@ void expire(self_pointer self) {
     waiting.second.done->fail(error_code::read_timed_out, "the replica did not catch up in time");
     return true;
   });
+  // The store is stalled, or the processor slow. Local reads go on meanwhile, as on any replica.
+  if (!state.applying.empty() && now >= state.handed_over + sweep_interval) state.last_late = {};
   serve_ready_queries(state);
   if (!state.proposals.empty()) sweep_by(self, first_deadline);
   if (!state.queries.empty()) sweep_by(self, now);  // no message says when the processor is free
@@ -387,6 +389,7 @@ void take_committed(self_pointer self, raft::entries& entries) {
 }
 
 void take_queries(self_pointer self, serve_queries& ready) {
+  if (ready.queries.empty()) return apply_next(self);
   auto& state = self->state;
   const auto now = self->clock().now();
   state.late.queried(now);

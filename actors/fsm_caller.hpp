@@ -4,7 +4,8 @@
 //
 //   accepts  expect_applied   proposals that this node appended
 //            committed        entries to apply, consecutive
-//            serve_queries    queries to pass on once an index is applied
+//            serve_queries    queries to pass on once an index is applied. Even without any, the
+//                             entries that were left for later are applied
 //            leadership       passed on to the processor; an election only once an entry of its
 //                             term is applied
 //            woken            from the ticker

@@ -9,6 +9,7 @@
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/queues/channel_check.hpp"
+#include "groups/member/group_actor.hpp"
 #include "groups/replicas/problems.hpp"
 #include "node/node_internals.hpp"
 
@@ -390,9 +391,11 @@ call_result app_views::pin_here(const std::string& view, const nlohmann::json& s
   for (const auto& shard : shards) {
     const raft::group_id id{shard.at("id").get<std::uint64_t>()};
     const raft::log_index held_at{shard.at("index").get<std::uint64_t>()};
-    if (const auto entry = parts.groups->find(id); entry && !is_healthy_replica(*entry)) continue;
+    const auto entry = parts.groups->find(id);
+    if (entry && !is_healthy_replica(*entry)) continue;
     auto state = parts.states->pin(id);
     while (state && state->point.index < held_at && steady_clock::now() < end) {
+      if (entry) groups::apply_collected(*entry);
       std::this_thread::sleep_for(milliseconds{2});
       state = parts.states->pin(id);
     }

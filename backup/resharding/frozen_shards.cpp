@@ -7,6 +7,7 @@
 
 #include "codec/group_name.hpp"
 #include "durable/shard/storage/rows.hpp"
+#include "groups/member/group_actor.hpp"
 #include "groups/replicas/problems.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/database/state_keys.hpp"
@@ -69,6 +70,7 @@ std::shared_ptr<const state_view> pin_frozen(node& on, raft::group_id id, std::u
     if (!state) continue;
     const auto mark = durable::find_row<durable::restore_mark>(*state->records, key);
     if (mark && is_frozen_with(*mark, number)) return state->records;
+    groups::apply_collected(*entry);
   }
   return nullptr;
 }

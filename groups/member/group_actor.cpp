@@ -266,4 +266,11 @@ group_actor spawn_group(caf::actor_system& system, services node, group_spec spe
   return system.spawn(make_group, std::move(node), std::move(spec));
 }
 
+void apply_collected(const group_entry& entry) {
+  const auto replica = entry.actor();
+  if (!replica) return;
+  using callback = decltype(status_request::done)::element_type;
+  actors::send(*replica, status_request{std::make_shared<callback>([](auto&&...) {})});
+}
+
 }  // namespace troupe::groups

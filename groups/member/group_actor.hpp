@@ -29,10 +29,15 @@
 #pragma once
 
 #include "groups/messages.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/services.hpp"
 
 namespace troupe::groups {
 
 group_actor spawn_group(caf::actor_system& system, services node, group_spec spec);
+
+/// For code that waits for a replica's state without a query: a follower that applies late
+/// applies what it has collected.
+void apply_collected(const group_entry& entry);
 
 }  // namespace troupe::groups

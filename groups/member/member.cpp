@@ -38,6 +38,13 @@ raft::core_options core_options_of(const node_facts& facts, const group_spec& sp
   return options;
 }
 
+/// A direct turn saves a fixed cost. A large batch gains more from running on another thread.
+template <class Handle, class Message>
+void send_entries(const Handle& to, Message m, std::size_t count) {
+  constexpr std::size_t direct_entries_max = 64;
+  count <= direct_entries_max ? send_direct(to, std::move(m)) : send(to, std::move(m));
+}
+
 }  // namespace
 
 // ---- starting and stopping ---------------------------------------------------------------------
@@ -237,7 +244,11 @@ bool member::rescue(const rescue_request& r, clock::time_point now) {
 }
 
 group_status member::status(clock::time_point now) {
-  if (serving()) writes_.poll(core());
+  if (serving()) {
+    writes_.poll(core());
+    // A caller that polls for an applied index must not wait for a follower that applies late.
+    if (replica_.applied < core().commit()) send(replica_.fsm_caller, actors::serve_queries{});
+  }
   return status_.describe(now);
 }
 
@@ -274,7 +285,7 @@ void member::flush(clock::time_point now) {
     // First, because another thread may apply the entries and complete their requests at once.
     if (!traced_.empty()) traced_.follow(core().status());
     if (!handle_output(now)) return;
-  } while (!writes_.wait(core()));
+  } while (!writes_.wait(core(), !traced_.empty()));
 
   agreement_.flushed();
   snapshots_.flushed();
@@ -445,7 +456,8 @@ bool member::handle_output(clock::time_point now) {
     snapshots_.export_for(out.snapshots);
     if (!out.committed.empty()) {
       changes_.committed(out.committed);
-      send_direct(replica_.fsm_caller, actors::committed{std::move(out.committed)});
+      const auto count = out.committed.size();
+      send_entries(replica_.fsm_caller, actors::committed{std::move(out.committed)}, count);
     }
     serve_reads(out.reads);
     for (const auto id : out.reads_failed) postpone(reads_.failed(id));
@@ -515,7 +527,9 @@ void member::send_messages(std::vector<raft::message>&& messages) {
     std::vector<raft::message> run(std::make_move_iterator(next), std::make_move_iterator(end));
     next = end;
     if (to_replicator) {
-      send_direct(replicator_for(peer), actors::replicate{std::move(run)});
+      const auto* append = std::get_if<raft::append_request>(&run.front().body);
+      const auto count = append == nullptr ? 0 : append->entries.size();
+      send_entries(replicator_for(peer), actors::replicate{std::move(run)}, count);
     } else {
       replica_.node.links->send(peer, actors::outbound{replica_.spec.id, std::move(run)});
     }

@@ -32,10 +32,10 @@ class pending_writes {
   }
   /// Reads the mark. False if it has not moved.
   bool poll(raft::core& core) { return stable(core, mark_->reached()); }
-  /// Asks the log writer for a notification if the core waits for one. False if more has become
-  /// durable meanwhile, so that the core may have new output.
-  bool wait(raft::core& core) {
-    mark_->want_news(core.awaits_storage());
+  /// Asks the log writer for a notification if the core waits for one, or a trace needs the time.
+  /// False if more has become durable meanwhile, so that the core may have new output.
+  bool wait(raft::core& core, bool is_traced) {
+    mark_->want_news(is_traced || core.awaits_storage());
     return !poll(core);
   }
 

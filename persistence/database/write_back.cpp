@@ -94,9 +94,10 @@ void write_back::note(const std::shared_ptr<held_writes>& group, bool is_pressin
   {
     const std::lock_guard guard(mutex_);
     if (is_new) waiting_.push_back(group);
-    // The first waiting group has woken the thread for this round.
-    const bool is_awake = is_pressing ? std::exchange(is_pressed_, true) : waiting_.size() > 1;
-    if (is_awake) return;
+    // Further groups join the round that the first one has woken the thread for.
+    const bool is_first = is_new && waiting_.size() == 1;
+    const bool ends_pause = is_pressing && !std::exchange(is_pressed_, true);
+    if (!is_first && !ends_pause) return;
   }
   wake_.notify_one();
 }

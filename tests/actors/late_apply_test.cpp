@@ -70,10 +70,16 @@ TEST_CASE("late apply: local reads see every collected entry, although those tak
 TEST_CASE("late apply: a local read does not wait for a collected entry that cannot be applied") {
   busy_follower r;
   r.commit_each(5);
-  r.processor->lacks_for = "c4";
+  SECTION("memory is short") {
+    r.processor->lacks_for = "c4";
+  }
+  SECTION("the store is stalled") {
+    r.processor->holds = true;
+  }
   r.ask(0, "q");
   r.t.pass(200ms);
   CHECK(*r.heard == answers{"q"});
+  if (r.processor->holds) r.answer();
 }
 
 TEST_CASE("late apply: whatever needs the entries gets them at once") {
@@ -94,6 +100,9 @@ TEST_CASE("late apply: whatever needs the entries gets them at once") {
     r.ask(r.committed + 20, "q");
     r.commit_each(20);
     CHECK(*r.heard == answers{"q"});
+  }
+  SECTION("a caller that polls the status") {
+    actors::send(*r.caller, actors::serve_queries{});
   }
   SECTION("a waiting poll") {
     r.may_apply_late = false;

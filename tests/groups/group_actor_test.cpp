@@ -194,15 +194,17 @@ TEST_CASE("a follower whose unfinished write is committed is woken when that is 
   CHECK(*g.applied == texts{"e1", "e2"});
 }
 
-TEST_CASE("a leader is woken by its own log") {
+TEST_CASE("a leader is woken by its own log only if a follower has responded first") {
   scripted_group g;
   g.start();
   const auto term = g.lead();
   g.acknowledge(term, 1);
   g.propose("a");
   g.t.run();
+  const bool has_responded = GENERATE(true, false);
+  if (has_responded) g.acknowledge(term, 2);
   const auto& job = g.writer->jobs.back();
-  CHECK(job.mark->move_to(job.write->sequence));
+  CHECK(job.mark->move_to(job.write->sequence) == has_responded);
 }
 
 TEST_CASE("a higher term that arrives before queued proposals takes them all along", "[trap-16]") {

@@ -125,7 +125,9 @@ class scripted_group {
   /// Says that everything written so far is durable, and lets the replies go.
   void sync() {
     if (writer->jobs.empty()) return;
-    actors::send_urgent(*member, actors::log_stable{writer->jobs.back().write->sequence});
+    const auto& job = writer->jobs.back();
+    static_cast<void>(job.mark->move_to(job.write->sequence, t.now()));
+    actors::send_urgent(*member, actors::log_stable{job.write->sequence});
     t.run();
   }
   template <class Body>

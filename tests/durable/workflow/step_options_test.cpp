@@ -258,8 +258,10 @@ TEST_CASE("retry-now gives a failing effect one further attempt with the same ke
   const auto slow = app("jobs").workflows<scripted>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); },
       {.retry_delay_min = 10min, .retry_delay_max = 10min});
+  auto options = at_level(5);
+  options.repeats = false;  // a repeated attempt would count as a further one
   scripted_cluster c([](workflow& w, const job&) { return w.effect(echo{"a"}).get(); }, slow,
-                     at_level(5));
+                     options);
   std::vector<std::string> keys;
   c.sim.stub<echo>([&](const echo& e, const attempt& a) -> outcome<std::string> {
     keys.emplace_back(a.key);
