@@ -165,6 +165,12 @@ enum class feature : std::uint8_t {
   held_permits = 5,
   /// Workers may send the record members of runs.md#from-level-5, such as offers.
   extended_records = 5,
+  /// A cancellation outlasts restarts and overtakes an end, and a finished run can be stopped.
+  run_endings = 6,
+  /// A retry gets its permit before the first attempts that wait for the same limit.
+  retries_first = 6,
+  /// A start can replace a run that has ended.
+  key_reuse = 6,
 
   // ---- accounts ---------------------------------------------------------------------------------
   /// Services and end users can have tokens. A restore ends those of services.

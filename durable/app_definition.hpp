@@ -86,6 +86,7 @@ struct handler_input {
   std::uint32_t migrate_from = 0;
   bool has_thrown = false;  ///< see work_item::has_thrown()
   first_signal signal{};
+  bool reuses_key = false;  ///< of a start: it replaces a run that has ended
 };
 
 struct handler_output {

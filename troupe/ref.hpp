@@ -129,24 +129,16 @@ class ref {
   }
 
  protected:
-  /// For a workflow's run: starts it if needed, and signals it.
-  template <class Input, class Signal>
-  [[nodiscard]] std::future<outcome<void>> call_with_start(const Input& input, const Signal& queued,
-                                                           const call_options& options) const {
-    const auto both = durable::encode_start_signal(encode(input), encode(queued));
-    return future_of<void>([&](const auto& done) {
-      app_->call(address_, both, options, [done](outcome<durable::encoded_reading> r) {
+  /// For the calls of a workflow's run that are not in its `api`.
+  template <class Result>
+  [[nodiscard]] std::future<outcome<Result>> call_encoded(const durable::encoded_message& sent,
+                                                          const call_options& options) const {
+    return future_of<Result>([&](const auto& done) {
+      app_->call(address_, sent, options, [done](outcome<durable::encoded_reading> r) {
         if (!r) return done(raft::unexpected(std::move(r).error()));
-        done(durable::decode_value<void>(r->value));
+        done(durable::decode_value<Result>(r->value));
       });
     });
-  }
-
- private:
-  template <class Query>
-  static void check_query() {
-    static_assert(durable::is_query<Actor, Query>,
-                  "troupe: pass a query, whose handler is on(const troupe::context&, Query) const");
   }
 
   template <class Message>
@@ -157,6 +149,13 @@ class ref {
     auto encoded = durable::encode_message(durable::type_of<Message>(), std::addressof(message));
     encoded.name = durable::handler_name<Actor, Message>;
     return encoded;
+  }
+
+ private:
+  template <class Query>
+  static void check_query() {
+    static_assert(durable::is_query<Actor, Query>,
+                  "troupe: pass a query, whose handler is on(const troupe::context&, Query) const");
   }
 
   template <class Message>

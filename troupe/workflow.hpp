@@ -371,6 +371,12 @@ class workflow {
   durable::replay& replay_;
 };
 
+/// The option of a start that begins a new run if the key's earlier run has ended.
+struct reuse_key_t {
+  explicit reuse_key_t() = default;
+};
+inline constexpr reuse_key_t reuse_key{};
+
 /// A handle for one run. It also has the functions of an actor's ref, with their errors.
 template <durable::workflow_type Workflow>
 class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
@@ -383,19 +389,33 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
                                                  const call_options& options = {}) const {
     return this->call(input, options);
   }
+  /// Like start(), but replaces a run that has ended. Returns whether a run has begun. Needs
+  /// feature level 6.
+  [[nodiscard]] std::future<outcome<bool>> start(const durable::run_input_t<Workflow>& input,
+                                                 reuse_key_t /*option*/,
+                                                 const call_options& options = {}) const {
+    return this->template call_encoded<bool>(durable::encode_start_again(this->encode(input)),
+                                             options);
+  }
   /// Starts the run unless it exists, and signals it, in one command. An unfinished run keeps its
   /// own input, and a finished one rejects the command. Needs feature level 5.
   template <class Signal>
   [[nodiscard]] std::future<outcome<void>> start_and_signal(
       const durable::run_input_t<Workflow>& input, const Signal& queued,
       const call_options& options = {}) const {
-    if constexpr (durable::is_listed<Signal, typename durable::signals_of<Workflow>::type>) {
-      return this->call_with_start(input, queued, options);
-    } else {
-      return signal(queued, options);  // which reports the mistake
-    }
+    return this->template call_encoded<void>(encode_both(input, queued), options);
   }
-  /// This and the next two are rejected before the start and after the end.
+  /// Like start_and_signal(), but replaces a run that has ended. Returns whether a run has begun.
+  /// Needs feature level 6.
+  template <class Signal>
+  [[nodiscard]] std::future<outcome<bool>> start_and_signal(
+      const durable::run_input_t<Workflow>& input, const Signal& queued, reuse_key_t /*option*/,
+      const call_options& options = {}) const {
+    return this->template call_encoded<bool>(
+        durable::encode_start_again(encode_both(input, queued)), options);
+  }
+  /// This and the next two are rejected before the start and after the end, except for cancelling
+  /// a failed run whose steps still run.
   template <class Signal>
   [[nodiscard]] std::future<outcome<void>> signal(const Signal& queued,
                                                   const call_options& options = {}) const {
@@ -433,6 +453,17 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
   }
 
  private:
+  template <class Signal>
+  durable::encoded_message encode_both(const durable::run_input_t<Workflow>& input,
+                                       const Signal& queued) const {
+    if constexpr (durable::is_listed<Signal, typename durable::signals_of<Workflow>::type>) {
+      return durable::encode_start_signal(this->encode(input), this->encode(queued));
+    } else {
+      static_cast<void>(signal(queued));  // which reports the mistake
+      return {};
+    }
+  }
+
   static outcome<result_type> result_in(outcome<workflow::status_of<Workflow>> ended) {
     if (!ended) return raft::unexpected(std::move(ended).error());
     if (ended->phase == durable::run_phase::failed) {

@@ -161,6 +161,11 @@ encoded_message encode_start_signal(encoded_message input, encoded_message signa
           input.failure.code != error_code::ok ? input.failure : signal.failure};
 }
 
+encoded_message encode_start_again(encoded_message start) {
+  start.name = with_key_reuse(start.name);
+  return start;
+}
+
 encoded_message encode_message(const type_info& type, const void* message) {
   try {
     return {std::string(type.name), encode_or_fail("the message", type, message)};

@@ -34,6 +34,8 @@ struct encoded_message {
 
 encoded_message encode_message(const type_info& type, const void* message);
 encoded_message encode_start_signal(encoded_message input, encoded_message signal);
+/// For a start, with or without a signal.
+encoded_message encode_start_again(encoded_message start);
 
 using encoded_reading = reading<std::string>;
 using reading_callback = std::function<void(outcome<encoded_reading>)>;

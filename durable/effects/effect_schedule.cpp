@@ -385,11 +385,20 @@ void effect_schedule::start(const effect_options& options, active_effect& effect
   auto& past = histories_[effect.next.id];
   const auto paused_ms = paused_ms_since(status, effect.next.actor.type, effect.created_ms);
   // No receiver has seen its key yet, so none can have forgotten it.
-  if (past.attempts == 0 && effect.next.id >= first_own_id_) past.held_ms = paused_ms;
+  const bool is_own = effect.next.id >= first_own_id_;
+  if (past.attempts == 0 && is_own) past.held_ms = paused_ms;
+  // A run's step ages from its first attempt. A claim shows whether an earlier leader has made one.
+  if (past.attempts == 0 && effect.is_of_run && (is_own || options.at_most_once)) {
+    past.held_ms = now_ms - std::min(now_ms, effect.created_ms);
+    past.queued_for_ms = past.held_ms - std::min(past.held_ms, paused_ms);
+    past.queued_at_ms = never_ms;
+  }
   if (now_ms >= effect.created_ms + past.held_ms + last_attempt_ms(options)) {
+    const std::string cause = past.queued_at_ms == never_ms ? "" : " after waiting for its rate";
     return effect.give_up(
-        "the effect may or may not have run, and is too old for another attempt: its receiver may "
-        "have forgotten the key");
+        "the effect may or may not have run, and is too old for another attempt" + cause +
+        ": its receiver may have forgotten the key; if that keeps keys for longer, raise the "
+        "option retry_period");
   }
   if (past.is_stopped) {
     const auto last = past.last_error.empty() ? "" : "; the last error: " + past.last_error;

@@ -457,6 +457,22 @@ document start_signal_operation(const schema& active, const std::string& actor,
   return call;
 }
 
+/// `call` is the operation of the same start without that option.
+document start_again_operation(const std::string& actor, document call) {
+  const auto id = call["operationId"].get<std::string>();
+  // Not TYPE_start_again, which could take the ID of a signal.
+  call["operationId"] = "again_" + id;
+  call["summary"] = call["summary"].get<std::string>() + "; replace a run of " + actor +
+                    " that has ended";
+  for (auto& one : call["parameters"]) {
+    if (one["name"] == "Idempotency-Key") one["required"] = true;
+  }
+  call["responses"]["200"]["description"] = "Whether a run has begun.";
+  call["responses"]["200"]["content"] =
+      json_content(object_with({{"started", {{"type", "boolean"}}}}));
+  return call;
+}
+
 document events_operation(const std::string& actor, const document& event) {
   const document text = {{"type", "string"}};
   const auto entry = object_with({{"value", event}, {"cursor", text}});
@@ -606,8 +622,13 @@ std::string openapi_document(const schema& active, const openapi_options& option
       if (options.has_workers && !handler.is_query) allow_async(call);
       if (actor.is_workflow && handler.is_query && name == "status") allow_waiting(call);
       if (find_signal(active, type, name)) {
-        add("/{key}/" + start_signal_name(name), "post",
-            start_signal_operation(active, type, name, call, types));
+        auto both = start_signal_operation(active, type, name, call, types);
+        add("/{key}/" + with_key_reuse(start_signal_name(name)), "post",
+            start_again_operation(type, both));
+        add("/{key}/" + start_signal_name(name), "post", std::move(both));
+      }
+      if (actor.is_workflow && name == "start") {
+        add("/{key}/" + with_key_reuse(name), "post", start_again_operation(type, call));
       }
       add("/{key}/" + name, "post", std::move(call));
     }

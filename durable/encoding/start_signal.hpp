@@ -1,5 +1,7 @@
-// start_signal: the call that starts a run if needed and signals it. Its name is "start.SIGNAL",
-// which no handler can have, so it needs no place in a schema. From level 5.
+// start_signal: the further calls that start a run. "start.SIGNAL" also signals it, from level 5.
+// "start-again" and "start-again.SIGNAL" also replace a run that has ended, from level 6, and
+// return whether a run has begun. No handler can have these names, so they need no place in a
+// schema, and an earlier release rejects them.
 #pragma once
 
 #include <string>
@@ -10,7 +12,9 @@
 
 namespace troupe::durable {
 
-/// Its message. Both values are encoded.
+inline constexpr std::string_view start_again_name = "start-again";
+
+/// The message of a start with a signal. Both values are encoded.
 struct start_signal {
   raft::bytes input{};
   raft::bytes signal{};
@@ -20,18 +24,34 @@ struct start_signal {
 std::string start_signal_name(std::string_view signal);
 /// Empty if this is the name of any other call.
 std::string_view signal_after_start(std::string_view name);
+/// For "start" or "start.SIGNAL": the name of the same call if it may reuse the run's key.
+std::string with_key_reuse(std::string_view name);
+bool is_start_again(std::string_view name);
+/// Whether it is any of these calls.
+bool is_extended_start(std::string_view name);
 
 struct call_part {
   std::string name;
   std::string message;
 };
 
-/// The start and the signal, or else the call itself. The messages are unchecked.
+/// The handlers behind a call: the start and any signal, or else the call itself. The messages are
+/// unchecked.
 std::vector<call_part> parts_of_call(std::string_view name, std::string_view message);
+
+/// The signal among these parts, with an empty name if there is none.
+inline call_part signal_in(const std::vector<call_part>& parts) {
+  return parts.size() > 1 ? parts.back() : call_part{};
+}
 
 /// Error: invalid_argument, unless the type is a workflow with this signal.
 raft::expected<const schema_handler*, error> find_signal(const schema& active,
                                                          std::string_view type,
                                                          std::string_view name);
+
+/// Like find_public_handler(), but also for these calls. It returns the handler of their last part.
+raft::expected<const schema_handler*, error> find_called_handler(const schema& active,
+                                                                 std::string_view type,
+                                                                 std::string_view name);
 
 }  // namespace troupe::durable

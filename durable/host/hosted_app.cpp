@@ -426,6 +426,13 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
               needs_level_message(codec::feature::start_signals, "a start with a signal"),
               {}}));
   }
+  if (call != nullptr && is_start_again(call->name) &&
+      !codec::supports(node_.facts->nodes->agreed(), codec::feature::key_reuse)) {
+    return done(raft::unexpected(
+        error{error_code::refused,
+              needs_level_message(codec::feature::key_reuse, "reusing a run's key"),
+              {}}));
+  }
   // It is meant for every shard, so it must not succeed on only some.
   if (actor_in(command) == nullptr) {
     if (may_be_outdated()) return done(raft::unexpected(being_resharded(app_->name)));

@@ -60,6 +60,7 @@ class record_reader {
 
   std::string read(const json_object& in) {
     if (in.text("kind") == progress_name) return read_progress(in);
+    if (in.text("kind") == undo_record_name) return read_undo(in);
     run_record out{.kind = static_cast<record_kind>(choice_in(in, "kind", record_names) + 1)};
     out.step = static_cast<step_number>(in.number("step", 1, UINT32_MAX, 0));
     switch (out.kind) {
@@ -182,14 +183,26 @@ class record_reader {
                     : text_in(in, "error");
     if (in.flag("caught")) out.flags |= record_flag::caught;
     if (in.flag("can_undo")) out.flags |= record_flag::undoes;
-    if (in.find("steps") == nullptr) return;
+    if (in.find("steps") != nullptr) out.check = steps_in(in);
+  }
+
+  std::string_view steps_in(const json_object& in) {
     step_set steps;
     for (const auto& one : in.list("steps", named_steps_max)) {
       const auto number = one.is_number_unsigned() ? one.get<std::uint64_t>() : 0;
       if (number == 0 || number > INT32_MAX) in.fail("steps", "must have the numbers of steps");
       steps.insert(static_cast<step_number>(number));
     }
-    out.check = key_ = encode_fields(steps);
+    return key_ = encode_fields(steps);
+  }
+
+  /// It travels like progress.
+  std::string read_undo(const json_object& in) {
+    in.allow({"kind", "error", "steps"});
+    return encode_record({.kind = record_kind::event,
+                          .name = undo_record_name,
+                          .value = in.text("error"),
+                          .check = steps_in(in)});
   }
 
   /// It travels as an event without a step, which all releases reject alike below level 5.
@@ -234,7 +247,10 @@ class record_writer {
     switch (record.kind) {
       case record_kind::start:
         write_value("input", type_, "start", &schema_handler::message, record.value);
-        if (record.has(record_flag::level_5)) add_.number("level", 5);
+        if (record.has(record_flag::level_5)) {
+          add_.number("level", record.has(record_flag::level_6) ? 6 : 5);
+        }
+        if (record.has(record_flag::has_ended)) add_.json("has_ended", "true");
         break;
       case record_kind::resume:
         if (record.has(record_flag::undoes)) add_.json("undoes", "true");

@@ -43,12 +43,13 @@ void cpp_run::record_options() {
   if (has_stop_rule()) journal_.append({.kind = record_kind::options, .value = stop_options});
 }
 
-encoded_outcome cpp_run::start_with(std::string_view input, const run_parent& parent) {
+encoded_outcome cpp_run::start_with(std::string_view input, const run_parent& parent,
+                                    const first_signal& first, bool reuses_key) {
   if (parent.id != 0 && input.empty()) return reject(name().append(child_is_gone));
   if (state_.phase.empty() && !backend_.supports(codec::feature::stop_rule) && has_stop_rule()) {
     return reject(needs_level_message(codec::feature::stop_rule, stop_rule_text));
   }
-  return start(input, codec::checksum64(input), parent);
+  return start(input, codec::checksum64(input), parent, first, reuses_key);
 }
 
 /// The first pass is left to the timer, so that a loop of restarts does not block the shard.
@@ -91,6 +92,7 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
   header.awaited = std::move(result.awaited);
   switch (result.how) {
     case end::waiting:
+      if (backend_.supports(codec::feature::run_endings)) show_error(pass.error_while_undoing());
       return;
     case end::stuck:
       become_stuck(std::move(result.text));
@@ -247,6 +249,7 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
   if (number == 0 && !has_step(response.request_id)) {
     const bool was_wait = end_earlier_step(store_, response.request_id);
     if (response.failure.code != error_code::ok && !was_wait) {
+      end_earlier_child(backend_, std::to_string(response.request_id));  // it has not started
       report_late_failure(response.failure.message);
     }
   }
@@ -288,8 +291,12 @@ std::uint32_t cpp_run::flags_of_failure(step_number number, const handler_input&
     return 0;
   }
   const auto facts = failure_facts::decode(response.message);
-  return (facts.may_have_run || step.was_uncertain ? record_flag::may_have_run : 0) |
-         (facts.at_most_once ? record_flag::at_most_once : 0);
+  auto flags = (facts.may_have_run || step.was_uncertain ? record_flag::may_have_run : 0) |
+               (facts.at_most_once ? record_flag::at_most_once : 0);
+  if (!backend_.supports(codec::feature::run_endings)) return flags;
+  if (response.failure.code == error_code::too_large) flags |= record_flag::unstorable;
+  if (facts.has_not_begun && !step.was_uncertain) flags |= record_flag::not_begun;
+  return flags;
 }
 
 encoded_outcome cpp_run::end_step(step_number number, step_state how, std::string_view payload,
@@ -349,8 +356,26 @@ void cpp_run::end_retry_delay(step_number number) {
   backend_.effect({.name = std::string(retry_wake_name)}, std::to_string(step.id));
 }
 
-bool cpp_run::review_earlier_steps() {
-  return stop_earlier_effects(store_);
+bool cpp_run::review_earlier_effects() {
+  return stop_earlier_effects(store_, store_.is_stopping() || is_cancelled_after_end());
+}
+
+bool cpp_run::has_earlier_effects() const {
+  return durable::has_earlier_effects(store_);
+}
+
+bool cpp_run::follows_stop_rule() {
+  return journal_.totals().options == stop_options;
+}
+
+/// Only the shard's leader knows more.
+bool cpp_run::has_begun(step_number number) {
+  const auto& step = journal_.step(number);
+  return !step.awaits_permit() || step.was_uncertain;
+}
+
+void cpp_run::end_retries(step_number number) {
+  store_.stop_retries(number);
 }
 
 // ---- parents and children ----------------------------------------------------------------------
@@ -375,7 +400,9 @@ encoded_outcome cpp_run::take_permit(const child_message& grant) {
     return unchanged();
   }
   // The next batch of review_steps() ends this step, and returns the permit.
-  if (journal_.totals().is_terminated || is_stopped(number)) return unchanged();
+  if (journal_.totals().is_terminated || is_stopped(number) || is_given_up(number)) {
+    return unchanged();
+  }
   store_.start_permitted_step(number);
   return save();
 }
@@ -383,14 +410,22 @@ encoded_outcome cpp_run::take_permit(const child_message& grant) {
 encoded_outcome cpp_run::end_child(const child_message& ended) {
   if (ended.parent_type == limit_type) return take_permit(ended);
   const auto number = find_pending(ended.id);
-  if (ended.is_failed && !has_step(ended.id)) report_late_failure(ended.payload.view());
+  if (!has_step(ended.id) && !end_earlier_child(backend_, std::to_string(ended.id)) &&
+      ended.is_failed) {
+    report_late_failure(ended.payload.view());
+  }
   if (number == 0) return unchanged();
   return end_step(number, ended.is_failed ? step_state::failed : step_state::completed,
                   ended.payload.view());
 }
 
-void cpp_run::stop_child(step_number number, bool terminates) {
-  store_.stop_child(journal_.step(number), terminates);
+std::string cpp_run::id_of_child(step_number number) {
+  return std::to_string(journal_.step(number).id);
+}
+
+void cpp_run::send_stop(const child_link& child, bool terminates) {
+  store_.send_to_run(child.type, child.key, cancel_child_name,
+                     {.id = std::stoull(child.id), .is_failed = terminates});
 }
 
 void cpp_run::report_to_parent() {

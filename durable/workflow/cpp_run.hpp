@@ -15,7 +15,8 @@ class cpp_run final : public run_engine {
     return is_unfinished() && journal_.header().parent.id == id;
   }
   [[nodiscard]] bool has_parent(const child_message& parent) const;
-  encoded_outcome start_with(std::string_view input, const run_parent& parent);
+  encoded_outcome start_with(std::string_view input, const run_parent& parent,
+                             const first_signal& first, bool reuses_key);
   /// The parent has repeated its step with this request, so it has not acted on the failure.
   encoded_outcome retry_for(std::uint64_t request_id);
   /// The response to a call, an effect or the start of a child.
@@ -36,11 +37,16 @@ class cpp_run final : public run_engine {
   [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
   void do_timed_work() override;
   void set_timer(std::optional<std::int64_t> due_ms) override;
-  void stop_child(step_number number, bool terminates) override;
+  [[nodiscard]] std::string id_of_child(step_number number) override;
+  void send_stop(const child_link& child, bool terminates) override;
+  [[nodiscard]] bool follows_stop_rule() override;
+  [[nodiscard]] bool has_begun(step_number number) override;
+  void end_retries(step_number number) override;
   void stop_step(step_number number) override;
   void end_retry_delay(step_number number) override;
   void review_step(step_number number) override;
-  bool review_earlier_steps() override;
+  bool review_earlier_effects() override;
+  [[nodiscard]] bool has_earlier_effects() const override;
   void report_to_parent() override;
 
   /// The pending step with this ID, or 0.

@@ -51,11 +51,10 @@ bool end_earlier_step(run_store& store, std::uint64_t id) {
   return false;
 }
 
-bool stop_earlier_effects(run_store& store) {
+bool stop_earlier_effects(run_store& store, bool is_cancelled) {
   auto& backend = store.backend;
   const bool is_terminated = store.journal.totals().is_terminated;
-  if (!backend.supports(codec::feature::outstanding_steps) ||
-      (!is_terminated && !store.is_stopping())) {
+  if (!backend.supports(codec::feature::outstanding_steps) || (!is_terminated && !is_cancelled)) {
     return false;
   }
   const std::string from(1, is_terminated ? earlier_shielded_effect : earlier_unshielded_effect);
@@ -69,6 +68,16 @@ bool stop_earlier_effects(run_store& store) {
     backend.erase_row(earlier_table, key);
   }
   return keys.size() == earlier_stops_max;
+}
+
+bool has_earlier_effects(const run_store& store) {
+  bool is_found = false;
+  store.backend.scan_rows(earlier_table, std::string(1, earlier_shielded_effect),
+                          [&](std::string_view /*key*/, std::string_view /*value*/) {
+                            is_found = true;
+                            return false;
+                          });
+  return is_found;
 }
 
 }  // namespace troupe::durable

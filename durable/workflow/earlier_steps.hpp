@@ -14,8 +14,9 @@ void keep_earlier_steps(run_store& store);
 /// For a response without a step in the journal. Returns whether the step has only waited for
 /// another run, so that its failure needs no report.
 bool end_earlier_step(run_store& store, std::uint64_t id);
-/// Ends the retries of the earlier effects if the run is stopping or terminated. It handles one
+/// Ends the retries of the earlier effects if the run is cancelled or terminated. It handles one
 /// batch, and returns whether more may remain.
-bool stop_earlier_effects(run_store& store);
+bool stop_earlier_effects(run_store& store, bool is_cancelled);
+[[nodiscard]] bool has_earlier_effects(const run_store& store);
 
 }  // namespace troupe::durable

@@ -15,8 +15,9 @@ namespace {
 /// More than the fields of a record need, apart from its texts.
 constexpr std::size_t record_overhead_bytes = 64;
 constexpr char arguments_row = 'a';
-constexpr auto result_flags =
-    record_flag::threw | record_flag::may_have_run | record_flag::at_most_once;
+constexpr auto result_flags = record_flag::threw | record_flag::may_have_run |
+                              record_flag::at_most_once | record_flag::unstorable |
+                              record_flag::not_begun;
 
 std::string check_of(std::string_view arguments) {
   return std::to_string(codec::checksum64(arguments));
@@ -41,7 +42,8 @@ journal::journal(std::string_view stored, context_backend* rows) : rows_(rows) {
   if (!stored.empty()) load(stored);
 }
 
-void journal::begin(journal_form form, std::string_view input, std::int64_t now_ms) {
+void journal::begin(journal_form form, std::string_view input, std::int64_t now_ms,
+                    std::uint32_t start_flags) {
   erase_rows();
   journal next({}, rows_);
   next.form_ = form;
@@ -51,7 +53,7 @@ void journal::begin(journal_form form, std::string_view input, std::int64_t now_
   if (form == journal_form::single_field) {
     input_ = input;
   } else {
-    append({.kind = record_kind::start, .time_ms = now_ms, .value = input});
+    append({.kind = record_kind::start, .flags = start_flags, .time_ms = now_ms, .value = input});
   }
 }
 
@@ -82,6 +84,11 @@ run_record journal::record_at(record_place place) {
 
 std::string_view journal::input() {
   return form_ == journal_form::indexed ? record_at({}).value : input_;
+}
+
+bool journal::reuses_keys() {
+  return form_ == journal_form::indexed ? record_at({}).has(record_flag::reuses_keys)
+                                        : reuses_keys_;
 }
 
 std::string_view journal::result() {
@@ -235,6 +242,7 @@ void journal::apply(const run_record& record, record_place place) {
   switch (record.kind) {
     case record_kind::start:
       input_ = record.value;
+      reuses_keys_ = record.has(record_flag::reuses_keys);
       return;
     case record_kind::step:
       return add_step(record, place);

@@ -121,9 +121,10 @@ struct journal_step {
   [[nodiscard]] bool awaits_permit() const {
     return state == step_state::pending && stage == effect_stage::waiting;
   }
-  /// Whether a C++ effect has stopped waiting for its first permit.
+  /// Whether a C++ effect was stopped before its first attempt.
   [[nodiscard]] bool has_never_run() const {
-    return state == step_state::uncertain && request.limit != 0 && !was_permitted;
+    return state == step_state::uncertain &&
+           (has(record_flag::not_begun) || (request.limit != 0 && !was_permitted));
   }
   /// Whether `resume`, or else `retry`, can repeat it. A call with an unknown outcome must not run
   /// twice.
@@ -218,7 +219,8 @@ class journal {
   journal& operator=(journal&&) = default;
 
   /// Replaces all records with this input. The header stays.
-  void begin(journal_form form, std::string_view input, std::int64_t now_ms);
+  void begin(journal_form form, std::string_view input, std::int64_t now_ms,
+             std::uint32_t start_flags = 0);
   /// Writes the rows that are due, and returns the new value of the field.
   [[nodiscard]] std::string save();
 
@@ -236,6 +238,8 @@ class journal {
   void set_owner_state(std::string state) { owner_state_ = keep(std::move(state)); }
 
   [[nodiscard]] std::string_view input();
+  /// See record_flag::reuses_keys.
+  [[nodiscard]] bool reuses_keys();
   /// Empty unless the run has completed.
   [[nodiscard]] std::string_view result();
 
@@ -296,6 +300,7 @@ class journal {
   journal_totals totals_;
   std::string_view owner_state_;
   std::string_view input_;
+  bool reuses_keys_ = false;  ///< if it is read whole
   std::string_view result_;
   std::vector<journal_step> steps_;                    ///< if it is read whole
   std::map<step_number, journal_step> indexed_steps_;  ///< those that have been used

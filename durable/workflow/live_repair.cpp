@@ -71,9 +71,13 @@ bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_ret
     live_.undelivered.erase(number);
     const bool retries_child =
         backend_.supports(codec::feature::step_repair) && may_have_started_child(journal_, number);
+    const bool keeps_key = step.state != step_state::failed;
     tell({.kind = record_kind::repeat,
-          .flags = step.state == step_state::failed ? record_flag::new_key : 0,
+          .flags = keeps_key ? 0 : record_flag::new_key,
           .step = number});
+    if (keeps_key && backend_.supports(codec::feature::run_endings)) {
+      journal_.change_step(number).flags |= record_flag::may_have_run;  // see has_begun()
+    }
     dispatch(number, retries_child);
     has_repeated = true;
   }

@@ -11,6 +11,7 @@
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/inspection.hpp"
+#include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 #include "troupe/outcome.hpp"
@@ -67,6 +68,8 @@ namespace {
 
 /// The note of a request that retries a failed child, and never starts one.
 constexpr std::string_view retry_tag = "retry";
+/// Follows the tag of a request whose child may replace a finished run.
+constexpr char key_reuse_mark = '+';
 
 void count_down(std::uint32_t& count) {
   if (count > 0) --count;
@@ -210,8 +213,11 @@ void live_run::proceed(record_kind arrived, std::string_view /*signal_name*/) {
 void live_run::before_saving() {
   const auto& totals = journal_.totals();
   const auto limits = journal_.limits();
-  const bool is_near =
-      totals.steps >= limits.steps_max / 5 * 4 || !journal_.has_room(limits.bytes_max / 5);
+  // Half, because a worker may work through a full queue of signals before it learns of this.
+  const bool has_many_timers =
+      live_.timers >= step_timers_max / 2 && backend_.supports(codec::feature::run_endings);
+  const bool is_near = totals.steps >= limits.steps_max / 5 * 4 ||
+                       !journal_.has_room(limits.bytes_max / 5) || has_many_timers;
   if (is_near && is_unfinished() && !std::exchange(live_.is_near_limit, true)) {
     tell({.kind = record_kind::near_limit});
   }
@@ -268,13 +274,16 @@ encoded_outcome live_run::start_as_child(const work_item& request, std::uint64_t
   if (request.kind != work_kind::request) return reject(request.name + " must be a request");
   responds_later_ = true;
   const auto& parent = journal_.header().parent;
+  std::string_view tag = request.tag;
+  const bool reuses_key = tag.starts_with(live_prefix) && tag.ends_with(key_reuse_mark);
+  if (reuses_key) tag.remove_suffix(1);
   // The parent has repeated this step, so it has not acted on the failure.
-  if (state_.phase == run_phase::failed && parent.tag == request.tag &&
+  if (state_.phase == run_phase::failed && parent.tag == tag &&
       parent.type == request.sender.type && parent.key == request.sender.key) {
     return retry_for(request);
   }
   return start(request.payload, input_hash,
-               {request.id, request.sender.type, request.sender.key, request.tag});
+               {request.id, request.sender.type, request.sender.key, tag}, {}, reuses_key);
 }
 
 encoded_outcome live_run::retry_for(const work_item& request) {
@@ -341,9 +350,12 @@ encoded_outcome live_run::handle_note(const work_item& item) {
 
 encoded_outcome live_run::respond(const work_item& response) {
   const auto number = pending_step_of(response.tag);
-  if (response.failure.code != error_code::ok && !response.tag.starts_with(tag_of(0)) &&
-      response.name != run_result_name) {
-    report_late_failure(response.failure.message);
+  if (std::string_view tag = response.tag; !tag.starts_with(tag_of(0))) {
+    if (tag.ends_with(key_reuse_mark)) tag.remove_suffix(1);
+    const bool is_expected = end_earlier_child(backend_, tag) || response.name == run_result_name;
+    if (response.failure.code != error_code::ok && !is_expected) {
+      report_late_failure(response.failure.message);
+    }
   }
   if (number == 0) return unchanged();
   const auto kind = journal_.step(number).request.kind;
@@ -418,12 +430,14 @@ void live_run::dispatch(step_number number, bool retries_child) {
   } else {
     const bool is_child = kind == step_kind::child;
     const auto child_name = retries_child ? live_wake_name : live_child_name;
+    auto label = kind == step_kind::send ? "" : tag_of(number);
+    if (is_child && !retries_child && journal_.reuses_keys()) label += key_reuse_mark;
     shard_.perform({.kind = kind == step_kind::send ? action_kind::send : action_kind::request,
                     .to = {std::string(step.request.type), std::string(step.request.key)},
                     .name = std::string(is_child ? child_name : step.request.name),
                     .payload = retries_child ? encode_value(run_note{std::string(retry_tag)})
                                              : std::string(journal_.arguments_of(number)),
-                    .label = kind == step_kind::send ? "" : tag_of(number)});
+                    .label = std::move(label)});
     const bool is_cancelled =
         journal_.cancellation().number != 0 && !live_.is_cancellation_delivered;
     if (is_child && is_cancelled && !step.has(record_flag::shielded)) stop_child(number, false);
@@ -445,10 +459,11 @@ void live_run::end_retry_delay(step_number number) {
 
 void live_run::ask_for_permit(step_number number) {
   const auto& step = journal_.step(number);
-  shard_.perform(
-      {.to = {std::string(limit_type), std::string(step.request.key)},
-       .name = std::string(acquire_name),
-       .payload = encode_value(run_note{tag_of(number), step.permit_requests, step.limit})});
+  const bool is_retry = step.attempts > 0 && backend_.supports(codec::feature::retries_first);
+  const auto max = step.limit | (is_retry ? retry_request_bit : 0);
+  shard_.perform({.to = {std::string(limit_type), std::string(step.request.key)},
+                  .name = std::string(acquire_name),
+                  .payload = encode_value(run_note{tag_of(number), step.permit_requests, max})});
 }
 
 void live_run::make_ready(step_number number) {
@@ -486,11 +501,51 @@ void live_run::stop_step(step_number number) {
   journal_.change_step(number).stage = effect_stage::parked;
 }
 
-void live_run::stop_child(step_number number, bool terminates) {
-  const auto& child = journal_.step(number).request;
+bool live_run::has_begun(step_number number) {
+  const auto& step = journal_.step(number);
+  return step.attempts > 0 || step.has(record_flag::may_have_run);
+}
+
+/// A running attempt reports its own outcome; see record_failure().
+void live_run::end_retries(step_number number) {
+  if (live_.running.contains(number)) return;
+  live_.has_declined = live_.owner != 0;  // an attempt may be on its way
+  if (has_begun(number)) {
+    return end_step({.kind = record_kind::result,
+                     .step = number,
+                     .how = as_how(step_state::uncertain),
+                     .value = "its run was cancelled after it had failed"});
+  }
+  stop_step(number);
+  tell({.kind = record_kind::result,
+        .step = number,
+        .how = as_how(step_state::failed),
+        .value = "its run has failed before it began"});
+  live_.undelivered.insert(number);  // one dead letter reports them all
+}
+
+void live_run::forget_run() {
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) stop_step(number);
+  live_.head = 0;  // the next run has its own trace
+}
+
+/// An SDK records the rule before the first step.
+bool live_run::follows_stop_rule() {
+  for (std::uint32_t index = 0; index <= journal_.last_segment(); ++index) {
+    for (codec::field_reader in(journal_.segment(index)); in.bytes_left() > 0;) {
+      const auto record = read_record(in);
+      if (!in.ok()) fail_as_damaged(in.error().what);
+      if (record.kind == record_kind::step) return false;
+      if (record.kind == record_kind::options && record.value == stop_options) return true;
+    }
+  }
+  return false;
+}
+
+void live_run::send_stop(const child_link& child, bool terminates) {
   shard_.perform({.to = {std::string(child.type), std::string(child.key)},
                   .name = std::string(terminates ? live_terminate_name : live_cancel_name),
-                  .payload = encode_value(run_note{tag_of(number)})});
+                  .payload = encode_value(run_note{child.id})});
 }
 
 /// It also sets timers and asks for permits again, in case an operator has removed them.

@@ -36,6 +36,9 @@
 
 namespace troupe::durable {
 
+/// Of a run's sleeps and pauses. It is below the limit of an actor's timers.
+inline constexpr std::uint32_t step_timers_max = 9000;
+
 /// How far a worker has read a journal.
 struct journal_position {
   std::uint32_t records = 0;
@@ -122,7 +125,12 @@ class live_run final : public run_engine {
   [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
   void do_timed_work() override;
   void set_timer(std::optional<std::int64_t> due_ms) override;
-  void stop_child(step_number number, bool terminates) override;
+  [[nodiscard]] std::string id_of_child(step_number number) override { return tag_of(number); }
+  void send_stop(const child_link& child, bool terminates) override;
+  [[nodiscard]] bool follows_stop_rule() override;
+  [[nodiscard]] bool has_begun(step_number number) override;
+  void end_retries(step_number number) override;
+  void forget_run() override;
   void stop_step(step_number number) override;
   void end_retry_delay(step_number number) override;
   void review_step(step_number number) override;
@@ -185,6 +193,7 @@ class live_run final : public run_engine {
   void check_step(const run_record& record) const;
   [[nodiscard]] std::string reason_to_fail(const run_record& step);
   void record_progress(std::string_view value);
+  void begin_undoing(const run_record& record);
   void record_attempt(run_record record);
   void begin_attempt(run_record record);
   void accept_offer(step_number number);
@@ -194,6 +203,7 @@ class live_run final : public run_engine {
   void deliver(run_record record);
   void deliver_notice(const run_record& record);
   void require_room() const;
+  bool yields_to_cancellation();
   void end(const run_record& record, std::uint32_t worker_version);
   void give_up(std::string why, std::uint32_t worker_version);
   void begin_again(std::string_view input);

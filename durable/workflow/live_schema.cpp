@@ -143,7 +143,7 @@ bool is_for_engine(const schema& newest, const schema& running, const work_item&
                       : item.kind == work_kind::response ? item.tag
                                                          : item.name;
   if (item.actor.type == limit_type || label.starts_with(live_prefix)) return true;
-  if (!signal_after_start(item.name).empty()) return true;
+  if (is_extended_start(item.name)) return true;
   if (!state.empty()) {
     const auto stored = decode_value<live_state>(state);
     if (!stored || !stored->phase.empty()) return stored && stored->journal.size() != 0;

@@ -20,6 +20,10 @@ inline constexpr std::string_view live_terminate_name = "troupe_run_terminate";
 inline constexpr std::string_view live_permit_name = "troupe_run_permit";
 inline constexpr std::string_view live_wake_name = "troupe_run_wake";
 
+/// From level 6, the record with which a worker begins to undo a run travels as an event with this
+/// name, and is not stored.
+inline constexpr std::string_view undo_record_name = "undo";
+
 inline constexpr std::string_view acquire_name = "acquire";
 inline constexpr std::string_view release_name = "release";
 

@@ -32,8 +32,6 @@ constexpr std::uint64_t run_turn_timeout_ms = 30'000;
 // What is left after one step has failed at the limit.
 constexpr std::size_t reserved_steps = 1000;
 constexpr std::size_t reserved_bytes = std::size_t{8} << 20U;
-/// Below the limit of an actor's timers.
-constexpr std::uint32_t step_timers_max = 9000;
 constexpr std::size_t check_bytes_max = 64;
 
 /// An append breaks a rule. The records before that one count.
@@ -102,6 +100,9 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
       if (!in.ok()) fail_as_damaged(in.error().what);
       if (at.records == 0 && backend_.supports(codec::feature::extended_records)) {
         record.flags |= record_flag::level_5;
+      }
+      if (at.records == 0 && backend_.supports(codec::feature::run_endings)) {
+        record.flags |= record_flag::level_6 | (is_unfinished() ? 0 : record_flag::has_ended);
       }
       const bool is_own = is_for_owner && at.records >= live_.records_before_owner &&
                           record.has(record_flag::by_worker);
@@ -262,6 +263,10 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
       backend_.supports(codec::feature::run_progress)) {
     return record_progress(record.value);
   }
+  if (record.kind == record_kind::event && record.name == undo_record_name &&
+      backend_.supports(codec::feature::run_endings)) {
+    return begin_undoing(record);
+  }
   require_rule(record.step <= journal_.totals().steps,
                "a record names a step that has not started");
   require_rule(record.step != 0 || record.kind == record_kind::options ||
@@ -394,6 +399,19 @@ void live_run::record_progress(std::string_view value) {
   store_progress(backend_, value);
 }
 
+/// Each owner that reaches this place sends it, so it must be safe to repeat.
+void live_run::begin_undoing(const run_record& record) {
+  if (state_.phase != run_phase::running) return;
+  show_error(record.value);
+  const auto children = decode_fields<step_set>(record.check);
+  for (const auto number : children ? children->first(SIZE_MAX) : std::vector<step_number>()) {
+    if (!journal_.totals().pending.contains(number)) continue;
+    require_rule(journal_.step(number).request.kind == step_kind::child,
+                 "an undo record names a step that is not a child");
+    stop_child(number, false);
+  }
+}
+
 void live_run::record_attempt(run_record record) {
   const auto& step = journal_.step(record.step);
   const bool is_ready = step.stage == effect_stage::ready;
@@ -475,6 +493,7 @@ void live_run::record_failure(run_record record) {
   change_.failure = describe_step(number, {step.request.kind, step.request.name}) + ", " +
                     (why.starts_with(attempt + ' ') ? "" : attempt + ": ") +
                     why.substr(0, why.find('\n'));
+  if (is_given_up(number)) return end_retries(number);
   if (live_.timers >= step_timers_max) return arm(number);
   journal_.change_step(number).stage = effect_stage::pausing;
   ++live_.timers;
@@ -547,6 +566,18 @@ void live_run::deliver(run_record record) {
 
 // ---- the function's end ------------------------------------------------------------------------
 
+/// A completion or restart must not overtake a cancellation that was accepted first. The next owner
+/// replays the function, and decides with the cancellation in view.
+bool live_run::yields_to_cancellation() {
+  if (journal_.cancellation().number <= live_.seen.records ||
+      !backend_.supports(codec::feature::run_endings) || !follows_stop_rule()) {
+    return false;
+  }
+  live_.has_news = true;
+  remove_owner();
+  return true;
+}
+
 void live_run::end(const run_record& record, std::uint32_t worker_version) {
   const auto how = static_cast<run_ending>(record.how);
   if (how == run_ending::stuck) {
@@ -556,6 +587,7 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
     return;
   }
   if (state_.phase != run_phase::running) return;
+  if (how == run_ending::completed && yields_to_cancellation()) return;
   note_named_steps(record);
   change_.has_progress = true;
   if (how == run_ending::failed) {
@@ -598,6 +630,7 @@ void live_run::give_up(std::string why, std::uint32_t worker_version) {
 
 void live_run::begin_again(std::string_view input) {
   require_rule(state_.phase == run_phase::running, "the run has restarted after its end");
+  if (yields_to_cancellation()) return;
   check_part("the input", &handler_in(backend_.active_schema(), run_.type, "start")->message,
              input);
   const auto pending = journal_.totals().pending.first(SIZE_MAX);
@@ -607,8 +640,12 @@ void live_run::begin_again(std::string_view input) {
   }
   for (const auto number : pending) stop_step(number);
   if (backend_.supports(codec::feature::unread_reports)) report_undelivered();
-  restart(input, !live_.is_cancellation_delivered);
+  const bool stays_cancelled = journal_.cancellation().number != 0 &&
+                               backend_.supports(codec::feature::run_endings) &&
+                               follows_stop_rule();
+  restart(input, stays_cancelled || !live_.is_cancellation_delivered);
   proceed(record_kind::start, {});
+  if (stays_cancelled) review_steps();  // the children of earlier rounds
   change_.has_progress = true;
 }
 

@@ -79,7 +79,8 @@ struct child_message {
   std::uint64_t id = 0;  ///< of the request that started the child
   std::string parent_type{};
   std::string parent_key{};
-  /// In a cancellation: the child is terminated instead. In a start: a failed child is retried.
+  /// In a cancellation: the child is terminated instead. In a start: a failed child is retried,
+  /// or, without an `id`, a finished run with the child's key is replaced.
   bool is_failed = false;
   raft::bytes payload{};  ///< the child's input, result or error
   TROUPE_NAMED_FIELDS(child_message, "troupe_run_child", "id", id, "parent_type", parent_type,

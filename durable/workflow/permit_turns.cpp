@@ -20,13 +20,15 @@ namespace {
 
 /// A key starts with the depth of its node: 1 for a type, 2 for a tenant, and 3 for a request.
 constexpr const char* root_turn = "0";
+/// Its children are requests.
+constexpr const char* root_retry = "r";
 /// The keys of its children start with it.
 constexpr const char* root_arrival = "a";
 
 }  // namespace
 
 bool permit_turns::empty() const {
-  return !limit_.get_row(permit_turns_table, root_turn);
+  return !limit_.get_row(permit_turns_table, root_arrival);
 }
 
 void permit_turns::add(const std::string& type, std::string_view tenant,
@@ -36,6 +38,12 @@ void permit_turns::add(const std::string& type, std::string_view tenant,
     if (!limit_.get_row(permit_turns_table, node)) append(parent, node);
     parent = node;
   }
+  append(root_arrival, root_arrival + holder);
+  count(true);
+}
+
+void permit_turns::add_retry(const std::string& holder) {
+  append(root_retry, '3' + holder);
   append(root_arrival, root_arrival + holder);
   count(true);
 }
@@ -73,7 +81,7 @@ bool permit_turns::unlink(std::string node) {
 }
 
 std::string permit_turns::pop() {
-  std::string node = root_turn;
+  std::string node = limit_.get_row(permit_turns_table, root_retry) ? root_retry : root_turn;
   for (auto links = load(node); !links.first.empty();) {
     node = links.first;
     links = load(node);

@@ -1,5 +1,6 @@
-// permit_turns: the order in which the waiting requests of one limit get their permits. Workflow
-// types take turns, as do the tenants of a type; a tenant's requests are first in, first out.
+// permit_turns: the order in which the waiting requests of one limit get their permits. Retries
+// come first, because their idempotency keys grow old. Then workflow types take turns, as do the
+// tenants of a type. Retries, and a tenant's other requests, are first in, first out.
 // Independent of how many permits there are. Needs level 5.
 //
 // It is a tree in one table of the limit's actor, in which each node's children form a circular
@@ -26,6 +27,7 @@ class permit_turns {
 
   [[nodiscard]] bool empty() const;
   void add(const std::string& type, std::string_view tenant, const std::string& holder);
+  void add_retry(const std::string& holder);
   /// Returns whether the holder was waiting.
   bool remove(const std::string& holder);
   /// Removes and returns the next holder. There must be one.

@@ -94,8 +94,10 @@ bool grant_permits(permit_state& state, context_backend& backend, const permit_s
 
 }  // namespace
 
-bool acquire_permit(permit_state& state, context_backend& backend, const run_note& note,
+bool acquire_permit(permit_state& state, context_backend& backend, const run_note& asked,
                     const permit_sender& grant) {
+  const bool is_retry = (asked.max & retry_request_bit) != 0;
+  const run_note note{asked.tag, asked.number, asked.max & ~retry_request_bit};
   const auto* const run = backend.sender();
   if (run == nullptr || note.max == 0) return false;
   const auto key = holder_key(*run, note);
@@ -108,6 +110,8 @@ bool acquire_permit(permit_state& state, context_backend& backend, const run_not
     } else if (state.held < note.max && !has_waiting_requests(state, backend)) {
       request->is_granted = true;
       ++state.held;
+    } else if (is_retry) {
+      permit_turns(backend).add_retry(key);
     } else {
       permit_turns(backend).add(run->type, tenant_of(backend.active_schema(), *run), key);
     }

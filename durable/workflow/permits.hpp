@@ -17,6 +17,9 @@
 namespace troupe::durable {
 
 inline constexpr std::uint32_t limit_max = 1'000'000;
+/// From level 6, the request for a retry has this bit in its `max`. A further field would change
+/// the schema of every app with limits.
+inline constexpr std::uint32_t retry_request_bit = 1U << 31U;
 
 struct permit_state {
   std::uint32_t max = 0;
@@ -40,7 +43,7 @@ using permit_sender = std::function<void(const actor_address& run, const run_not
 // The holder is the backend's sender. They return whether more requests could be granted than one
 // handler may; the caller then sends this actor a release with an empty note.
 [[nodiscard]] bool acquire_permit(permit_state& state, context_backend& backend,
-                                  const run_note& note, const permit_sender& grant);
+                                  const run_note& asked, const permit_sender& grant);
 /// Also withdraws a request.
 [[nodiscard]] bool release_permit(permit_state& state, context_backend& backend,
                                   const run_note& note, const permit_sender& grant);

@@ -301,7 +301,7 @@ void replay::start_new_step(const held_step& step) {
   const bool is_cancelled = journal_.cancellation().number != 0 && !has_thrown_cancelled_;
   const auto& started = journal_.step(journal_.totals().steps);
   if (is_child && is_cancelled && !step.is_shielded && started.state == step_state::pending) {
-    store_.stop_child(started);
+    store_.cancel_child(started);
   }
 }
 
@@ -618,6 +618,11 @@ void replay::read(step_number step, const type_info& type, void* value) {
   if (recorded.state != step_state::completed) {
     is_throwing_ = true;
     if (thrown_at == 0) thrown_at = uses_.size();
+  }
+  if (recorded.has(record_flag::unstorable) && !uses_[step - 1].is_cancelled && !must_undo()) {
+    escaped_.insert(step);  // a bug, which the function must not mistake for an outage
+    is_uncertain_ = true;
+    end_pass(stuck_pass(error_of(step)));
   }
   if (recorded.has(record_flag::threw)) throw handler_threw(std::string(payload), step);
   if (recorded.state == step_state::failed) throw step_failed(std::string(payload));

@@ -57,6 +57,8 @@ class replay {
   [[nodiscard]] std::int64_t time_reads() const { return time_reads_; }
   [[nodiscard]] std::uint64_t progress() const { return progress_; }
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
+  /// Empty unless the pass has begun to undo its steps.
+  [[nodiscard]] const std::string& error_while_undoing() const { return error_while_undoing_; }
   /// Encoded; empty if the function has set none.
   [[nodiscard]] const std::string& progress_value() const { return progress_value_; }
   /// Those that no wait has returned, and cancelled ones that were neither read nor undone.
@@ -166,7 +168,7 @@ class replay {
   /// Whether the uncaught exception of this call's handler makes the run stuck instead of failed.
   [[nodiscard]] bool awaits_fixed_handler(step_number call) const;
   [[nodiscard]] bool has_stopped_run(step_number number, bool is_retry) const;
-  /// Whether the run was cancelled while it was stuck here, or earlier.
+  /// Whether the journal says that a cancellation undoes the run from here, or from earlier.
   [[nodiscard]] bool must_undo() const;
 
   // In replay_cancellation.cpp.
@@ -183,7 +185,15 @@ class replay {
   /// Runs the undo and cleanup steps that this end of the function calls for.
   pass_result run_final_steps(pass_result ended);
   pass_result undo_steps(pass_result ended);
-  void clean_up();
+  void stop_before_undoing(step_number number);
+  /// Returns false if a cancellation has come first. The steps that it has not taken remain.
+  bool clean_up(bool may_be_cancelled);
+  [[nodiscard]] bool runs_after_success(const undo_step& undo) const;
+  /// Whether a cancellation undoes the function, which has returned or restarted. See "The end of a
+  /// cancelled run" in docs/specification/workflows.md.
+  [[nodiscard]] bool is_exposed() const;
+  /// For such a function that was cancelled. It records a new decision.
+  bool is_cancelled_by_now();
   /// Waits for the outcome of a step that does work.
   [[nodiscard]] bool may_have_run(step_number number);
   /// Returns the step's number if it was rejected, otherwise 0.
@@ -206,6 +216,7 @@ class replay {
   std::uint64_t random_numbers_ = 0;
   bool has_thrown_cancelled_ = false;
   std::string progress_value_;
+  std::string error_while_undoing_;
   std::vector<undo_step> undos_;     ///< and cleanup steps
   std::size_t shields_ = 0;          ///< the scopes that the function is in
   bool has_unseen_refusal_ = false;  ///< of a step, since the last run_cancelled

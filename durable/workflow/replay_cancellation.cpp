@@ -108,7 +108,7 @@ void replay::stop_waiting_effects() {
 
 pass_result replay::run_final_steps(pass_result ended) {
   using end = pass_result::end;
-  if (ended.how == end::waiting || undos_.empty()) return ended;
+  if (ended.how == end::waiting) return ended;
   shields_ = 1;
   // A destructor's step may not have started, and a sleep or signal counts once it is returned.
   std::erase_if(undos_, [&](const undo_step& undo) {
@@ -123,8 +123,45 @@ pass_result replay::run_final_steps(pass_result ended) {
                              ? run_result_bytes_max
                              : level_4_result_bytes_max;
   const bool will_be_stuck = has_returned && ended.text.size() > bytes_max;
-  if (!will_be_stuck) clean_up();
-  return ended;
+  if (will_be_stuck || clean_up(store_.is_stopping() && is_exposed())) return ended;
+  return undo_steps(cancelled_pass());
+}
+
+bool replay::is_exposed() const {
+  if (has_thrown_cancelled_ || has_unseen_refusal_) return true;
+  bool is_in_shield = false;
+  for (step_number number = 1; number <= uses_.size(); ++number) {
+    const auto& step = journal_.step(number);
+    const auto& use = uses_[number - 1];
+    if (step.request.kind == step_kind::child && use.is_returned && !use.is_shielded &&
+        step.ended.number > journal_.cancellation().number) {
+      return true;
+    }
+    const bool is_deadline =
+        step.request.kind == step_kind::sleep && step.request.name == deadline_name;
+    if (!is_deadline) is_in_shield = use.is_shielded;
+  }
+  return !is_in_shield &&
+         !std::ranges::all_of(undos_, [&](const auto& undo) { return runs_after_success(undo); });
+}
+
+bool replay::runs_after_success(const undo_step& undo) const {
+  const auto& use = uses_[undo.undone - 1];
+  return undo.is_cleanup || (use.is_cancelled && !use.is_read);
+}
+
+/// Recorded cleanup steps must repeat, so the journal says after which of them undoing began. That
+/// record has no time, unlike an operator's.
+bool replay::is_cancelled_by_now() {
+  const auto& points = journal_.totals().resumes;
+  const auto found = std::ranges::find_if(
+      points, [](const resume_point& point) { return point.undoes && point.time_ms == 0; });
+  if (found != points.end()) return uses_.size() >= found->steps;
+  if (uses_.size() < recorded_steps_ || !store_.backend.supports(codec::feature::run_endings)) {
+    return false;
+  }
+  journal_.append({.kind = record_kind::resume, .flags = record_flag::undoes});
+  return true;
 }
 
 bool replay::may_have_run(step_number number) {
@@ -148,30 +185,41 @@ step_number replay::run_undo_step(const undo_step& undo) {
 }
 
 /// The run keeps its result, so failures stay unread here, and become dead letters.
-void replay::clean_up() {
-  for (const auto& undo : undos_ | std::views::reverse) {
-    const auto& use = uses_[undo.undone - 1];
-    const bool is_due = undo.is_cleanup || (use.is_cancelled && !use.is_read);
-    if (!is_due || !may_have_run(undo.undone)) continue;
+bool replay::clean_up(bool may_be_cancelled) {
+  for (auto index = undos_.size(); index-- > 0;) {
+    const auto undo = undos_[index];
+    if (!runs_after_success(undo)) continue;
+    if (may_be_cancelled && is_cancelled_by_now()) return false;
+    if (!may_have_run(undo.undone)) continue;
     // This counts as a wait, so a repair of the next step repeats no earlier one.
     consume(journal_.step(undo.undone).ended);
     if (const auto rejected = run_undo_step(undo); rejected != 0) {
       uses_[rejected - 1].is_returned = false;
     }
+    undos_.erase(undos_.begin() + static_cast<std::ptrdiff_t>(index));
   }
+  return !may_be_cancelled || !is_cancelled_by_now();
+}
+
+/// Undoing waits for this step, so it must be about to end.
+void replay::stop_before_undoing(step_number number) {
+  const auto& step = journal_.step(number);
+  if (uses_.size() < recorded_steps_ || step.state != step_state::pending || step.is_cancelled) {
+    return;
+  }
+  if (step.request.kind != step_kind::child) return store_.stop_retries(number);
+  if (!store_.backend.supports(codec::feature::run_endings)) return;
+  // Format 1 cannot record that a step is cancelled, but the message is safe to repeat.
+  const bool can_record = journal_.form() != journal_form::single_field;
+  can_record ? store_.cancel_step(number) : store_.cancel_child(step);
 }
 
 pass_result replay::undo_steps(pass_result ended) {
   const auto why = ended.how == pass_result::end::failed ? ended.text : cancelled_pass().text;
   std::string failures;
+  error_while_undoing_ = why;
   // All at once, so that none starts while the later ones are undone.
-  for (const auto& undo : undos_) {
-    const auto& step = journal_.step(undo.undone);
-    if (uses_.size() >= recorded_steps_ && step.state == step_state::pending &&
-        !step.is_cancelled) {
-      store_.stop_retries(undo.undone);
-    }
-  }
+  for (const auto& undo : undos_) stop_before_undoing(undo.undone);
   bool has_begun = false;
   for (const auto& undo : undos_ | std::views::reverse) {
     wait(std::array{undo.undone});

@@ -7,6 +7,7 @@
 #include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/run_waiters.hpp"
 #include "durable/workflow/signal_queue.hpp"
 #include "troupe/outcome.hpp"
@@ -68,34 +69,72 @@ encoded_outcome run_engine::reject_finished() const {
 // ---- commands ----------------------------------------------------------------------------------
 
 encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_hash,
-                                  const run_parent& parent, const first_signal& first) {
+                                  const run_parent& parent, const first_signal& first,
+                                  bool reuses_key) {
   if (!backend_.supports(codec::feature::workflows)) {
     return reject(needs_level_message(codec::feature::workflows, "a workflow"));
   }
-  if (!state_.phase.empty()) {
-    if (!first.name.empty()) return signal(first.name, first.message);
-    if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
-    if (journal_.header().is_deleted && backend_.supports(codec::feature::outstanding_steps)) {
-      return rejection(error_reason::run_exists,
-                       name() + " is being deleted; start it again once its steps have stopped");
+  if (reuses_key && !backend_.supports(codec::feature::key_reuse)) {
+    return reject(needs_level_message(codec::feature::key_reuse, "reusing a run's key"));
+  }
+  const auto respond = [&](encoded_outcome done, bool has_begun) {
+    return done && reuses_key && parent.id == 0 ? encode_value(has_begun) : done;
+  };
+  if (reuses_key && run_phase::is_final(state_.phase) && !journal_.header().is_deleted) {
+    if (auto is_free = give_up_key(); !is_free) {
+      return parent.id == 0 ? is_free : reject(child_key_in_use(type_, backend_.key()));
     }
-    if (input_hash == journal_.header().first_input_hash) return unchanged();
-    return rejection(error_reason::run_exists,
-                     name() + " was started with another input; use another key");
+  } else if (!state_.phase.empty()) {
+    return respond(start_existing(input_hash, parent, first), false);
   }
   if (new_form() == journal_form::single_field && !journal_.has_room(input.size())) {
     return raft::unexpected(error{error_code::too_large, run_is_full(journal_, "the input"), {}});
   }
   journal_.header() = {
       .first_input_hash = input_hash, .started_ms = backend_.now_ms(), .parent = parent};
-  begin_journal(input);
+  begin_journal(input, reuses_key);
   if (!first.name.empty()) {
     auto is_queued = add_signal(journal_, backend_, first.name, first.message);
     if (!is_queued) return raft::unexpected(std::move(is_queued).error());
   }
   set_phase(run_phase::running);
   proceed(record_kind::start, {});
-  return save();
+  return respond(save(), true);
+}
+
+encoded_outcome run_engine::start_existing(std::uint64_t input_hash, const run_parent& parent,
+                                           const first_signal& first) {
+  if (!first.name.empty()) return signal(first.name, first.message);
+  if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
+  if (journal_.header().is_deleted && backend_.supports(codec::feature::outstanding_steps)) {
+    return rejection(error_reason::run_exists,
+                     name() + " is being deleted; start it again once its steps have stopped");
+  }
+  if (input_hash == journal_.header().first_input_hash) return unchanged();
+  return rejection(error_reason::run_exists,
+                   name() + " was started with another input; use another key");
+}
+
+/// Calls and children need no journal, and their responses find no step in the next one.
+encoded_outcome run_engine::give_up_key() {
+  if (has_pending(step_kind::effect) || has_earlier_effects()) {
+    return rejection(error_reason::run_exists,
+                     name() + " has " + state_.phase +
+                         ", but one of its effects is still pending; wait, or terminate the run");
+  }
+  if (count_waiters(backend_) != 0) report_to_waiters();
+  report_waiting_signals(journal_, backend_);
+  const auto& header = journal_.header();
+  if (header.review_from != 0 || count_waiters(backend_) != 0 || !header.waiting.empty()) {
+    return rejection(error_reason::run_exists,
+                     name() + " has " + state_.phase +
+                         ", but has yet to finish with thousands of steps or signals; wait, or "
+                         "delete the run");
+  }
+  forget_run();
+  forget_earlier_children(backend_);
+  erase_progress(backend_);
+  return unchanged();
 }
 
 encoded_outcome run_engine::signal(std::string_view name, std::string_view payload) {
@@ -129,7 +168,7 @@ encoded_outcome run_engine::await_result(std::uint64_t request_id, std::string_v
 }
 
 encoded_outcome run_engine::cancel() {
-  if (!is_unfinished()) return reject_finished();
+  if (!is_unfinished()) return cancel_finished();
   const bool undoes = backend_.supports(codec::feature::safe_undo) &&
                       state_.phase == run_phase::stuck && can_undo();
   if (journal_.cancellation().number == 0) {
@@ -141,6 +180,26 @@ encoded_outcome run_engine::cancel() {
   }
   if (undoes) continue_run(true);
   return save();
+}
+
+/// A completed run cannot be undone any more, and its caller must learn that.
+encoded_outcome run_engine::cancel_finished() {
+  if (!has_steps_to_stop()) return reject_finished();
+  if (state_.phase == run_phase::completed) {
+    return rejection(error_reason::run_finished,
+                     name() + " has already completed; terminate it to stop its remaining steps");
+  }
+  if (is_cancelled_after_end()) return unchanged();
+  journal_.append({.kind = record_kind::cancellation,
+                   .time_ms = std::max(backend_.now_ms(), journal_.header().ended_ms + 1)});
+  review_steps();
+  proceed(record_kind::cancellation, {});
+  return save();
+}
+
+bool run_engine::is_cancelled_after_end() const {
+  return backend_.supports(codec::feature::run_endings) && state_.phase == run_phase::failed &&
+         journal_.cancellation().time_ms > journal_.header().ended_ms;
 }
 
 encoded_outcome run_engine::resume() {
@@ -192,9 +251,9 @@ encoded_outcome run_engine::wake_finished() {
 }
 
 encoded_outcome run_engine::terminate(std::string why) {
-  if (!is_unfinished()) return reject_finished();
+  if (!is_unfinished() && !has_steps_to_stop()) return reject_finished();
   terminate_steps();
-  fail(std::move(why));
+  if (is_unfinished()) fail(std::move(why));
   return save();
 }
 
@@ -235,7 +294,8 @@ void run_engine::stop_remaining_steps() {
 }
 
 std::vector<step_number> run_engine::steps_to_repeat() {
-  const bool is_retry = state_.phase == run_phase::failed && !journal_.totals().is_terminated;
+  const bool is_retry = state_.phase == run_phase::failed && !journal_.totals().is_terminated &&
+                        !is_cancelled_after_end();
   if (!backend_.supports(codec::feature::step_repair) ||
       (!is_retry && state_.phase != run_phase::stuck)) {
     return {};
@@ -259,6 +319,7 @@ encoded_outcome run_engine::retry() {
   if (state_.phase.empty()) return reject_finished();
   if (state_.phase != run_phase::failed) return refuse("it is " + state_.phase + ", not failed");
   if (journal_.totals().is_terminated) return refuse("it was terminated");
+  if (is_cancelled_after_end()) return refuse("it was cancelled after it had failed");
   if (const auto& parent = journal_.header().parent; parent.id != 0) {
     return refuse("its parent " + std::string(parent.type) + "/" + printable(parent.key) +
                   " was told of its failure");
@@ -293,6 +354,10 @@ void run_engine::become_stuck(std::string why) {
   backend_.log("the run is stuck: " + state_.error);
 }
 
+void run_engine::show_error(std::string_view why) {
+  state_.error = as_final({error_code::refused, std::string(why), {}}).message;
+}
+
 void run_engine::complete(std::string_view result) {
   const auto bytes_max = backend_.supports(codec::feature::large_results)
                              ? run_result_bytes_max
@@ -312,6 +377,10 @@ void run_engine::complete(std::string_view result) {
 void run_engine::fail(std::string why) {
   set_phase(run_phase::failed, std::move(why));
   finish();
+  if (backend_.supports(codec::feature::run_endings) && !journal_.totals().is_terminated &&
+      has_pending(step_kind::effect)) {
+    review_steps();  // see is_given_up()
+  }
 }
 
 void run_engine::finish() {
@@ -331,8 +400,8 @@ void run_engine::report_to_waiters() {
   respond_to_waiters(backend_, journal_.result(), {});
 }
 
-void run_engine::begin_journal(std::string_view input) {
-  journal_.begin(new_form(), input, backend_.now_ms());
+void run_engine::begin_journal(std::string_view input, bool reuses_keys) {
+  journal_.begin(new_form(), input, backend_.now_ms(), reuses_keys ? record_flag::reuses_keys : 0);
   auto& header = journal_.header();
   header.seed_high = backend_.random();
   header.seed_low = backend_.random();
@@ -363,12 +432,55 @@ bool run_engine::restart(std::string_view input, bool keeps_cancellation) {
       return false;
     }
   }
-  begin_journal(journal_.keep(std::string(input)));
+  keep_children();
+  begin_journal(journal_.keep(std::string(input)), journal_.reuses_keys());
   for (const auto& record : kept) journal_.append(record);
   return true;
 }
 
+void run_engine::keep_children() {
+  if (!backend_.supports(codec::feature::run_endings) || !has_pending(step_kind::child)) return;
+  const bool stops = follows_stop_rule();
+  for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind != step_kind::child) continue;
+    keep_earlier_child(backend_, {step.request.type, step.request.key, id_of_child(number)},
+                       stops && !step.has(record_flag::shielded));
+  }
+}
+
 // ---- pending steps -----------------------------------------------------------------------------
+
+bool run_engine::has_pending(step_kind kind) {
+  return std::ranges::any_of(journal_.totals().pending.first(SIZE_MAX), [&](step_number number) {
+    return journal_.step(number).request.kind == kind;
+  });
+}
+
+bool run_engine::has_steps_to_stop() {
+  if (!backend_.supports(codec::feature::run_endings) || state_.phase.empty() ||
+      journal_.totals().is_terminated) {
+    return false;
+  }
+  return has_pending(step_kind::effect) || has_pending(step_kind::child) ||
+         has_earlier_effects() || has_earlier_children(backend_);
+}
+
+void run_engine::stop_child(step_number number, bool terminates) {
+  const auto& child = journal_.step(number).request;
+  send_stop({child.type, child.key, id_of_child(number)}, terminates);
+}
+
+/// An effect that has started together with the failure, such as an alert, still gets its permit.
+bool run_engine::is_given_up(step_number number) {
+  const auto& step = journal_.step(number);
+  if (!backend_.supports(codec::feature::run_endings) || state_.phase != run_phase::failed ||
+      step.request.kind != step_kind::effect) {
+    return false;
+  }
+  if (is_cancelled_after_end() && !step.has(record_flag::shielded)) return true;
+  return step.awaits_permit() && !has_begun(number) && step.started_ms < journal_.header().ended_ms;
+}
 
 void run_engine::terminate_steps() {
   journal_.append({.kind = record_kind::termination, .time_ms = backend_.now_ms()});
@@ -389,23 +501,31 @@ void run_engine::review_steps(step_number from) {
       stop_child(number, totals.is_terminated);
     }
     if (!totals.is_terminated) {
-      review_step(number);
+      is_given_up(number) ? end_retries(number) : review_step(number);
     } else if (!outlasts_termination(number)) {
       terminate_step(number);
     }
   }
   auto& next = journal_.header().review_from;
-  if (next == 0 && review_earlier_steps()) next = totals.steps + 1;
+  if (next != 0) return;
+  const bool has_more_children =
+      (totals.is_terminated || totals.cancellation.number != 0) &&
+      stop_earlier_children(backend_, totals.is_terminated, [&](const child_link& child) {
+        send_stop(child, totals.is_terminated);
+      });
+  if (review_earlier_effects() || has_more_children) next = totals.steps + 1;
 }
 
 void run_engine::terminate_step(step_number number) {
-  stop_step(number);
   const auto kind = journal_.step(number).request.kind;
-  const bool is_wait = kind == step_kind::sleep || kind == step_kind::signal;
+  const bool is_idle = kind == step_kind::sleep || kind == step_kind::signal ||
+                       (kind == step_kind::effect &&
+                        backend_.supports(codec::feature::run_endings) && !has_begun(number));
+  stop_step(number);
   journal_.append({.kind = record_kind::result,
                    .time_ms = backend_.now_ms(),
                    .step = number,
-                   .how = as_how(is_wait ? step_state::abandoned : step_state::uncertain)});
+                   .how = as_how(is_idle ? step_state::abandoned : step_state::uncertain)});
 }
 
 void run_engine::report_unread(step_number number, std::size_t others) {

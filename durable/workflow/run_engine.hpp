@@ -12,10 +12,14 @@
 #include <vector>
 
 #include "durable/app_definition.hpp"
+#include "durable/workflow/earlier_children.hpp"
 #include "durable/workflow/journal.hpp"
 #include "durable/workflow/messages.hpp"
 
 namespace troupe::durable {
+
+/// The `options` record of a run under the cancellation rule `stop`, in any language.
+inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
 
 /// Such as "effect charge" or "call reserve to stock/nut".
 std::string describe_request(const step_request& request);
@@ -40,9 +44,10 @@ class run_engine {
   run_engine& operator=(const run_engine&) = delete;
   virtual ~run_engine() = default;
 
-  /// Equal inputs have equal hashes. With a signal, a run that exists only gets the signal.
+  /// Equal inputs have equal hashes. With a signal, a run that exists only gets the signal. With
+  /// `reuses_key`, a run that has ended is replaced, and a client learns whether a run has begun.
   encoded_outcome start(std::string_view input, std::uint64_t input_hash, const run_parent& parent,
-                        const first_signal& first = {});
+                        const first_signal& first = {}, bool reuses_key = false);
   /// For a request named run_result_name. Unless it is rejected, the engine sends its response.
   encoded_outcome await_result(std::uint64_t request_id, std::string_view tag,
                                std::string_view response_name);
@@ -90,13 +95,24 @@ class run_engine {
   virtual void do_timed_work() {}
   /// Nullopt cancels the run's timer.
   virtual void set_timer(std::optional<std::int64_t> due_ms) = 0;
-  virtual void stop_child(step_number number, bool terminates) = 0;
+  /// See child_link::id.
+  [[nodiscard]] virtual std::string id_of_child(step_number number) = 0;
+  virtual void send_stop(const child_link& child, bool terminates) = 0;
+  /// Whether this journal has the cancellation rule `stop`.
+  [[nodiscard]] virtual bool follows_stop_rule() = 0;
+  /// Whether this pending effect may have had an attempt.
+  [[nodiscard]] virtual bool has_begun(step_number number) = 0;
+  /// Gives a failed run's pending effect no further attempt.
+  virtual void end_retries(step_number number) = 0;
   /// Gives up whatever a pending step holds, before it is terminated.
   virtual void stop_step(step_number number) = 0;
   /// Brings a pending step in line with the run's phase.
   virtual void review_step(step_number /*number*/) {}
-  /// Likewise for a batch of the steps from before a restart. Returns whether more may remain.
-  virtual bool review_earlier_steps() { return false; }
+  /// Likewise for a batch of the effects from before a restart. Returns whether more may remain.
+  virtual bool review_earlier_effects() { return false; }
+  [[nodiscard]] virtual bool has_earlier_effects() const { return false; }
+  /// Before another run takes the key. No effect is pending.
+  virtual void forget_run() {}
   virtual void report_to_parent() = 0;
   virtual void before_saving() {}
   virtual void before_destroying() {}
@@ -106,6 +122,8 @@ class run_engine {
   [[nodiscard]] std::string name() const;
   void set_phase(std::string_view phase, std::string why = {});
   void become_stuck(std::string why);
+  /// Shows the error of a run that still undoes its steps. Watchers get it with the end.
+  void show_error(std::string_view why);
   void complete(std::string_view result);
   void fail(std::string why);
   /// A failed run may continue.
@@ -115,6 +133,11 @@ class run_engine {
   void keep_stopped_effects(std::vector<step_number>& steps);
   /// Returns false if the run is stuck instead.
   bool restart(std::string_view input, bool keeps_cancellation);
+  void stop_child(step_number number, bool terminates);
+  /// Whether the run was cancelled after it had failed.
+  [[nodiscard]] bool is_cancelled_after_end() const;
+  /// Whether this pending effect of a failed run gets no further attempt.
+  [[nodiscard]] bool is_given_up(step_number number);
   /// Ends all pending steps, and those of its children.
   void terminate_steps();
   void terminate_step(step_number number);
@@ -132,7 +155,16 @@ class run_engine {
 
  private:
   [[nodiscard]] encoded_outcome reject_finished() const;
-  void begin_journal(std::string_view input);
+  encoded_outcome start_existing(std::uint64_t input_hash, const run_parent& parent,
+                                 const first_signal& first);
+  /// Of a finished run. Its journal goes with begin_journal().
+  encoded_outcome give_up_key();
+  void begin_journal(std::string_view input, bool reuses_keys);
+  void keep_children();
+  encoded_outcome cancel_finished();
+  [[nodiscard]] bool has_pending(step_kind kind);
+  /// Whether a finished run has left an effect or child that a command can stop.
+  [[nodiscard]] bool has_steps_to_stop();
   void finish();
   void report_to_waiters();
   encoded_outcome retry_now();

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "codec/checksum.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/workflow/cpp_run.hpp"
 #include "durable/workflow/inspection.hpp"
@@ -20,8 +19,7 @@ child_message child_message_in(const run_call& call) {
 encoded_outcome handle_start(const run_call& call) {
   run_store store(call);
   const auto& given = call.input;
-  if (given.signal.name.empty()) return cpp_run(store).start_with(given.message, {});
-  return cpp_run(store).start(given.message, codec::checksum64(given.message), {}, given.signal);
+  return cpp_run(store).start_with(given.message, {}, given.signal, given.reuses_key);
 }
 
 encoded_outcome handle_signal(const run_call& call, std::string_view name) {
@@ -57,9 +55,11 @@ encoded_outcome handle_start_child(const run_call& call) {
   run_store store(call);
   cpp_run run(store);
   if (parent.id != 0 && !parent.is_failed) return run.answer_parent(parent);
-  if (parent.is_failed && run.has_parent(parent)) return run.retry_for(call.input.request_id);
+  const bool reuses_key = parent.id == 0 && parent.is_failed;
+  if (parent.id != 0 && run.has_parent(parent)) return run.retry_for(call.input.request_id);
   return run.start_with(parent.payload.view(),
-                        {call.input.request_id, parent.parent_type, parent.parent_key});
+                        {call.input.request_id, parent.parent_type, parent.parent_key}, {},
+                        reuses_key);
 }
 
 encoded_outcome handle_cancel_child(const run_call& call) {

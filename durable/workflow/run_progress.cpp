@@ -24,6 +24,10 @@ void store_progress(context_backend& backend, std::string_view encoded) {
   backend.publish(progress_event(encoded));
 }
 
+void erase_progress(context_backend& backend) {
+  backend.erase_row(progress_table, progress_name);
+}
+
 std::string load_progress(const context_backend& backend) {
   return backend.get_row(progress_table, progress_name).value_or("");
 }

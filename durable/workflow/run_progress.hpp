@@ -18,6 +18,7 @@ inline constexpr std::size_t progress_bytes_max = std::size_t{16} << 10U;
 /// Stores and publishes the value, unless it is the stored one, as after a replay. Throws
 /// handler_failure below level 5 or above progress_bytes_max.
 void store_progress(context_backend& backend, std::string_view encoded);
+void erase_progress(context_backend& backend);
 /// Empty if the run has stored none.
 std::string load_progress(const context_backend& backend);
 /// What store_progress() publishes.

@@ -68,6 +68,16 @@ inline constexpr std::uint32_t level_5 = 4096;
 inline constexpr std::uint32_t caught = 8192;
 /// Of an attempt: it begins only if its step gets a permit in the same entry.
 inline constexpr std::uint32_t offered = 16384;
+// From level 6.
+/// These two are of `start` in a turn, and never stored.
+inline constexpr std::uint32_t level_6 = 1U << 15U;
+inline constexpr std::uint32_t has_ended = 1U << 16U;
+/// Of `start`: the run's children replace finished runs with their keys, as the run itself may.
+inline constexpr std::uint32_t reuses_keys = 1U << 17U;
+/// Of a C++ effect's result: it could not be stored.
+inline constexpr std::uint32_t unstorable = 1U << 18U;
+/// Of a C++ effect's result: it has had no attempt.
+inline constexpr std::uint32_t not_begun = 1U << 19U;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

@@ -161,10 +161,11 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
         may_have_started_child(journal, number)) {
       payload.clear();  // without an input, it can only be retried
     }
-    payload = encode_value(child_message{.id = earlier.id,
+    const bool reuses_key = !payload.empty() && journal.reuses_keys();
+    payload = encode_value(child_message{.id = reuses_key ? 0 : earlier.id,
                                          .parent_type = std::string(definition.name),
                                          .parent_key = backend.key(),
-                                         .is_failed = earlier.id != 0,
+                                         .is_failed = reuses_key || earlier.id != 0,
                                          .payload = raft::bytes(std::move(payload))});
   }
   const auto& to = require_in_program(app.find_actor(type), type);
@@ -211,12 +212,13 @@ void run_store::stop_retries(step_number number) {
 void run_store::cancel_step(step_number number) {
   if (journal.step(number).is_cancelled) return;
   journal.append({.kind = record_kind::cancellation, .step = number});
-  if (journal.step(number).state == step_state::pending) stop_retries(number);
+  const auto& step = journal.step(number);
+  if (step.state != step_state::pending) return;
+  step.request.kind == step_kind::child ? cancel_child(step) : stop_retries(number);
 }
 
-void run_store::stop_child(const journal_step& child, bool terminates) {
-  send_to_run(child.request.type, child.request.key, cancel_child_name,
-              {.id = child.id, .is_failed = terminates});
+void run_store::cancel_child(const journal_step& child) {
+  send_to_run(child.request.type, child.request.key, cancel_child_name, {.id = child.id});
 }
 
 void run_store::send_to_run(std::string_view type, std::string_view key, std::string_view handler,

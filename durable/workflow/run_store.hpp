@@ -11,9 +11,6 @@
 
 namespace troupe::durable {
 
-/// The `options` record of a run with cancellation_rule::stop.
-inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
-
 /// The error of a cancelled effect that has had no attempt.
 inline constexpr std::string_view cancelled_before_start = "the step was cancelled before it began";
 
@@ -40,9 +37,9 @@ class run_store {
   }
   /// Of a pending step, if it is an effect. An attempt that is running still reports its outcome.
   void stop_retries(step_number number);
-  /// Records step::cancel() for an effect, unless an earlier pass has, and stops its retries.
+  /// Records that an effect or child is cancelled, unless an earlier pass has, and stops it.
   void cancel_step(step_number number);
-  void stop_child(const journal_step& child, bool terminates = false);
+  void cancel_child(const journal_step& child);
   void send_to_run(std::string_view type, std::string_view key, std::string_view handler,
                    const child_message& message);
 

@@ -57,8 +57,8 @@ std::optional<actor_use> actor_requested_by(const codec::request& r) {
   const auto calling = [](const auto& sent) {
     const std::string prefix(auth::action_call_prefix);
     const std::string signal(durable::signal_after_start(sent.name));
-    if (signal.empty()) return actor_use{sent.actor, prefix + sent.name};
-    return actor_use{sent.actor, prefix + "start", prefix + signal};
+    if (!durable::is_extended_start(sent.name)) return actor_use{sent.actor, prefix + sent.name};
+    return actor_use{sent.actor, prefix + "start", signal.empty() ? "" : prefix + signal};
   };
   if (r.kind == codec::request_kind::propose) {
     const auto sent = durable::decode_command(r.data.view());

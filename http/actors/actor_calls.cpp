@@ -28,6 +28,7 @@ struct called_handler {
   std::optional<std::chrono::seconds> wait{};        ///< that the response confirms
   std::optional<durable::shard_place> lane_shard{};  ///< of a call with a lane
   bool is_forwarded = false;                         ///< see forwarded_header
+  bool is_start_again = false;                       ///< it returns a bool, unlike `described`
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
@@ -40,6 +41,9 @@ struct called_handler {
       out = response{202, {}, {}, {{"Preference-Applied", "respond-async"}}};
     } else if (reply.failure.code != error_code::ok) {
       out = answer_of(reply.failure);
+    } else if (is_start_again) {
+      const bool has_begun = reply.value == durable::encode_value(true);
+      out = json_text_response(has_begun ? R"({"started":true})" : R"({"started":false})");
     } else if (auto text =
                    json_of_value(*active, described->result, reply.value, json_bytes_max, form)) {
       out = json_text_response(*std::move(text));
@@ -185,6 +189,7 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   }
   // An end user may not ask the other nodes whether they lead.
   called.is_forwarded = !app->leads_a_shard() && !call->end_user();
+  called.is_start_again = durable::is_start_again(path.name);
   const bool has_workers = app->definition().has_workers;
   command.is_async = has_workers && prefers(call->request(), "respond-async");
   propose_options options;
@@ -262,10 +267,7 @@ void send_actor_call(const exchange_ptr& call, const app_ptr& app, const actor_p
 void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                     late_checks late) {
   auto active = app->active_schema(app->shard_of(path.actor));
-  const auto signal = durable::signal_after_start(path.name);
-  const auto described = signal.empty()
-                             ? durable::find_public_handler(*active, path.actor.type, path.name)
-                             : durable::find_signal(*active, path.actor.type, signal);
+  const auto described = durable::find_called_handler(*active, path.actor.type, path.name);
   if (!described && late.may_be_behind) return reject_call(call, app, path, late, {});
   const bool is_query = described && (*described)->is_query;
   if (late.may_differ && !late.door->confirm(call, need_of_call(is_query))) return;

@@ -26,9 +26,10 @@ std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/
                                            ? std::string(auth::action_call_prefix) + path.name
                                            : std::string(auth::action_watch)}};
   const auto signal = durable::signal_after_start(path.name);
-  if (r.method != "POST" || signal.empty()) return all;
-  all.push_back(all.front());
+  if (r.method != "POST" || !durable::is_extended_start(path.name)) return all;
   all.front().action = std::string(auth::action_call_prefix).append("start");
+  if (signal.empty()) return all;
+  all.push_back(all.front());
   all.back().action = std::string(auth::action_call_prefix).append(signal);
   return all;
 }

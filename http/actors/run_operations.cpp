@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "durable/encoding/value_reader.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/messages.hpp"
 #include "http/actors/run_search.hpp"
 
@@ -72,6 +73,13 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
     return operation_ == run_operation::cancel || operation_ == run_operation::resume;
   }
 
+  /// Only the engine knows whether a failed run has left steps that a cancellation stops.
+  [[nodiscard]] bool may_stop_steps(const found_run& found) const {
+    return operation_ == run_operation::cancel && found.phase == durable::run_phase::failed &&
+           (!app_->definition().has_workers ||
+            durable::is_live_type(*app_->active_schema(0), filter_.type));
+  }
+
   void proceed() {
     while (sent_ < page_.runs.size() && in_flight_ < run_commands_in_flight_max && !has_stopped_ &&
            (sent_ == 0 || clock::now() < last_send_)) {
@@ -83,7 +91,7 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
   void send(const found_run& found) {
     const durable::actor_address run{filter_.type, found.key};
     // A call that waits for a worker would count as a success.
-    if (is_call() && durable::run_phase::is_final(found.phase)) {
+    if (is_call() && durable::run_phase::is_final(found.phase) && !may_stop_steps(found)) {
       const auto name = "run " + run.type + '/' + durable::printable(run.key);
       return note_failure(run, {error_code::refused,
                                 name + " has already " + found.phase,

@@ -66,6 +66,9 @@ CALLS = {
         Call("job_start_and_signal_approve", {"input": ISSUED, "signal": {}}, {"code": "refused"},
              status=422),
         Call("job_cancel", {}, {"code": "refused"}, status=422),
+        Call("again_job_start", ISSUED, {"started": True}, {"Idempotency-Key": "second"}),
+        Call("again_job_start_and_signal_approve", {"input": ISSUED, "signal": {}},
+             {"started": False}, {"Idempotency-Key": "third"}),
     ],
     "remote": [
         *box_calls("Box", REMOTE_VALUES),

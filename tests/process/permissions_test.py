@@ -199,15 +199,17 @@ class EndUsersTest(PermissionsCase):
     def test_a_start_with_a_signal_needs_both_actions(self):
         # These types are not workflows, which a node finds out after the permission.
         for app in ROUTES:
-            path = f"/actors/v1/{app}/{TYPES[app]}/a1/start.pay"
+            paths = [f"/actors/v1/{app}/{TYPES[app]}/a1/{name}.pay"
+                     for name in ("start", "start-again")]
             cases = [(["call:start"], 403), (["call:pay"], 403), (["call:start", "call:pay"], 400)]
             for number, (actions, status) in enumerate(cases):
                 account, _ = self.add_user(f"{app}{number}")
                 for action in actions:
                     self.permit("POST", f"{app}{number}", f"{app}:*", action)
                 for token in (account, self.issue(self.admin, app, *actions)):
-                    self.assertEqual(self.send(token, "POST", path).status, status, actions)
-                    self.assertEqual(self.in_batch(token, {"path": path})["status"], status)
+                    for path in paths:
+                        self.assertEqual(self.send(token, "POST", path).status, status, actions)
+                        self.assertEqual(self.in_batch(token, {"path": path})["status"], status)
 
     def test_keys_and_prefixes_have_no_wildcards(self):
         for place in ({"keys": ["a*", "*", "a"]}, {"prefix": "a*"}, {"keys": []}):

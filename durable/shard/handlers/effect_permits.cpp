@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/shard/handlers/work_run.hpp"
@@ -38,7 +39,9 @@ bool work_run::spend_permit(work_item effect) {
   const auto tag = std::exchange(effect.tag, {});
   if (tag.empty()) {
     request.tag = std::to_string(effect.id);
-    messages_.push(message_to_limit(w_, effect, acquire_name, request));
+    auto asked = request;
+    if (w_.supports(codec::feature::retries_first)) asked.max |= retry_request_bit;
+    messages_.push(message_to_limit(w_, effect, acquire_name, asked));
   } else {
     request.tag.clear();
     ++request.number;

@@ -526,21 +526,31 @@ raft::expected<public_handler, error> check_call(const run_scope& scope, const c
   const auto check = [&](std::string_view name, std::string_view message) {
     return check_request(scope.app, scope.running(), call.actor, name, message, false);
   };
-  const auto signal = signal_after_start(call.name);
-  if (signal.empty() || !scope.mode.supports(codec::feature::start_signals)) {
+  const bool is_again = is_start_again(call.name);
+  const auto needed = is_again ? codec::feature::key_reuse : codec::feature::start_signals;
+  if (!is_extended_start(call.name) || !scope.mode.supports(needed)) {
     return check(call.name, call.message);
   }
-  if (auto found = find_signal(scope.running(), call.actor.type, signal); !found) {
+  if (auto found = find_called_handler(scope.running(), call.actor.type, call.name); !found) {
     return raft::unexpected(std::move(found).error());
   }
   if (scope.mode.has_workers && !is_live_type(scope.running(), call.actor.type)) {
+    const std::string what = is_again ? "reusing a run's key" : "a start with a signal";
     return raft::unexpected(
         error{error_code::refused,
-              "a start with a signal needs live runs; upgrade the SDK, and raise the app's version",
+              what + " needs live runs; upgrade the SDK, and raise the app's version",
+              {}});
+  }
+  if (is_again && call.idempotency_key.empty() && call.id.lane.empty()) {
+    return raft::unexpected(
+        error{error_code::invalid_argument,
+              "start-again needs an Idempotency-Key, or a retry could start a second run",
               {}});
   }
   const auto parts = parts_of_call(call.name, call.message);
-  if (auto checked = check(signal, parts.back().message); !checked) return checked;
+  if (parts.size() > 1) {
+    if (auto checked = check(parts.back().name, parts.back().message); !checked) return checked;
+  }
   return check("start", parts.front().message);
 }
 

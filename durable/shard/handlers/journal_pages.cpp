@@ -135,6 +135,7 @@ class journal_pager {
         at.offset = static_cast<std::uint32_t>(records.size() - in.bytes_left());
         if (cursor_.records == 0 && backend_.supports(codec::feature::extended_records)) {
           record.flags |= record_flag::level_5;
+          if (backend_.supports(codec::feature::run_endings)) record.flags |= record_flag::level_6;
         }
         ++cursor_.records;
         if (record.kind == record_kind::end) continue;

@@ -64,7 +64,7 @@ std::uint64_t hash_of_input(const schema& active, const work_item& item) {
 
 encoded_outcome handle_foreign(const work_item& item) {
   const auto name = "run " + item.actor.type + '/' + printable(item.actor.key);
-  if (item.name == run_result_name || !signal_after_start(item.name).empty()) {
+  if (item.name == run_result_name || is_extended_start(item.name)) {
     return reject(name + " was started on its SDK's own engine, which lacks " + item.name);
   }
   if (item.kind == work_kind::request) {
@@ -145,11 +145,12 @@ run_result handler_run::invoke_engine(const work_item& item) {
   }
   return run_engine([&](loaded_run* run) -> encoded_outcome {
     if (run != nullptr && run->is_foreign()) return handle_foreign(item);
-    if (run != nullptr && !signal_after_start(item.name).empty()) {
+    if (run != nullptr && is_extended_start(item.name)) {
       const auto parts = parts_of_call(item.name, item.payload);
       const work_item start{.actor = actor_, .name = "start", .payload = parts.front().message};
+      const auto signal = signal_in(parts);
       return run->engine.start(start.payload, hash_of_input(scope_.active, start), {},
-                               {parts.back().name, parts.back().message});
+                               {signal.name, signal.message}, is_start_again(item.name));
     }
     // A start that a later version has sent begins a run of the newest, unless the active one fits.
     if (run != nullptr && run->state.phase.empty() &&

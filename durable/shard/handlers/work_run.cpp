@@ -139,13 +139,15 @@ run_result work_run::invoke_call(handler_run& run, const call_command& call,
   if (w_.mode.has_workers) {
     return invoke_engine(run, {.actor = call.actor, .name = call.name, .payload = call.message});
   }
-  if (signal_after_start(call.name).empty()) {
+  if (!is_extended_start(call.name)) {
     return invoke(run, *target.type, *target.handler, {.message = call.message});
   }
   const auto parts = parts_of_call(call.name, call.message);
-  return invoke(
-      run, *target.type, *target.handler,
-      {.message = parts.front().message, .signal = {parts.back().name, parts.back().message}});
+  const auto signal = signal_in(parts);
+  return invoke(run, *target.type, *target.handler,
+                {.message = parts.front().message,
+                 .signal = {signal.name, signal.message},
+                 .reuses_key = is_start_again(call.name)});
 }
 
 /// By the stored schema, because the replicas' programs may differ.

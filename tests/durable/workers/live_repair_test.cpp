@@ -8,7 +8,7 @@ namespace {
 
 using codec::group_level;
 
-const std::string limited_step = step_record(1, "effect", R"(,"limit":{"name":"db","max":1})");
+const std::string db_step = step_record(1, "effect", R"(,"limit":{"name":"db","max":1})");
 const std::string long_failure = R"({"kind":"failure","step":1,"error":"down","retry_ms":600000})";
 
 /// Its function has read that both of its steps are uncertain.
@@ -74,7 +74,7 @@ TEST_CASE("from level 5, a finished run reports its unread signals, and stays fo
   s.send("a", "start");
   CHECK(s.turn("a")["run"]["records"][0].contains("level") == is_new);
   s.send("a", "go", {{"text", "late"}});
-  s.append("a", limited_step + ',' + end_record("completed"));
+  s.append("a", db_step + ',' + end_record("completed"));
   s.advance(90'000'000);
   CHECK(s.status_of("a")["phase"] == (is_new ? "completed" : ""));
   REQUIRE(s.dead_letters().size() == (is_new ? 1 : 0));
@@ -102,7 +102,7 @@ TEST_CASE("a run that is ended by force keeps a permit until its code returns or
   const std::string how = GENERATE("returns", "taken over", "no worker");
   CAPTURE(action, how);
   live_shard s;
-  for (const auto* const key : {"a", "b"}) s.start(key, limited_step);
+  for (const auto* const key : {"a", "b"}) s.start(key, db_step);
   s.append("a", R"({"kind":"attempt","step":1,"timeout_ms":60000,"holds_permit":true})");
   control_run(s, action);
   CHECK(s.news("a") == "terminate");
@@ -120,7 +120,7 @@ TEST_CASE("a run that is ended by force keeps a permit until its code returns or
 TEST_CASE("a paused run gives up its permit or its place, and asks again afterwards") {
   const bool is_running = GENERATE(true, false);
   live_shard s;
-  for (const auto* const key : {"a", "b", "c"}) s.start(key, limited_step);
+  for (const auto* const key : {"a", "b", "c"}) s.start(key, db_step);
   if (is_running) s.append("a", attempt_record(1));
   for (const auto* const key : {"b", "a"}) control_run(s, actor_action::pause, key);
   if (is_running) s.append("a", result_record(1));
@@ -151,10 +151,10 @@ TEST_CASE("retry-now ends the pause of a failing step from level 5, but no sleep
 TEST_CASE("after retry-now, a step still waits for a permit and for the end of a pause") {
   const bool is_paused = GENERATE(false, true);
   live_shard s;
-  s.start("a", limited_step);
+  s.start("a", db_step);
   s.append("a", attempt_record(1) + ',' + long_failure);
   if (is_paused) control_run(s, actor_action::pause);
-  if (!is_paused) s.start("b", limited_step);
+  if (!is_paused) s.start("b", db_step);
   control_run(s, actor_action::retry_steps_now);
   CHECK(s.news("a") == "(no turn)");
   if (is_paused) control_run(s, actor_action::resume);
@@ -189,7 +189,7 @@ TEST_CASE("a purge keeps the results of a run's calls and sleeps") {
 
 TEST_CASE("a purge keeps the permit of a run that was paused at level 4") {
   live_shard s(group_level::level_4);
-  for (const auto* const key : {"a", "b"}) s.start(key, limited_step);
+  for (const auto* const key : {"a", "b"}) s.start(key, db_step);
   control_run(s, actor_action::pause, "b");
   s.append("a", attempt_record(1) + ',' + result_record(1));
   s.advance(0);

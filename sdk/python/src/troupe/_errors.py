@@ -159,8 +159,8 @@ def needs_live_runs(feature: str) -> RuntimeError:
                         "raise the version, and test w.version for earlier runs")
 
 
-def needs_level_5(feature: str) -> RuntimeError:
-    return RuntimeError(f"{feature} needs feature level 5; upgrade every node, then run "
+def needs_level(feature: str, level: int) -> RuntimeError:
+    return RuntimeError(f"{feature} needs feature level {level}; upgrade every node, then run "
                         "troupectl finish-upgrade")
 
 

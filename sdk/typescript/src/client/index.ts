@@ -11,5 +11,7 @@ export {
   type Action, Client, type ClientOptions, type IssuedToken, type IssueOptions, type ListOptions,
   type Permission,
 } from "./client.js";
-export type { ActorRef, CallOptions, Observed, WatchOptions, WorkflowRef } from "./ref.js";
+export type {
+  ActorRef, CallOptions, Observed, StartOptions, WatchOptions, WorkflowRef,
+} from "./ref.js";
 export type { RequestOptions } from "./transport.js";

@@ -19,6 +19,16 @@ export interface CallOptions extends RequestOptions {
   traceparent?: string;
 }
 
+export interface StartOptions extends CallOptions {
+  /**
+   * Begins a new run if the key's earlier run has ended. The call then returns whether a run has
+   * begun. Needs feature level 6.
+   */
+  reuseKey?: boolean;
+}
+
+type Reusing = StartOptions & { reuseKey: true };
+
 export interface WatchOptions {
   /** From `read` or an event. Default: the moment at which the iteration starts. */
   cursor?: string;
@@ -246,7 +256,11 @@ export class ActorRef<D extends ActorDeclaration> {
 
 export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   /** Starts the run. A repeat with the same input changes nothing. */
-  async start(input: InputIn<W>, options?: CallOptions): Promise<void> {
+  start(input: InputIn<W>, options: Reusing): Promise<boolean>;
+  start(input: InputIn<W>, options?: StartOptions): Promise<void>;
+  async start(input: InputIn<W>, given: StartOptions = {}): Promise<boolean | void> {
+    const { reuseKey, ...options } = given;
+    if (reuseKey) return this.#start("", this.#encode("start", input), given);
     await this.request("start", input, options);
   }
 
@@ -257,19 +271,37 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   }
 
   /** Signals the run in one request, which first starts it if it does not exist. */
-  async startAndSignal<N extends keyof Signals<W> & string>(
-    input: InputIn<W>, name: N, value: Given<Signals<W>[N]>, options: CallOptions = {},
-  ): Promise<void> {
-    const encode = (handler: string, params: unknown): string =>
-      this.type.message(handler, "api").params.encode(params ?? {});
-    const body = `{"input":${encode("start", input)},"signal":${encode(name, value)}}`;
+  startAndSignal<N extends keyof Signals<W> & string>(
+    input: InputIn<W>, name: N, value: Given<Signals<W>[N]>, options: Reusing,
+  ): Promise<boolean>;
+  startAndSignal<N extends keyof Signals<W> & string>(
+    input: InputIn<W>, name: N, value: Given<Signals<W>[N]>, options?: StartOptions,
+  ): Promise<void>;
+  async startAndSignal(
+    input: unknown, name: string, value: unknown, options: StartOptions = {},
+  ): Promise<boolean | void> {
+    const body = `{"input":${this.#encode("start", input)},"signal":${this.#encode(name, value)}}`;
+    return this.#start(`.${name}`, body, options);
+  }
+
+  #encode(handler: string, params: unknown): string {
+    return this.type.message(handler, "api").params.encode(params ?? {});
+  }
+
+  async #start(
+    suffix: string, body: string, { reuseKey, ...options }: StartOptions,
+  ): Promise<boolean | undefined> {
+    const name = `${reuseKey ? "start-again" : "start"}${suffix}`;
     try {
-      await this.postText(`start.${name}`, body, true, options);
+      const { json } = await this.postText(name, body, true, options);
+      return reuseKey ? (json as { started: boolean }).started : undefined;
     } catch (cause) {
       // As a node of an earlier release responds.
-      const unknown = `'start.${name}' is unknown`;
+      const unknown = `'${name}' is unknown`;
       if (!(cause instanceof TroupeError && cause.message.includes(unknown))) throw cause;
-      throw new TroupeError(cause.code, `${cause.message}; startAndSignal needs feature level 5`);
+      const advice =
+        reuseKey ? "reuseKey needs feature level 6" : "startAndSignal needs feature level 5";
+      throw new TroupeError(cause.code, `${cause.message}; ${advice}`);
     }
   }
 

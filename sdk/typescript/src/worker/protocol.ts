@@ -51,6 +51,7 @@ export interface RunRecord {
   new_key?: boolean;
   retry_ms?: number;
   level?: number;
+  has_ended?: boolean;
   cause?: FailureCause;
   may_have_run?: boolean;
   undoes?: boolean;

@@ -66,9 +66,10 @@ test("an argument or result comes back equal, or is rejected", async (t) => {
     assert.deepEqual(await Promise.all(values.map(echo)), values);
     assert.throws(() => echo(new URL("a:b")), /arguments of é+\.0: this URL/);
     assert.throws(() => echo({ [Symbol("id")]: 1 }), /the key Symbol\(id\)/);
-    await assert.rejects(w.step("rows", () => new class Rows extends Array {}()).then(), /Rows/);
     return await echo(undefined).within(HOUR_MS) === null;
   }), true);
+  await assert.rejects(resultOf(t, (w) => w.step("rows", () => new class Rows extends Array {}())),
+    /stuck: .*this Rows would not come back equal/);
 });
 
 test("a listed class ends the retries, and is thrown again with its fields", async (t) => {

@@ -19,7 +19,7 @@ from .. import _tracing
 from .._definitions.actors import ActorType, type_of
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import RunStatus, WorkflowType
-from .._errors import Error, needs_level_5
+from .._errors import Error, needs_level
 from .._network.access import Token
 from .._network.connection import (EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply,
                                    TokenFunctionFailed, is_transient)
@@ -418,15 +418,29 @@ class AsyncRun(Generic[P, R]):
     def __init__(self, workflow: WorkflowType[P, R], ref: AsyncRef[Any]) -> None:
         self._workflow = workflow
         self._ref = ref
+        self._reuses_key = False
         self._start_cursor = ""
         self._awaited_cursor = ""  # The value of `_start_cursor` at the last call of `result`.
 
-    async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """A repeat with the same input changes nothing, and another input is rejected."""
+    async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> bool | None:
+        """A repeat with the same input changes nothing, and another input is rejected. With the
+        option `reuse_key`, it returns whether a run has begun."""
         given = self._workflow._input(args, kwargs)
         self._validate("start", given)
-        reply = await self._ref._post("start", given)
+        return await self._start("", given)
+
+    async def _start(self, suffix: str, message: dict[str, Any]) -> bool | None:
+        name = ("start-again" if self._reuses_key else "start") + suffix
+        try:
+            reply = await self._ref._post(name, message)
+        except Error as error:
+            if f"'{name}' is unknown" not in error.message:  # As an earlier release responds.
+                raise
+            advice = (needs_level("reuse_key", 6) if self._reuses_key
+                      else needs_level("start_and_signal", 5))
+            raise Error(error.code, f"{error.message}; {advice}") from None
         self._start_cursor = reply.cursor
+        return bool(reply.value["started"]) if self._reuses_key else None
 
     async def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         """A repeat with the same `idempotency_key` is not queued again."""
@@ -436,30 +450,29 @@ class AsyncRun(Generic[P, R]):
         await ref._post(name, value)
 
     def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
-                traceparent: str | None = None) -> Self:
-        """The same run, with the options of `AsyncRef.options` for its requests."""
+                traceparent: str | None = None, reuse_key: bool | None = None) -> Self:
+        """The same run, with the options of `AsyncRef.options` for its requests. With `reuse_key`,
+        `start` and `start_and_signal` begin a new run if the earlier one has ended.
+
+            has_begun = await run.options(reuse_key=True).start(plan="monthly")
+        """
         other = copy.copy(self)
+        other._reuses_key = self._reuses_key if reuse_key is None else reuse_key
         other._ref = self._ref.options(idempotency_key=idempotency_key, timeout=timeout,
                                        traceparent=traceparent)
         return other
 
-    async def start_and_signal(self, signal: object, /, *args: P.args, **kwargs: P.kwargs) -> None:
+    async def start_and_signal(self, signal: object, /,
+                               *args: P.args, **kwargs: P.kwargs) -> bool | None:
         """Starts the run unless it exists, and signals it, both or neither. An unfinished run
-        keeps its input. Needs feature level 5.
+        keeps its input. It returns the same as `start`. Needs feature level 5.
 
             await cart.start_and_signal(Add("nut"), customer="ann")
         """
         given, (name, value) = self._workflow._input(args, kwargs), self._workflow._signal(signal)
         self._validate("start", given)
         self._validate(name, value)
-        try:
-            reply = await self._ref._post(f"start.{name}", {"input": given, "signal": value})
-        except Error as error:
-            if f"'start.{name}' is unknown" not in error.message:
-                raise
-            advice = needs_level_5("start_and_signal")
-            raise Error(error.code, f"{error.message}; {advice}") from None
-        self._start_cursor = reply.cursor
+        return await self._start(f".{name}", {"input": given, "signal": value})
 
     def _validate(self, name: str, message: dict[str, Any]) -> None:
         """Without a worker, the cluster accepts an input or signal that has the right types."""
@@ -476,7 +489,32 @@ class AsyncRun(Generic[P, R]):
         await self._ref._post("resume", {})
 
     async def status(self) -> RunStatus[R]:
-        return (await self._read())[0].value
+        return (await self.read()).value
+
+    async def read(self) -> Observed[RunStatus[R]]:
+        """Like `status`, and also returns the cursor from which `watch` misses no event."""
+        return (await self._read())[0]
+
+    async def follow(self) -> AsyncGenerator[RunStatus[R], None]:
+        """The status now, and again after each change of phase or progress, until the run has
+        ended. It may skip a brief state, but never the last. Waits through outages.
+
+            async for status in run.follow():
+                show(status.phase, status.progress)
+        """
+        while True:
+            read, _ = await self._read(math.inf)
+            yield read.value
+            if read.value.phase in ("completed", "failed"):
+                return
+            try:
+                with contextlib.closing(self._ref._watch(read.cursor)) as watch:
+                    # What an attempt publishes is no part of the status.
+                    while all(each["value"].get("step") for each in await watch.next()):
+                        pass
+            except Error as error:
+                if error.code != "cursor_expired":
+                    raise
 
     async def result(self, timeout: timedelta | None = None) -> R:
         """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""

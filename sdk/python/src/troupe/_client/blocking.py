@@ -263,19 +263,19 @@ class Run(Generic[P, R]):
         self._client = client
         self._run = run
 
-    def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        self._client._run(self._run.start(*args, **kwargs))
+    def start(self, /, *args: P.args, **kwargs: P.kwargs) -> bool | None:
+        return self._client._run(self._run.start(*args, **kwargs))
 
     def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         self._client._run(self._run.signal(signal, idempotency_key=idempotency_key))
 
     def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
-                traceparent: str | None = None) -> "Run[P, R]":
-        return Run(self._client, self._run.options(idempotency_key=idempotency_key,
-                                                   timeout=timeout, traceparent=traceparent))
+                traceparent: str | None = None, reuse_key: bool | None = None) -> "Run[P, R]":
+        return Run(self._client, self._run.options(idempotency_key=idempotency_key, timeout=timeout,
+                                                   traceparent=traceparent, reuse_key=reuse_key))
 
-    def start_and_signal(self, signal: object, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        self._client._run(self._run.start_and_signal(signal, *args, **kwargs))
+    def start_and_signal(self, signal: object, /, *args: P.args, **kwargs: P.kwargs) -> bool | None:
+        return self._client._run(self._run.start_and_signal(signal, *args, **kwargs))
 
     def cancel(self) -> None:
         self._client._run(self._run.cancel())
@@ -285,6 +285,12 @@ class Run(Generic[P, R]):
 
     def status(self) -> RunStatus[R]:
         return self._client._run(self._run.status())
+
+    def read(self) -> Observed[RunStatus[R]]:
+        return self._client._run(self._run.read())
+
+    def follow(self) -> Iterator[RunStatus[R]]:
+        return self._client._iterate(self._run.follow())
 
     def result(self, timeout: timedelta | None = None) -> R:
         return self._client._run(self._run.result(timeout))

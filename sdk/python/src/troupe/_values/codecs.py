@@ -289,11 +289,12 @@ def _whole_time(usual: Codec, kind: type, writes_text: bool) -> Codec:
                  lambda given: form.load(given) if isinstance(given, str) else usual.decode(given))
 
 
-def _exact(hint: Any, verifies: bool, is_message: bool = False) -> Codec:
+def _exact(hint: Any, verifies: bool, is_message: bool = False,
+           keeps_order: bool = False) -> Codec:
     form = ExactForm(hint)
 
     def encode(value: Any) -> Any:
-        encoded = _json(form.dump(value))
+        encoded = _json(form.dump(value, keeps_order))
         if verifies:
             form.verify(value, encoded)
         return encoded
@@ -624,8 +625,10 @@ class Types:
         self._mark_unset = mark_unset
         self._is_strict = is_strict
         self._narrows = narrows
+        # A step's result is stored as the worker's own text, and compared with nothing.
         self._exact = functools.partial(_exact, verifies=not is_one_way,
-                                        is_message=is_message or is_strict)
+                                        is_message=is_message or is_strict,
+                                        keeps_order=not is_registered and not is_one_way)
 
     @lazy
     def validating(self) -> "Types":

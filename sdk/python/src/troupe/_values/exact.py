@@ -148,7 +148,8 @@ class ExactForm:
         with contextlib.suppress(pydantic.PydanticUserError):
             self.json_schema = self._adapter.json_schema(mode="validation", by_alias=False)
 
-    def dump(self, value: Any) -> Any:
+    def dump(self, value: Any, keeps_order: bool = False) -> Any:
+        """Unless it `keeps_order`, members are sorted, as the cluster stores a JSON value."""
         def dumped(**how: Any) -> Any:
             return self._adapter.dump_python(value, round_trip=True, by_alias=False, warnings=False,
                                              **how)
@@ -162,7 +163,8 @@ class ExactForm:
             with contextlib.suppress(TypeError):  # A set of models has no such form.
                 _sort_sets(encoded, dumped())
                 _sort_sets(given, dumped(exclude_unset=True))
-        return _as_stored(_without_unset_nulls(encoded, given))
+        encoded = _without_unset_nulls(encoded, given)
+        return encoded if keeps_order else _as_stored(encoded)
 
     def load(self, encoded: Any) -> Any:
         try:

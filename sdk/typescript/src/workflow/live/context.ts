@@ -37,6 +37,7 @@ export class LiveContext {
   readonly log = (text: string): void => this.#execution.log(text);
 
   readonly setProgress = (value: unknown): void => {
+    this.#execution.checkNotInStep("set the run's progress; use attempt().publish");
     const { name, parts: { progress } } = this.#execution.run.code.type;
     if (!progress) throw new TypeError(`${name} declares no progress`);
     this.#needLevel5("w.setProgress");

@@ -12,7 +12,7 @@ import { Reject, Retry } from "../../errors.js";
 import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
-import { describe, detailsOf, withDetails } from "../../worker/location.js";
+import { causesOf, describe, detailsOf, withDetails } from "../../worker/location.js";
 import type { FailureCause } from "../../worker/protocol.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
 import { hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, type StepEnd } from "../code.js";
@@ -20,7 +20,6 @@ import type { UndoAttempt } from "../context.js";
 import type { RunView } from "./execution.js";
 import { argumentsOf } from "./plans.js";
 import { findListed, rejectionOf } from "./rejection.js";
-import { repairOf } from "./repairs.js";
 import type { Effect, EffectStep, LiveStep } from "./step.js";
 
 interface Running {
@@ -52,6 +51,20 @@ function hasNoAttemptLeft({ entry, plan: { effect } }: EffectStep): boolean {
 /** The permit of a rate is spent when the attempt begins. */
 function holdsPermit({ entry, plan }: EffectStep): boolean {
   return entry.isLimited && plan.effect.options.limit?.perMs === undefined;
+}
+
+/** What `publish` has thrown at an invalid value. No retry can pass that check. */
+const invalidEvents = new WeakSet<object>();
+
+function eventText(value: unknown, kibMax: number): string {
+  try {
+    const text = writeUntyped(value);
+    if (Buffer.byteLength(text) <= 1024 * kibMax) return text;
+    throw new RangeError(`an event has at most ${kibMax} KiB`);
+  } catch (error) {
+    if (error instanceof Error) invalidEvents.add(error);
+    throw error;
+  }
 }
 
 export function callAction(effect: Effect, attempt: () => UndoAttempt<unknown>): unknown {
@@ -277,12 +290,14 @@ export class Effects {
     if (step.mustNotBegin && attempts === 0 && !step.entry.ranBefore) {
       return { state: "failed", text: "its run was undone while it waited for a permit" };
     }
-    // An effect may wait for its first permit for any time.
-    const mayHaveRun = attempts > 0 || !step.entry.isLimited;
-    if (mayHaveRun && this.#run.clockMs() - startedMs > retryPeriodMs + LATE_MS) {
-      return { state: "uncertain", text: "it is too old for another attempt" };
-    }
-    return undefined;
+    const keyLifeMs = retryPeriodMs + LATE_MS;
+    if (attempts === 0 || this.#run.clockMs() - startedMs <= keyLifeMs) return undefined;
+    const hasQueued = step.entry.isLimited && step.entry.queuedForMs >= LATE_MS;
+    const text = `its retry has waited for ${hasQueued ? "its limit" : "a worker or a repair"}, ` +
+      `and comes over ${Math.floor(keyLifeMs / HOUR_MS)} hours after its first attempt, when the ` +
+      "service may have forgotten its idempotency key; if it keeps keys for longer, raise the " +
+      `option retryPeriodMs; the last error: ${hasLostAttempt ? "its worker was lost" : lastError}`;
+    return { state: "uncertain", text: shorten(text) };
   }
 
   #end(step: EffectStep, end: StepEnd): void {
@@ -311,7 +326,7 @@ export class Effects {
       this.#close(step, running);
       return this.review(step);
     }
-    const number = ++entry.attempts;
+    const number = entry.countAttempt(this.#run.clockMs());
     const attempt = this.#attemptOf(step, running, number);
     let randoms = 0;
     const scope: RunScope = {
@@ -320,7 +335,7 @@ export class Effects {
         nowMs: effect.nowMs,
         random: () => randomOf(attempt().key, randoms++),
         misuse: (error) => {
-          if (this.#close(step, running, error.message)) this.#stick(step, describe(error));
+          if (this.#close(step, running, error.message)) this.#endAtBug(step, describe(error));
         },
       },
       rejected: (reason) => this.#run.log.error(`troupe: ${this.#labelOf(step)} did not await a ` +
@@ -335,7 +350,8 @@ export class Effects {
     const succeed = (value: unknown): void => {
       const end = outcomeWith(value, effect.encode);
       running.span?.end(end.state === "completed" ? undefined : "InvalidValue");
-      conclude(() => this.#end(step, end));
+      conclude(() =>
+        (end.state === "completed" ? this.#end(step, end) : this.#endAtBug(step, end.text)));
     };
     const fail = (error: unknown): void => {
       running.span?.end(errorTypeOf(error));
@@ -389,11 +405,7 @@ export class Effects {
 
   #publish({ entry, plan }: EffectStep, attempt: number, value: unknown): void {
     const { journal } = this.#run;
-    const text = writeUntyped(value);
-    const kibMax = EVENT_KIB_MAX[plan.effect.isOrdinary ? "step" : "run"];
-    if (Buffer.byteLength(text) > 1024 * kibMax) {
-      throw new RangeError(`an event has at most ${kibMax} KiB`);
-    }
+    const text = eventText(value, EVENT_KIB_MAX[plan.effect.isOrdinary ? "step" : "run"]);
     if (journal.unsentCharacters > UNSENT_CHARACTERS_MAX) {
       throw new RangeError("16 MiB of this run's events wait to be sent; publish less");
     }
@@ -422,13 +434,17 @@ export class Effects {
 
   #afterException(step: EffectStep, error: unknown): void {
     const { isOrdinary, options: { rejects } } = step.plan.effect;
+    const isMisuse = causesOf(error).some((one) => invalidEvents.has(one as object));
+    if (isMisuse && !(error instanceof Reject)) {
+      return this.#endAtBug(step, describe(error) + detailsOf(error));
+    }
     const listed = error instanceof Retry ? undefined : findListed(error, rejects);
     if (error instanceof Reject || listed !== undefined) {
       return this.#reject(step, error as Error, listed);
     }
     const isSnapshot = step.undoes && !isOrdinary;
     if (isSnapshot && error instanceof ReferenceError && /before init/.test(error.message)) {
-      return this.#stick(step, `${describe(error)}; an undo action sees the variables as they ` +
+      return this.#endAtBug(step, `${describe(error)}; an undo action sees the variables as they ` +
         "were at undo(), so take the step's result from its argument: undo(({ result }) => …)");
     }
     const { attempts, startedMs, queuedForMs } = step.entry;
@@ -446,9 +462,9 @@ export class Effects {
   }
 
   /** For a mistake in an action. The step is uncertain, so that `resume` repeats it. */
-  #stick(step: EffectStep, text: string): void {
+  #endAtBug(step: EffectStep, text: string): void {
+    if (!step.entry.outcome) this.#run.journal.fix({ faulty: step.entry.number });
     this.#end(step, { state: "uncertain", text: shorten(text) });
-    step.execution.stick(`${step.label} has failed: ${text}`, repairOf([step]));
     this.#run.wake();
   }
 

@@ -47,7 +47,7 @@ import { Failures, hasReached, type Repair } from "./repairs.js";
 import { currentScope } from "./scope.js";
 import { SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Effect, type Plan } from "./step.js";
-import { Undoing } from "./undoing.js";
+import { cancelledEnding, Undoing } from "./undoing.js";
 import { Waits, type Candidate } from "./waits.js";
 
 export interface Ending {
@@ -104,10 +104,6 @@ function failsRun(error: unknown): error is Error {
   return !(step.entry?.outcome?.threw && isRepairable);
 }
 
-function cancelledEnding(): Ending {
-  return { kind: "failed", text: new RunCancelled().message };
-}
-
 function isFromStep(error: unknown): error is Error {
   return sources.has(error as object) || error instanceof StepUncertain || failsRun(error);
 }
@@ -162,6 +158,10 @@ export class Execution {
   #hasFailed = false;
   #isLogging = false;
   #isStopping = false;
+  /** Its last step is shielded. */
+  #isInShield = false;
+  /** The cancellation has refused a step, or cut short a child. */
+  #hasLostWork = false;
   #hasSkipped = false;
   #cancellations = 0;
   #stepsBeforeSlice = 0;
@@ -274,6 +274,37 @@ export class Execution {
     if (this.mayAttempt(step)) this.run.review(step);
   }
 
+  /** Undoing waits for these steps, so each must be about to end. */
+  beginUndoing(steps: readonly LiveStep[], error: string): void {
+    const children = new Set<number>();
+    for (const step of steps) {
+      this.watch(step);
+      this.giveUp(step);
+      if (step.kind === "child" && step.entry && step.deliveredAs === 0) {
+        children.add(step.entry.number);
+      }
+    }
+    if (steps.length > 0 && !this.#finder) this.run.journal.beginUndoing(error, [...children]);
+  }
+
+  /** Recorded cleanup steps must repeat, so the journal says after which one undoing began. */
+  isCancelledByNow(): boolean {
+    const { journal } = this.run;
+    const isOpen = !this.#finder && this.steps.length >= this.#recordedSteps && !journal.hasEnded;
+    if (isOpen && journal.isCancelRequested && journal.undoneFrom === undefined) {
+      journal.fix({ undoneFrom: this.steps.length });
+    }
+    return journal.undoneFrom === this.steps.length;
+  }
+
+  checkNotInStep(action: string): void {
+    const attempt = currentScope()?.attempt;
+    if (!attempt) return;
+    const error = new Error(`the function of a step cannot ${action}`);
+    attempt.misuse(error);
+    throw error;
+  }
+
   stopWaitingForPermits(): void {
     for (const step of this.steps) {
       if (!step.entry?.isLimited || !this.mayAttempt(step)) continue;
@@ -335,11 +366,13 @@ export class Execution {
     if (mayAct && !isDeadline) this.snapshots?.noteMove();
     if (mayAct && (isShielded || !this.#isStopping)) {
       const step = this.record(plan, isShielded);
+      if (!isDeadline) this.#isInShield = isShielded;
       if (!this.#finder && !isDeadline) this.run.code.probe?.noteStart(step);
       return step;
     }
     const step = new LiveStep(this, plan, isShielded);
     step.isCancelled = mayAct;
+    this.#hasLostWork ||= mayAct && !isDeadline;
     if (mayAct && this.#cancellations > 0) this.#reportSkipped(step);
     return step;
   }
@@ -590,7 +623,17 @@ export class Execution {
     for (const wait of this.#waits.all) this.#waits.remove(wait);
     const mustUndo = ending.kind === "failed" ||
       (ending.kind === "completed" && this.#cancellations > 0);
-    this.#undoing.begin(ending, mustUndo);
+    if (mustUndo) this.#undoing.undo(ending);
+    else this.#undoing.cleanUp(ending, this.#isExposed());
+  }
+
+  /**
+   * Whether a cancellation undoes the function, which has returned or restarted. See "The end of a
+   * cancelled run" in docs/specification/workflows.md.
+   */
+  #isExposed(): boolean {
+    return this.run.journal.cancellation === "stop" && (this.#cancellations > 0 ||
+      this.#hasLostWork || (this.#undoing.hasUndoSteps && !this.#isInShield));
   }
 
   #reportBranches(): void {
@@ -635,13 +678,7 @@ export class Execution {
 
   /** Whether the caller may start and await steps. */
   #mayAct(): boolean {
-    const attempt = currentScope()?.attempt;
-    if (attempt) {
-      const error =
-        new Error("the function of a step cannot start or await steps; move them out of it");
-      attempt.misuse(error);
-      throw error;
-    }
+    this.checkNotInStep("start or await steps; move them out of it");
     if (!this.#isOver && driver.current !== this) {
       this.#stickAtForeignAwait();
       this.run.wake();
@@ -656,6 +693,21 @@ export class Execution {
     const line = locationIn(this.#resource?.stack) ?? locationIn(new Error().stack) ?? location;
     this.stick("the workflow awaits something that is not a step; do I/O in w.step, and wait " +
       `with w.sleep (${line})`);
+  }
+
+  /** A step that the function no longer needs is merely uncertain. */
+  #stickAtFaultyStep(): void {
+    const { faulty, isUndoRequested, isCancelRequested, cancellation } = this.run.journal;
+    if (this.#isOver || this.#finder || isUndoRequested) return;
+    const isStopping = isCancelRequested && cancellation === "stop";
+    const steps = [...faulty].flatMap(({ number }) => this.steps[number - 1] ?? [])
+      .filter(({ entry, deliveredAs, isWithdrawn, isShielded }) =>
+        entry?.outcome?.state === "uncertain" && deliveredAs === 0 && !isWithdrawn &&
+        (isShielded || !isStopping));
+    const [first] = steps;
+    if (!first) return;
+    const text = `${first.label} has a bug: ${first.entry?.outcome?.text}`;
+    this.stick(text, this.#failures.withUnread(steps));
   }
 
   #stickBehindJournal(): void {
@@ -702,6 +754,8 @@ export class Execution {
   }
 
   #read(step: LiveStep): unknown {
+    this.#hasLostWork ||= this.#isStopping && step.kind === "child" && !step.isShielded &&
+      (step.entry?.outcome?.order ?? 0) > this.run.journal.cancelOrder;
     step.isRead = step.entry?.outcome?.state === "completed";
     if (step.isRead) return this.decode(step);
     const error = this.#errorOf(step);
@@ -785,6 +839,7 @@ export class Execution {
     const { journal } = this.run;
     if (!this.#isOver && this.#waits.all.size === 0) this.#stickAtForeignAwait();
     else if (this.steps.length < this.#recordedSteps) this.#stickBehindJournal();
+    else if (journal.faulty.size > 0) this.#stickAtFaultyStep();
     const chosen = !this.ending && !this.#finder && this.#choose();
     if (!chosen) return false;
     this.#lastOrder = Math.max(this.#lastOrder, chosen.order);

@@ -87,7 +87,7 @@ export class Entry {
   constructor(
     readonly number: number,
     readonly request: Request,
-    /** With a limit, it moves to the permit for the first attempt. */
+    /** Of its first attempt, once it has had one. */
     public startedMs: number,
     readonly isLimited: boolean,
   ) {
@@ -100,9 +100,17 @@ export class Entry {
   }
 
   endWait(timeMs: number): void {
-    if (this.attempts > 0) this.queuedForMs += Math.max(timeMs - this.queuedAtMs, 0);
-    else this.startedMs = timeMs;
+    this.queuedForMs += Math.max(timeMs - this.queuedAtMs, 0);
     this.queuedAtMs = timeMs;
+  }
+
+  /** A step ages from its first attempt, before which no service knows its key. */
+  countAttempt(timeMs: number): number {
+    if (this.attempts === 0) {
+      this.startedMs = this.queuedAtMs = timeMs;
+      this.queuedForMs = 0;
+    }
+    return ++this.attempts;
   }
 }
 
@@ -118,6 +126,9 @@ interface Options {
   bug?: Bug;
   resumed?: ResumePoint;
   timeReads?: number;
+  /** Precedes the result of the step with this number. */
+  faulty?: number;
+  undoneFrom?: number;
 }
 
 /** How far a function has come. */
@@ -146,6 +157,8 @@ interface Bug {
 /** Below level 5 a `failure` has no `cause`, and its error stands for it. */
 const TIMED_OUT = /^attempt \d+ timed out/;
 const RECORDS_MAX = 1000;
+/** In one record. */
+export const NAMED_STEPS_MAX = 2000;
 /** Proxies often accept 1 MiB. */
 const APPEND_CHARACTERS = 256 * 1024;
 /** About the memory of a step, apart from its result. */
@@ -171,9 +184,17 @@ export class Journal {
   cancellation: Cancellation = "interrupt";
   /** No worker has written to it. */
   isFresh = true;
-  isCancelRequested = false;
+  /** That of the cancellation's arrival, or 0. */
+  cancelOrder = 0;
   isUndoRequested = false;
   hasLevel5 = false;
+  hasLevel6 = false;
+  /** Before this owner took the run. */
+  hasEnded = false;
+  /** How many steps had started when a cancellation overtook the function's return. */
+  undoneFrom: number | undefined;
+  /** Effects that a bug has ended, until their `repeat`. */
+  readonly faulty = new Set<Entry>();
   readonly resumePoints: ResumePoint[] = [];
   bug: Bug | undefined;
   readonly steps: Entry[] = [];
@@ -197,6 +218,10 @@ export class Journal {
     return this.#unsent.length > 0;
   }
 
+  get isCancelRequested(): boolean {
+    return this.cancelOrder > 0;
+  }
+
   /** The oldest undelivered notice of this kind. */
   first(kind: Notice["kind"], name = ""): Notice | undefined {
     const queue = this.#queues.size > 0 ? this.#queues.get(`${kind} ${name}`) : undefined;
@@ -215,6 +240,8 @@ export class Journal {
         this.input = stored(record.input ?? {}, record.unreadable);
         this.startedMs = timeMs;
         this.hasLevel5 = (record.level ?? 4) >= 5;
+        this.hasLevel6 = (record.level ?? 4) >= 6;
+        this.hasEnded = record.has_ended ?? false;
         this.bytes += this.input.text.length;
         return undefined;
       case "signal":
@@ -302,6 +329,15 @@ export class Journal {
     this.#write(JSON.stringify({ kind: "event", step, attempt, text }));
   }
 
+  /** Shows the run's error, and cancels these children. */
+  beginUndoing(error: string, children: readonly number[]): void {
+    if (!this.hasLevel6 || this.hasEnded) return;
+    for (let first = 0; first === 0 || first < children.length; first += NAMED_STEPS_MAX) {
+      const steps = children.slice(first, first + NAMED_STEPS_MAX);
+      this.#write(JSON.stringify({ kind: "undo", error: shorten(error), steps }));
+    }
+  }
+
   storeProgress(text: string | undefined): void {
     if (text !== this.#progress) this.#write(`{"kind":"progress","value":${text}}`);
     this.#progress = text;
@@ -361,12 +397,15 @@ export class Journal {
     queue.push(notice);
     this.#notices.set(notice.record, notice);
     this.bytes += notice.text.length;
-    this.isCancelRequested ||= notice.kind === "cancel";
+    if (notice.kind === "cancel") this.cancelOrder ||= notice.order;
   }
 
   #readOptions(json: string): void {
-    const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } =
-      JSON.parse(json) as Options;
+    const options = JSON.parse(json) as Options;
+    const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } = options;
+    this.undoneFrom ??= options.undoneFrom;
+    const faulty = this.steps[(options.faulty ?? 0) - 1];
+    if (faulty) this.faulty.add(faulty);
     if (resumed) {
       this.resumePoints.push(resumed);
       this.#resumedMs = undefined;
@@ -413,7 +452,7 @@ export class Journal {
       entry.outcome = { ...value, state, order: ++this.#arrivals, timeMs, threw, mayHaveRun };
       this.bytes += value.text.length;
     } else if (kind === "attempt") {
-      entry.attempts++;
+      entry.countAttempt(timeMs);
       entry.hasLostAttempt = true;
     } else if (kind === "failure") {
       const cause = record.cause ?? (TIMED_OUT.test(error) ? "timeout" : "error");
@@ -434,6 +473,7 @@ export class Journal {
       entry.hasLostAttempt = false;
       entry.isReady = !entry.isLimited;
       entry.startedMs = entry.queuedAtMs = timeMs;
+      this.faulty.delete(entry);
       if (record.new_key) entry.keyChanges++;
     }
   }

@@ -2,7 +2,7 @@
 
 import { StepUncertain } from "../../errors.js";
 import { causesOf } from "../../worker/location.js";
-import type { Place } from "./journal.js";
+import { NAMED_STEPS_MAX, type Place } from "./journal.js";
 import type { LiveStep } from "./step.js";
 
 /** Members of a stuck or failed `end`. */
@@ -11,8 +11,6 @@ export interface Repair {
   caught?: boolean;
   can_undo?: boolean;
 }
-
-const NAMED_STEPS_MAX = 2000;
 
 export function repairOf(steps: readonly LiveStep[]): Repair {
   return { steps: steps.slice(0, NAMED_STEPS_MAX).flatMap(({ entry }) => entry?.number ?? []) };
@@ -70,10 +68,15 @@ export class Failures {
       ? [] : [...this.#thrown.values()].filter((step) => !isAtMostOnce(step));
     const steps = [...escaped, ...caught].filter((step) => isRepeatable(step, isRetry));
     if (steps.length === 0) return { steps: [], can_undo: isUncertain };
+    return { ...this.withUnread(steps), caught: caught.length > 0 };
+  }
+
+  /** For the steps that have stopped the run. */
+  withUnread(steps: readonly LiveStep[]): Repair {
     // The function may have given up on any other step, and compensated for it.
     const unread = this.#steps.filter((step, index) =>
       step.deliveredAs === 0 && step.entry?.outcome?.state !== "completed" && !step.isWithdrawn &&
       !isAtMostOnce(step) && (index >= this.#firstOfBatch || step.waits.size > 0));
-    return { ...repairOf([...steps, ...unread]), caught: caught.length > 0 };
+    return repairOf([...new Set([...steps, ...unread])]);
   }
 }

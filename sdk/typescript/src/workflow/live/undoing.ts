@@ -1,10 +1,26 @@
 // Takes the undo and cleanup steps of one execution after its function has ended, one at a time,
 // and reports the cancelled steps that have none.
 
+import { RunCancelled } from "../../errors.js";
 import { shorten } from "../../values/json.js";
 import type { Ending, Execution } from "./execution.js";
 import { repairOf } from "./repairs.js";
 import type { LiveStep, Plan } from "./step.js";
+
+interface Undo {
+  undone: LiveStep;
+  index: number;
+  plan: Plan;
+  isCleanup: boolean;
+}
+
+function runsAfterSuccess({ undone, isCleanup }: Undo): boolean {
+  return isCleanup || (undone.isWithdrawn && !undone.isRead);
+}
+
+export function cancelledEnding(): Ending {
+  return { kind: "failed", text: new RunCancelled().message };
+}
 
 export class Undoing {
   /** An undo or cleanup step has started. */
@@ -12,28 +28,46 @@ export class Undoing {
   /** The steps that the function has cancelled, until they need no report. */
   readonly withdrawn = new Set<LiveStep>();
   readonly #execution: Execution;
-  #registered: { undone: LiveStep; index: number; plan: Plan; isCleanup: boolean }[] = [];
+  /** Those that have not started. */
+  readonly #registered = new Set<Undo>();
+  /** Those of them that the ending calls for. The last is next. */
+  #due: Undo[] = [];
   #ending: Ending | undefined;
   #isFailing = false;
+  /** A cancellation would still turn its cleaning up into undoing. */
+  #isExposed = false;
+  #hasStoppedPermits = false;
   #current: LiveStep | undefined;
 
   constructor(execution: Execution) {
     this.#execution = execution;
   }
 
-  add(undone: LiveStep, plan: Plan, isCleanup: boolean): void {
-    this.#registered.push({ undone, index: undone.undoSteps++, plan, isCleanup });
+  /** Whether a failure would take a step that a success would not. */
+  get hasUndoSteps(): boolean {
+    return ![...this.#registered].every(runsAfterSuccess);
   }
 
-  /** `ending` is that of the function. */
-  begin(ending: Ending, isFailing: boolean): void {
+  add(undone: LiveStep, plan: Plan, isCleanup: boolean): void {
+    this.#registered.add({ undone, index: undone.undoSteps++, plan, isCleanup });
+  }
+
+  /** Here and below, `ending` is that of the function. */
+  undo(ending: Ending): void {
     this.#ending = ending;
-    this.#isFailing = isFailing;
-    this.#registered = this.#registered.filter(({ undone, isCleanup }) =>
-      isFailing || isCleanup || (undone.isWithdrawn && !undone.isRead));
-    for (const { undone } of this.#registered) {
-      this.#execution.watch(undone, isFailing || undone.isWithdrawn ? "read" : "peek");
-      if (isFailing) this.#execution.giveUp(undone);
+    this.#isFailing = true;
+    this.#isExposed = false;
+    this.#due = [...this.#registered];
+    const { text } = ending.kind === "failed" ? ending : cancelledEnding();
+    this.#execution.beginUndoing(this.#due.map(({ undone }) => undone), text);
+  }
+
+  cleanUp(ending: Ending, isExposed: boolean): void {
+    this.#ending = ending;
+    this.#isExposed = isExposed;
+    this.#due = [...this.#registered].filter(runsAfterSuccess);
+    for (const { undone } of this.#due) {
+      this.#execution.watch(undone, undone.isWithdrawn ? "read" : "peek");
     }
   }
 
@@ -43,19 +77,19 @@ export class Undoing {
       if (this.#current?.watch) return undefined;
       if (this.#current) this.#settle(this.#current);
       this.#current = undefined;
-      const next = this.#registered.at(-1);
-      if (!next || this.#ending?.kind === "stuck") return this.#ending;
+      if (this.#ending?.kind === "stuck") return this.#ending;
+      const next = this.#due.at(-1);
+      if (!next && this.#turnsToUndoing()) continue;
+      if (!next) return this.#ending;
       if (next.undone.watch) return undefined;
-      this.#registered.pop();
+      this.#due.pop();
       const { state, mayHaveRun } = next.undone.entry?.outcome ?? {};
       if ((state === "failed" && !mayHaveRun) || state === "abandoned") continue;
+      if (this.#turnsToUndoing()) continue;
       // The undo action gets this result, so it must be readable.
       if (state === "completed") this.#execution.decode(next.undone);
       if (this.#execution.ending) return this.#execution.ending;
-      if (!this.hasBegun) this.#begin();
-      this.#current = this.#execution.record(next.plan, true);
-      this.#current.undoes = { step: next.undone, index: next.index };
-      this.#execution.watch(this.#current, this.#isFailing ? "read" : "peek");
+      this.#start(next);
     }
   }
 
@@ -75,11 +109,22 @@ export class Undoing {
     }
   }
 
+  #turnsToUndoing(): boolean {
+    const isCancelled = this.#isExposed && this.#execution.isCancelledByNow();
+    if (isCancelled) this.undo(cancelledEnding());
+    return isCancelled;
+  }
+
   /** No forward step of a failing run may begin from now on, not even through `retry`. */
-  #begin(): void {
+  #start(next: Undo): void {
+    if (!this.hasBegun) this.#ending &&= { ...this.#ending, repair: undefined };
+    if (this.#isFailing && !this.#hasStoppedPermits) this.#execution.stopWaitingForPermits();
     this.hasBegun = true;
-    this.#ending &&= { ...this.#ending, repair: undefined };
-    if (this.#isFailing) this.#execution.stopWaitingForPermits();
+    this.#hasStoppedPermits = this.#isFailing;
+    this.#registered.delete(next);
+    this.#current = this.#execution.record(next.plan, true);
+    this.#current.undoes = { step: next.undone, index: next.index };
+    this.#execution.watch(this.#current, this.#isFailing ? "read" : "peek");
   }
 
   #settle(step: LiveStep): void {

@@ -6,7 +6,7 @@ import contextvars
 import logging
 import random
 import threading
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
 from inspect import isawaitable, iscoroutine, iscoroutinefunction
@@ -16,7 +16,7 @@ from pydantic_core import to_json
 from typing_extensions import TypeVar
 
 from ... import _tracing
-from ..._errors import (Retry, _place, bounded, causes_of, describe, details, log,
+from ..._errors import (Reject, Retry, _place, bounded, causes_of, describe, details, log,
                         message_with_details, warn_once)
 from ..._lazy import lazy
 from ..._values.codecs import (Codec, Mismatch, encode_untyped, from_time_ms, is_replaying,
@@ -29,6 +29,7 @@ from ..context import current as current_workflow
 from ..effects import LATENESS_MAX, Effect
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
 from .records import is_ordinary
+from .repairs import causes
 
 _RESULT_BYTES_MAX = 1 << 20
 _EVENT_BYTES_MAX = 1 << 16
@@ -71,11 +72,15 @@ def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
         return "its worker was lost during its last attempt" if entry.is_lost else entry.error
     if entry.is_lost and plan.effect.at_most_once:
         return "its worker was lost, and the step has at_most_once"
-    if entry.record.get("limit") and not entry.attempts:
-        return ""  # Only later waits for a permit count here, while a receiver must keep the key.
-    if now_ms - entry.began_ms > milliseconds(plan.effect.retry_period + LATENESS_MAX):
-        return "the step waited too long for a worker"
-    return ""
+    key_life = plan.effect.retry_period + LATENESS_MAX
+    if not entry.attempts or now_ms - entry.began_ms <= milliseconds(key_life):
+        return ""
+    has_queued = plan.effect.limit and entry.queued_for_ms >= milliseconds(LATENESS_MAX)
+    cause = "its limit" if has_queued else "a worker or a repair"
+    return bounded(f"its retry has waited for {cause}, and comes over {key_life} after its first "
+                   "attempt, when the service may have forgotten its idempotency key; if it keeps "
+                   "keys for longer, raise the option retry_period; the last error: "
+                   + ("its worker was lost" if entry.is_lost else entry.error))
 
 
 class Run(Protocol):
@@ -119,6 +124,7 @@ class Execution(Link, Generic[R]):
         self._held: Callable[[Journal], None] | None = None  # Its outcome, until then.
         self._lock = threading.Lock()  # For the last three.
         self._is_interrupted = False
+        self._misuse: BaseException | None = None  # The last error that the SDK has raised in it.
         self.task: asyncio.Task[None] | None = None
         self._variables = plan.variables.copy().run(copy_of_context)
         self._pending: Awaitable[Any] | None = None
@@ -145,10 +151,23 @@ class Execution(Link, Generic[R]):
                 task.get_loop().call_soon_threadsafe(task.cancel)
 
     def publish(self, value: object) -> None:
-        text = to_json(encode_untyped(value, is_sent=True))
-        if len(text) > _EVENT_BYTES_MAX:
-            raise ValueError(f"an event has up to {_EVENT_BYTES_MAX} bytes, not {len(text)}")
+        with self.detecting_misuse():
+            text = to_json(encode_untyped(value, is_sent=True))
+            if len(text) > _EVENT_BYTES_MAX:
+                raise ValueError(f"an event has up to {_EVENT_BYTES_MAX} bytes, not {len(text)}")
         self.run.publish(self, text.decode())
+
+    @contextlib.contextmanager
+    def detecting_misuse(self) -> Iterator[None]:
+        """Around the SDK's own checks. No retry can pass them, so their errors are bugs."""
+        try:
+            yield
+        except Exception as error:
+            self._misuse = error
+            raise
+
+    def _is_misuse(self, error: BaseException) -> bool:
+        return self._misuse is not None and any(each is self._misuse for each in causes(error))
 
     def run_plain(self) -> bool:
         """Returns whether it has ended. Otherwise it continues in `run_async`."""
@@ -241,10 +260,13 @@ class Execution(Link, Generic[R]):
             traceparent = self._span.traceparent
             if self.is_over:  # Another thread has just aborted it.
                 self._end_span("aborted")
+        undone_result = None
+        if plan.undone_result:
+            with self.detecting_misuse():
+                undone_result = plan.undone_result()
         current_attempt.set(Attempt(
             plan.key, self.number, from_time_ms(self.run.now_ms() + self.timeout_ms),
-            traceparent, plan.undone_key,
-            plan.undone_result() if plan.undone_result else None, self))
+            traceparent, plan.undone_key, undone_result, self))
         return effect.function(*effect.args, **effect.kwargs)
 
     def _watch_copies(self, effect: Effect) -> Callable[[Any], str] | None:
@@ -266,7 +288,7 @@ class Execution(Link, Generic[R]):
                 raise Mismatch(f"it has {len(text)} bytes as JSON, and the limit is 1 MiB")
         except Exception as error:
             self._end_span(error)
-            self._end("uncertain", error=bounded(f"the result of {self} does not fit: {error}"))
+            self._end_at_bug(f"the result of {self} does not fit: {error}")
         else:
             self._end_span()
             self._end("completed", text=text.decode())
@@ -280,6 +302,9 @@ class Execution(Link, Generic[R]):
         if self._was_cut_short():
             return
         self._end_span(error)
+        if self._is_misuse(error) and not isinstance(error, Reject):
+            self._end_at_bug(describe(error) + details(error))
+            return
         if self.plan.effect.is_rejection(error):
             self._reject(error)
             return
@@ -313,6 +338,14 @@ class Execution(Link, Generic[R]):
 
     def _end(self, state: str, **members: str) -> None:
         self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))
+
+    def _end_at_bug(self, problem: str) -> None:
+        """The step is uncertain, so that `resume` repeats it with its key."""
+        def record(journal: Journal) -> None:
+            journal.set_options(faulty=self.entry.number)
+            journal.end(self.entry, "uncertain", self.run.now_ms(), error=bounded(problem))
+
+        self._report(record)
 
     def _reject(self, error: BaseException) -> None:
         message, described = bounded(str(error)), self.plan.effect.describe_rejection(error)

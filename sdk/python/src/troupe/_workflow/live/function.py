@@ -33,7 +33,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
-                        locate, log, needs_level_5, warn_once)
+                        locate, log, needs_level, warn_once)
 from ..._lazy import lazy
 from ..._values.codecs import VOID, Codec, Mismatch
 from ..attempts import current as current_attempt
@@ -101,6 +101,8 @@ class Function:
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
         self._has_raised_cancelled = False
         self._cancelled_errors = 0
+        self._is_in_shield = False  # Its last step is shielded.
+        self._has_lost_work = False  # The cancellation has refused a step, or cut short a child.
         self.failures = repairs.Failures()
         self._repair: Record = {}  # Further members of a stuck or failed `end`.
         self._deliveries = 0
@@ -108,7 +110,7 @@ class Function:
         self._must_undo = False  # A `resume` has brought a cancellation.
         self._may_stick = True
         self._is_undoing = False  # Also while it cleans up.
-        self._is_cleaning_up = False  # After success.
+        self._is_cleaning_up = False  # It has returned or restarted, and gets no cancellation.
         self._is_ending = False  # The function has returned, and its other tasks are cancelled.
         self._restart: Record | None = None  # Until its cleanup steps have run.
 
@@ -153,7 +155,9 @@ class Function:
         if self.end:
             self._report_unwanted_results()
             return False
-        # A restart would forget a cancellation that was delivered during its cleanup steps.
+        if self._journal.faulty and self._stick_at_faulty_step():
+            return False
+        # Below level 6, a restart would forget a cancellation that was delivered at this point.
         may_cancel = not self._is_cleaning_up
         arrival = self._arrivals.choose(may_cancel and self._stops,
                                         may_cancel and bool(self._interruptible))
@@ -355,13 +359,47 @@ class Function:
             self._decide(end)
 
     async def _undo(self, end: Record, has_failed: bool) -> Record:
-        if undos := [each for each in self._undos if has_failed or each.runs_after_success]:
-            self._is_undoing, self._is_cleaning_up = True, not has_failed
-            with self._loop.shielded():
-                if has_failed:
-                    return await undo.after_failure(self, undos, end)
-                await undo.after_success(self, undos)
-        return end
+        undos = self._undos
+        with self._loop.shielded():
+            if not has_failed:
+                self._is_cleaning_up = True
+                self._is_undoing = any(each.runs_after_success for each in undos)
+                is_exposed = self._is_exposed()
+                remaining = await undo.after_success(
+                    self, undos, lambda: is_exposed and self._is_cancelled_by_now())
+                if remaining is None:
+                    return end
+                undos, end = remaining, records.failure(CANCELLED)
+            self._is_undoing |= bool(undos)
+            return await undo.after_failure(self, undos, end)
+
+    def _is_exposed(self) -> bool:
+        """Whether a cancellation undoes the function, which has returned or restarted. See "The
+        end of a cancelled run" in docs/specification/workflows.md."""
+        has_undo = not all(each.runs_after_success for each in self._undos)
+        return self._stops and (self._has_raised_cancelled or self._has_lost_work
+                                or has_undo and not self._is_in_shield)
+
+    def _is_cancelled_by_now(self) -> bool:
+        """Recorded cleanup steps must repeat, so the journal says after which one undoing began."""
+        journal = self._journal
+        is_open = self._steps >= journal.recorded_steps and not journal.has_ended
+        if is_open and journal.is_cancel_requested and "undone_from" not in journal.options:
+            journal.set_options(undone_from=self._steps)
+        return journal.options.get("undone_from") == self._steps
+
+    def begin_undoing(self, steps: Sequence[LiveStep[Any]], error: str) -> None:
+        """Undoing waits for these steps, so each must be about to end."""
+        children = []
+        for step in dict.fromkeys(steps):
+            self._end_retries(step._entry)
+            if only_waits(step._entry.record):
+                self.abandon(step)
+            elif step._entry.record["do"] == "child" and not step._is_delivered:
+                children.append(step._entry.number)
+        if self._journal.has_level_6 and not self._journal.has_ended:
+            for record in records.undoing(error, children):
+                self._journal.write(record)
 
     def add_undo(self, step: LiveStep[Any], request: UndoRequest) -> None:
         if self._is_running():
@@ -389,7 +427,8 @@ class Function:
             if self._is_open():
                 self._restart = records.checked({"kind": "restart", "input": given})
                 self._loop.is_open = False  # `_run` goes on with the cleanup steps.
-                if not any(each.runs_after_success for each in self._undos):
+                may_be_undone = self._journal.is_cancel_requested and self._is_exposed()
+                if not (may_be_undone or any(each.runs_after_success for each in self._undos)):
                     self._decide(self._restart)
         raise Ended
 
@@ -425,6 +464,21 @@ class Function:
         if self._time_reads and self._journal.has_level_5:
             self._journal.set_options(time_reads=self._time_reads)
         self._decide({"kind": "end", "phase": "stuck", "error": bounded(problem)})
+
+    def _stick_at_faulty_step(self) -> bool:
+        """A step that the function no longer needs is merely uncertain."""
+        journal = self._journal
+        if self._is_ending or journal.is_undo_requested:
+            return False
+        is_stopping = self._stops and journal.is_cancel_requested
+        faulty = [entry for entry in journal.faulty.values()
+                  if entry.step is not None and not entry.is_stopped
+                  and (entry.result or {}).get("state") == "uncertain"
+                  and (entry.step._is_shielded or not is_stopping)]
+        if faulty:
+            self._repair = self.failures.describe_bugs(faulty, journal.entries.values())
+            self._stick(f"{faulty[0]} has a bug: {(faulty[0].result or {})['error']}")
+        return bool(faulty)
 
     def stick(self, problem: str, place: str = "") -> None:
         """The place is the calling line of the user's code, unless it is given."""
@@ -529,11 +583,11 @@ class Function:
             self.cancel_step(awaited)
 
     def _cancel_attempts(self, entry: Entry) -> None:
-        self.end_retries(entry)
+        self._end_retries(entry)
         if entry.execution:
             entry.execution.cancel()
 
-    def end_retries(self, entry: Entry) -> None:
+    def _end_retries(self, entry: Entry) -> None:
         entry.is_stopped = True
         self._journal.changed.append(entry)
 
@@ -542,6 +596,10 @@ class Function:
             if entry.step is not None and entry.record.get("limit"):
                 entry.must_not_begin = True
                 self._journal.changed.append(entry)
+
+    def note_cancelled_child(self, entry: Entry) -> None:
+        """The function reads the outcome of a child that was pending at the cancellation."""
+        self._has_lost_work |= entry.position > self._journal.cancel_position
 
     def _is_refused(self) -> bool:
         self._pass_resume_points()
@@ -588,9 +646,14 @@ class Function:
         """Whether the caller may start a step. What an unwinding function starts is ignored."""
         if self._loop.is_open and asyncio._get_running_loop() is self._loop:
             return True
-        if current_attempt.get(None):
-            raise RuntimeError("the function of a step cannot use the workflow's steps")
+        self.check_not_in_step("use the workflow's steps")
         return False
+
+    def check_not_in_step(self, action: str) -> None:
+        if current_attempt.get(None):
+            execution = _current_execution()
+            with execution.detecting_misuse() if execution else nullcontext():
+                raise RuntimeError(f"the function of a step cannot {action}")
 
     def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
         self._arrivals.watch(step, watcher)
@@ -673,6 +736,7 @@ class Function:
             step = self.step_type(self, Entry({**record, "step": 0}, 0), result)
             step._is_cancelled = step._is_delivered = True
             step._order = next(self._orders)
+            self._has_lost_work |= is_running
             return step
         journal = self._journal
         number = record["step"] = self._steps + 1
@@ -697,6 +761,8 @@ class Function:
         self.failures.note_step(number, self._deliveries)
         step = entry.step = self.step_type(self, entry, result)
         step._is_shielded = is_shielded.get()
+        if not is_deadline(record):
+            self._is_in_shield = step._is_shielded
         if record["do"] == "send":
             del journal.entries[number]
         return step
@@ -750,7 +816,7 @@ class Function:
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
         if effect.has_rate and not self._journal.has_level_5:
-            self.end_stuck(str(needs_level_5("a rate")))
+            self.end_stuck(str(needs_level("a rate", 5)))
         return Plan(effect.saved(), result, variables_for_attempts(), self._now_ms())
 
     def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
@@ -777,7 +843,7 @@ class Function:
 
     def command(self, command: Command) -> LiveStep[Any]:
         if command.is_read and not self._journal.has_level_5:
-            raise needs_level_5(READING)
+            raise needs_level(READING, 5)
         record = records.command(command)
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
@@ -791,7 +857,7 @@ class Function:
 
     def set_progress(self, encoded: Any) -> None:
         if not self._journal.has_level_5:
-            raise needs_level_5("w.set_progress")
+            raise needs_level("w.set_progress", 5)
         if self._is_running():
             self._progress = records.checked({"kind": "progress", "value": encoded})
 

@@ -50,7 +50,7 @@ class Entry:
         self.begin(time_ms)
 
     def begin(self, time_ms: int) -> None:
-        self.began_ms = time_ms  # With a limit, it moves to the permit for the first attempt.
+        self.began_ms = time_ms  # Of its first attempt, once it has had one.
         self.queued_at_ms = time_ms  # The start of its last wait for a permit.
         self.queued_for_ms = 0  # All such waits since `began_ms`.
         self.result: Record | None = None
@@ -61,11 +61,16 @@ class Entry:
         self.rejection: Record | None = None  # The class and fields of its final exception.
 
     def end_wait(self, time_ms: int) -> None:
-        if self.attempts:
-            self.queued_for_ms += max(time_ms - self.queued_at_ms, 0)
-        else:
-            self.began_ms = time_ms
+        self.queued_for_ms += max(time_ms - self.queued_at_ms, 0)
         self.queued_at_ms = time_ms
+
+    def count_attempt(self, time_ms: int) -> None:
+        """A step ages from its first attempt, before which no service knows its key."""
+        if not self.attempts:
+            self.began_ms = self.queued_at_ms = time_ms
+            self.queued_for_ms = 0
+        self.attempts += 1
+        self.rejection = None
 
     @property
     def may_have_run(self) -> bool:
@@ -104,7 +109,11 @@ class Journal:
     def __init__(self, history: list[Record]) -> None:
         self.start = history[0]
         self.has_level_5: bool = self.start.get("level", 4) >= 5
-        self.is_cancel_requested = self.is_undo_requested = False
+        self.has_level_6: bool = self.start.get("level", 4) >= 6
+        self.has_ended = bool(self.start.get("has_ended"))  # Before this owner took the run.
+        self.cancel_position = 0  # Among the arrivals; 0 without a cancellation.
+        self.is_undo_requested = False
+        self.faulty: dict[int, Entry] = {}  # Effects that a bug has ended, until their `repeat`.
         self.resume_points: list[ResumePoint] = []
         self.last_resume: Record | None = None  # Until a function has continued after it.
         self.time_reads = 0  # Of a stuck function, since its last step or delivery.
@@ -126,6 +135,10 @@ class Journal:
         for record in history:
             self.read(record)
 
+    @property
+    def is_cancel_requested(self) -> bool:
+        return self.cancel_position > 0
+
     def read(self, record: Record) -> None:
         if record["number"] <= self._last:
             return
@@ -141,7 +154,8 @@ class Journal:
             case "cancel" | "near_limit" | "resume":
                 record["position"] = self._arrive()
                 self.notices[number] = record
-                self.is_cancel_requested |= record["kind"] == "cancel"
+                if record["kind"] == "cancel":
+                    self.cancel_position = self.cancel_position or record["position"]
                 self.is_undo_requested |= bool(record.get("undoes"))
                 if record["kind"] == "resume":
                     self.last_resume = record
@@ -170,13 +184,14 @@ class Journal:
             entry.new_keys += bool(record.get("new_key"))
             entry.ran_before = entry.may_have_run and not record.get("new_key")
             entry.begin(record["time_ms"])
+            self.faulty.pop(entry.number, None)
         elif entry.result:
             return
         elif kind == "result":
             entry.result, entry.position = record, self._arrive()
         elif kind == "attempt":
-            entry.attempts += 1
-            entry.is_lost, entry.rejection = True, None
+            entry.count_attempt(record["time_ms"])
+            entry.is_lost = True
         elif kind == "failure":
             entry.is_ready = entry.is_lost = False
             entry.queued_at_ms = record["time_ms"] + record["retry_ms"]
@@ -202,6 +217,9 @@ class Journal:
             self.last_resume = None
         elif "reported" in options:
             self.reported.add(options["reported"])
+        elif "faulty" in options:
+            if entry := self.entries.get(options["faulty"]):
+                self.faulty[entry.number] = entry
         elif "python_3_12" in options:
             self.pythons.append((options["from_step"], options["python_3_12"]))
         elif "time_reads" in options:

@@ -17,6 +17,7 @@ from ..effects import Effect
 from ..steps import Command
 from .journal import Record
 
+NAMED_STEPS_MAX = 2000  # In one record.
 _NAME_BYTES_MAX = 256
 _ORDINARY = "="  # Starts the check of a step that has the key of `w.step`.
 _DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
@@ -91,6 +92,12 @@ def sleep(name: str, until: timedelta | datetime, now_ms: int) -> Record:
 
 def failure(error: str) -> Record:
     return {"kind": "end", "phase": "failed", "error": bounded(error)}
+
+
+def undoing(error: str, children: list[int]) -> list[Record]:
+    """They show the run's error, and cancel these children."""
+    return [{"kind": "undo", "error": error, "steps": children[first:first + NAMED_STEPS_MAX]}
+            for first in range(0, len(children) or 1, NAMED_STEPS_MAX)]
 
 
 def checked(record: Record) -> Record:

@@ -1,16 +1,15 @@
 """Names the steps that a repair repeats ("Resuming" in docs/specification/workflows.md)."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from ..._errors import StepUncertain, leaves
 from .journal import Entry, Record
+from .records import NAMED_STEPS_MAX
 from .steps import LiveStep
 
-_NAMED_STEPS_MAX = 2000
 
-
-def _causes(error: BaseException) -> Iterator[BaseException]:
+def causes(error: BaseException) -> Iterator[BaseException]:
     """The exception, those in its group, and those after `from`."""
     seen, pending = set(), leaves(error)
     while pending:
@@ -42,16 +41,22 @@ class Failures:
 
     def describe(self, error: BaseException, unread: Iterable[Entry], is_retry: bool) -> Record:
         """The members of the `end` that this exception leads to."""
-        causes = list(_causes(error))
-        escaped = [self._raised[id(each)][1] for each in causes if id(each) in self._raised]
-        is_uncertain = any(isinstance(each, StepUncertain) for each in causes)
+        errors = list(causes(error))
+        escaped = [self._raised[id(each)][1] for each in errors if id(each) in self._raised]
+        is_uncertain = any(isinstance(each, StepUncertain) for each in errors)
         caught = [] if escaped or is_uncertain else [
             step for _, step in self._raised.values() if not step._is_at_most_once]
         steps = [step._entry.number for step in escaped + caught if step._is_repeatable(is_retry)]
         if steps:
             steps += [entry.number for entry in unread if self._joins(entry)]
-        return {"steps": steps[:_NAMED_STEPS_MAX], "caught": bool(caught),
+        return {"steps": steps[:NAMED_STEPS_MAX], "caught": bool(caught),
                 "can_undo": is_uncertain and not steps}
+
+    def describe_bugs(self, faulty: Collection[Entry], unread: Iterable[Entry]) -> Record:
+        """The same for steps that a bug has ended. The function has not seen them."""
+        steps = [entry.number for entry in faulty]
+        steps += [entry.number for entry in unread if self._joins(entry)]
+        return {"steps": list(dict.fromkeys(steps))[:NAMED_STEPS_MAX]}
 
     def _joins(self, entry: Entry) -> bool:
         """The function may have given up on any other step, and compensated for it."""

@@ -436,8 +436,8 @@ class LiveRun:
                                             self._confirmed + len(journal.unconfirmed) + 1)
             if not self._host.reserve(execution):
                 break
-            entry.attempts = execution.number
-            entry.execution, entry.is_lost, entry.rejection = execution, False, None
+            entry.count_attempt(self.now_ms())
+            entry.execution, entry.is_lost = execution, False
             self.executions[execution] = None
             self._recorded.append(execution)
             record = {"kind": "attempt", "step": entry.number, "timeout_ms": timeout_ms}

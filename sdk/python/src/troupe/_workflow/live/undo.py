@@ -10,7 +10,7 @@ from ..effects import Effect
 from ..steps import Command, UndoRequest
 from . import records
 from .executions import Plan, key_of
-from .journal import Entry, Record
+from .journal import Record
 from .steps import CANCELLED, LiveStep
 
 
@@ -22,7 +22,7 @@ class Owner(Protocol):
     def wait(self, steps: Sequence[LiveStep[Any]], is_race: bool = False) -> Any: ...
     def start(self, record: Record, result: Codec) -> LiveStep[Any]: ...
     def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan: ...
-    def end_retries(self, entry: Entry) -> None: ...
+    def begin_undoing(self, steps: Sequence[LiveStep[Any]], error: str) -> None: ...
     def stop_waiting_for_permits(self) -> None: ...
     def blame(self, error: BaseException, is_retry: bool = False) -> None: ...
 
@@ -75,8 +75,8 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
 
 async def after_failure(function: Owner, undos: list[Undo], end: Record) -> Record:
     """Returns the run's end, with the errors of rejected undo steps."""
-    for each in undos:
-        function.end_retries(each.step._entry)
+    if undos:
+        function.begin_undoing([each.step for each in undos], end.get("error", CANCELLED))
     has_begun = False
     for step, start, _ in reversed(undos):
         await function.wait([step])
@@ -95,13 +95,20 @@ async def after_failure(function: Owner, undos: list[Undo], end: Record) -> Reco
     return end
 
 
-async def after_success(function: Owner, undos: list[Undo]) -> None:
-    """A race does not read a failure, so the engine reports that as a dead letter."""
-    for step, start, _ in reversed(undos):
-        await function.wait([step], is_race=not step._is_unwanted)
-        if step._needs_undo:
-            undo = start()
-            undo._leaves_rejection_unread = True
-            await function.wait([undo], is_race=True)
-            if undo.done() and (error := undo.exception()):
-                raise error
+async def after_success(function: Owner, undos: list[Undo],
+                        is_cancelled: Callable[[], bool]) -> list[Undo] | None:
+    """If the run is cancelled before its end, returns the undo and cleanup steps that remain."""
+    remaining = dict(enumerate(undos))
+    for index, each in reversed([pair for pair in remaining.items() if pair[1].runs_after_success]):
+        # A race does not read a failure, so the engine reports that as a dead letter.
+        await function.wait([each.step], is_race=not each.step._is_unwanted)
+        if not each.step._needs_undo:
+            continue
+        if is_cancelled():
+            return list(remaining.values())
+        undo = remaining.pop(index).start()
+        undo._leaves_rejection_unread = True
+        await function.wait([undo], is_race=True)
+        if undo.done() and (error := undo.exception()):
+            raise error
+    return list(remaining.values()) if is_cancelled() else None

@@ -249,6 +249,9 @@ class Pass:
             return True
         return bool(self._awaited)
 
+    def check_not_in_step(self, action: str) -> None:
+        pass  # Only `set_progress` asks, which this engine lacks.
+
     def set_progress(self, encoded: Any) -> NoReturn:
         raise needs_live_runs("w.set_progress")
 

@@ -50,8 +50,10 @@ class SimulatedAsyncClient(AsyncClient):
                 raise Failure(f"no event of {subject} arrives: {self._waits.explain(ending)}")
             return task.result()
 
-        while True:
-            yield await (anext(events) if self._is_in_worker() else self._world.call(following()))
+        with contextlib.suppress(StopAsyncIteration):
+            while True:
+                yield await (anext(events) if self._is_in_worker()
+                             else self._world.call(following()))
 
 
 class _Ref(AsyncRef[Any]):
@@ -82,6 +84,9 @@ class _Run(AsyncRun[P, R]):
 
     def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[RunEvent], None]:
         return self._client._follow(super().watch(cursor), self._name)
+
+    def follow(self) -> AsyncGenerator[RunStatus[R], None]:
+        return self._client._follow(super().follow(), self._name)
 
     async def result(self, timeout: timedelta | None = None) -> R:
         if self._client._is_in_worker():
