@@ -47,8 +47,8 @@ class RunRequestsTest(unittest.TestCase):
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(Cluster(3))
         cls.cluster.start()
-        wait_until(lambda: all(group["level"] >= 5 for node in cls.cluster.nodes
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
+        wait_until(lambda: all(group["level"] >= 6 for node in cls.cluster.nodes
+                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 6")
 
     def setUp(self) -> None:
         self.app = self._testMethodName.removeprefix("test_")[:40]
@@ -100,6 +100,21 @@ class RunRequestsTest(unittest.TestCase):
                                    ("pay", bad, 400)]:
             self.assertEqual(self.checked_status("a/" + path, body), status, (path, body))
         self.assertEqual(self.call("a/status").json()["queued_signals"], 1)
+
+    def test_a_start_that_reuses_a_key_begins_one_run(self) -> None:
+        def begins(path: str, body: object, key: str) -> Any:
+            return self.call("a/" + path, body, key).json()["started"]
+
+        order = {"count": 1}
+        self.assertEqual(self.call("a/start-again", order).status, 400)
+        self.assertIs(begins("start-again", order, "first"), True)
+        self.assertIs(begins("start-again", order, "second"), False)
+        ctl(self.cluster.endpoints(), "workflow", "terminate", self.app, "order", "a")
+        self.assertIs(begins("start-again", order, "first"), True)
+        self.assertEqual(self.call("a/status").json()["phase"], "failed")
+        self.assertIs(begins("start-again.pay", {"input": order, "signal": order}, "third"), True)
+        status = self.call("a/status").json()
+        self.assertEqual((status["phase"], status["queued_signals"]), ("running", 1))
 
     def test_a_workflow_with_a_run_cannot_be_removed(self) -> None:
         without = {"version": 2, "shards": 2, "actors": {"Other": {}}}
