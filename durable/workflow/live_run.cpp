@@ -8,6 +8,7 @@
 
 #include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/inspection.hpp"
@@ -284,6 +285,14 @@ encoded_outcome live_run::start_as_child(const work_item& request, std::uint64_t
   }
   return start(request.payload, input_hash,
                {request.id, request.sender.type, request.sender.key, tag}, {}, reuses_key);
+}
+
+bool live_run::may_be_replaced_by(const work_item& item) const {
+  if (!run_phase::is_final(state_.phase)) return false;
+  if (item.name != live_child_name) return is_start_again(item.name);
+  // With its own parent's tag, the request retries this run.
+  return item.tag.starts_with(live_prefix) && item.tag.ends_with(key_reuse_mark) &&
+         item.tag != std::string(journal_.header().parent.tag) + key_reuse_mark;
 }
 
 encoded_outcome live_run::retry_for(const work_item& request) {

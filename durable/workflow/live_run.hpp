@@ -99,6 +99,8 @@ class live_run final : public run_engine {
 
   /// Any item for which is_for_engine() holds. `input_hash` is that of a start's payload.
   encoded_outcome handle(const work_item& item, std::uint64_t input_hash);
+  /// Whether the run has ended, and the item is a start that may take its key.
+  [[nodiscard]] bool may_be_replaced_by(const work_item& item) const;
   /// Whether the item was a request that gets its response when the run ends.
   [[nodiscard]] bool responds_later() const { return responds_later_; }
   [[nodiscard]] std::uint32_t earlier_version() const { return live_.earlier_version; }

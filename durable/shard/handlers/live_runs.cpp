@@ -145,6 +145,8 @@ run_result handler_run::invoke_engine(const work_item& item) {
   }
   return run_engine([&](loaded_run* run) -> encoded_outcome {
     if (run != nullptr && run->is_foreign()) return handle_foreign(item);
+    const bool replaces = run != nullptr && run->engine.may_be_replaced_by(item);
+    if (replaces) version_ = scope_.running().version;  // the old run's may be later
     if (run != nullptr && is_extended_start(item.name)) {
       const auto parts = parts_of_call(item.name, item.payload);
       const work_item start{.actor = actor_, .name = "start", .payload = parts.front().message};
@@ -153,7 +155,7 @@ run_result handler_run::invoke_engine(const work_item& item) {
                                {signal.name, signal.message}, is_start_again(item.name));
     }
     // A start that a later version has sent begins a run of the newest, unless the active one fits.
-    if (run != nullptr && run->state.phase.empty() &&
+    if (run != nullptr && (run->state.phase.empty() || replaces) &&
         supports(codec::feature::lossless_going_back) && scope_.earlier != nullptr &&
         (item.name == "start" || item.name == live_child_name) &&
         !lacked_for_item(scope_.view, scope_.mode, *scope_.earlier, item).empty()) {

@@ -443,6 +443,22 @@ TEST_CASE("at level 4, a run that does not fit the earlier code waits for its ow
   CHECK((s.status_of("a")["phase"] == "completed" && s.status_of("a")["version"] == 2));
 }
 
+TEST_CASE("after going back, a run that reuses a key has the active version") {
+  live_shard s(registered(live_app()), 0, {}, codec::group_level::level_6);
+  const auto first = s.app;
+  upgrade(s, live_app(2));
+  const auto second = s.app;
+  s.start("a", end_record("completed"));
+  REQUIRE(s.status_of("a")["version"] == 2);
+  activate(s, *second, first);
+  auto again = flow_call(*s.app, "a", "start");
+  again.name = "start-again";
+  again.idempotency_key = "k";
+  REQUIRE(s.apply(again).success);
+  CHECK(s.status_of("a")["phase"] == "running");
+  CHECK(s.status_of("a")["version"] == 1);
+}
+
 TEST_CASE("after going back to an SDK's own engine, only new runs start on that one") {
   auto released = live_app();
   released.erase("live_runs");

@@ -419,6 +419,7 @@ class AsyncRun(Generic[P, R]):
         self._workflow = workflow
         self._ref = ref
         self._reuses_key = False
+        self._originals: tuple[AsyncRun[P, R], ...] = ()  # Those that `options` has copied.
         self._start_cursor = ""
         self._awaited_cursor = ""  # The value of `_start_cursor` at the last call of `result`.
 
@@ -440,7 +441,12 @@ class AsyncRun(Generic[P, R]):
                       else needs_level("start_and_signal", 5))
             raise Error(error.code, f"{error.message}; {advice}") from None
         self._start_cursor = reply.cursor
-        return bool(reply.value["started"]) if self._reuses_key else None
+        if not self._reuses_key:
+            return None
+        has_begun = bool(reply.value["started"])
+        for original in self._originals if has_begun else ():  # Their cursors are the old run's.
+            original._start_cursor = reply.cursor
+        return has_begun
 
     async def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         """A repeat with the same `idempotency_key` is not queued again."""
@@ -457,6 +463,7 @@ class AsyncRun(Generic[P, R]):
             has_begun = await run.options(reuse_key=True).start(plan="monthly")
         """
         other = copy.copy(self)
+        other._originals = (*self._originals, self)
         other._reuses_key = self._reuses_key if reuse_key is None else reuse_key
         other._ref = self._ref.options(idempotency_key=idempotency_key, timeout=timeout,
                                        traceparent=traceparent)
@@ -497,7 +504,8 @@ class AsyncRun(Generic[P, R]):
 
     async def follow(self) -> AsyncGenerator[RunStatus[R], None]:
         """The status now, and again after each change of phase or progress, until the run has
-        ended. It may skip a brief state, but never the last. Waits through outages.
+        ended. It may skip a brief state, and the last only if a new run takes the key at once.
+        Waits through outages.
 
             async for status in run.follow():
                 show(status.phase, status.progress)

@@ -290,7 +290,9 @@ export class Execution {
   /** Recorded cleanup steps must repeat, so the journal says after which one undoing began. */
   isCancelledByNow(): boolean {
     const { journal } = this.run;
-    const isOpen = !this.#finder && this.steps.length >= this.#recordedSteps && !journal.hasEnded;
+    // Below level 6, a replay cannot tell that the run has completed already.
+    const isOpen = journal.hasLevel6 && !journal.hasEnded && !this.#finder &&
+      this.steps.length >= this.#recordedSteps;
     if (isOpen && journal.isCancelRequested && journal.undoneFrom === undefined) {
       journal.fix({ undoneFrom: this.steps.length });
     }

@@ -383,7 +383,9 @@ class Function:
     def _is_cancelled_by_now(self) -> bool:
         """Recorded cleanup steps must repeat, so the journal says after which one undoing began."""
         journal = self._journal
-        is_open = self._steps >= journal.recorded_steps and not journal.has_ended
+        # Below level 6, a replay cannot tell that the run has completed already.
+        is_open = (journal.has_level_6 and not journal.has_ended
+                   and self._steps >= journal.recorded_steps)
         if is_open and journal.is_cancel_requested and "undone_from" not in journal.options:
             journal.set_options(undone_from=self._steps)
         return journal.options.get("undone_from") == self._steps
