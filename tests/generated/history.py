@@ -7,7 +7,7 @@ import math
 from collections import defaultdict
 from dataclasses import dataclass, field
 
-from programs import walk
+from programs import SESSION, walk
 
 RECOVERY_MS = 30_000  # Longer than any fault of a plan, with the election or lease that follows.
 
@@ -18,7 +18,8 @@ def waits_of(status: dict) -> set[str]:
 
 @dataclass
 class Attempt:
-    """A request at the mock service. After the reply "lost", it was applied but has thrown."""
+    """A request at the mock service. After the reply "lost", it was applied but has thrown.
+    After "unstorable", it was applied, but its function has returned something wrong."""
 
     run: str
     step: str  # "s1", or "undo s1" for its undo or cleanup step
@@ -30,7 +31,7 @@ class Attempt:
 
     @property
     def is_applied(self) -> bool:
-        return self.reply in ("ok", "slow", "lost")
+        return self.reply in ("ok", "slow", "lost", "unstorable")
 
 
 @dataclass
@@ -80,6 +81,7 @@ class History:
     # The operator collects the remaining fields at the end.
     fixed: float = math.inf  # When the program's bugs were fixed.
     statuses: dict[str, list[dict]] = field(default_factory=dict)  # Before each repair, by run.
+    uncertain: list[tuple[str, str]] = field(default_factory=list)  # Effects in the journals.
     actors: dict[str, dict] = field(default_factory=dict)
     dead_letters: list[dict] = field(default_factory=list)
 
@@ -154,11 +156,51 @@ class History:
         return any(first - RECOVERY_MS <= each <= last + RECOVERY_MS for each in self.crashes)
 
     def runs(self) -> list[str]:
+        """Those that have their keys to themselves."""
         return sorted({each.key for each in self.commands if each.name == "start"}
-                      | {each.run for each in self.notes})
+                      | {each.run for each in self.notes if not each.run.startswith(SESSION)})
+
+    def may_be_cancelled(self, run: str) -> bool:
+        """A parent also cancels a child that it must undo."""
+        step = run.rpartition(".")[2]
+        return bool(self.sent("cancel", run=run)) or "undo" in self.statements.get(step, {})
+
+    def is_disturbed(self, run: str, first: float, last: float) -> bool:
+        """Whether a fault or an operator may have held up the run's steps between these times."""
+        commands = self.sent("pause", "purge", "resume", "retry", "cancel effect", run=run)
+        commands += self.sent("go back") + self.pauses_of_all_runs()
+        return self.has_crash(first, last) or any(
+            each.sent <= last and first <= each.replied + 5 * RECOVERY_MS for each in commands)
 
     def phase(self, run: str) -> str:
         return self.statuses[run][-1]["phase"]
+
+    def live_runs(self) -> list[str]:
+        """Those that no operator has ended by force."""
+        return [run for run in self.statuses if not self.sent("terminate", "delete", run=run)]
+
+    def restarted_flows(self, run: str) -> set[str]:
+        """Those that the run has left with a restart."""
+        return {self.statements[note.step]["flow"] for note in self.noted("restarts", run)}
+
+    def has_taken_effect(self, run: str, step: str) -> bool:
+        if self.statuses.get(f"{run}.{step}", [{}])[-1].get("phase") == "completed":
+            return True
+        return f"{run} {step}" in self.stored("ledger") or any(
+            each.is_applied for each in self.attempts_of(run, step))
+
+    def is_undone(self, run: str, undo: str) -> bool:
+        """Also if the undo step was rejected or purged, which the run's error reports."""
+        handler = self.statements[undo].get("handler")
+        if handler and self.purged("ledger"):
+            return True
+        if handler == "ok":
+            return f"{run} {undo}" in self.stored("ledger")
+        return any(each.reply != "error" for each in self.attempts_of(run, undo))
+
+    def is_left_applied(self, run: str, step: str) -> bool:
+        """For a step with an undo or cleanup step."""
+        return self.has_taken_effect(run, step) and not self.is_undone(run, "undo " + step)
 
     def result(self, run: str) -> list[str]:
         """A completed run's trace. If the run was deleted, the one that its code has returned."""

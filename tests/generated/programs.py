@@ -4,12 +4,17 @@ import json
 import random
 from collections.abc import Iterator, Set
 
-MINUTE_MS = 60_000
-SHORT_LIFE_MS, LONG_LIFE_MS = 1000, 365 * 86_400_000
+MINUTE_MS, HOUR_MS, DAY_MS = 60_000, 3_600_000, 86_400_000
+SHORT_LIFE_MS, LONG_LIFE_MS = 1000, 365 * DAY_MS
+LONG_WAIT_MS = 2 * DAY_MS  # Longer than a service must keep a step's key.
 TIMER_MS = 2000
 RATE_PERIOD_MS = 4000
 LIMIT_KEYS = ["x", "y"]
 FLOWS = ["a", "b"]  # A client starts these. The other flows are children and restarts.
+# The runs whose keys are reused. Each takes one signal, and has a child whose key recurs.
+SESSION = "session"
+SESSION_FLOWS = {SESSION: [{"id": "visit", "do": "signal"}, {"id": "receipt", "do": "child"}],
+                 "receipt": []}
 
 # Each of these is also a feature, which a program may leave out.
 STEPS = ["call", "send", "sleep", "signal", "child", "query", "signal run", "await run",
@@ -21,20 +26,23 @@ OPTIONS = {"retries": [0, 1, 2], "retry_delay_min": [200], "retry_delay_max": [1
 COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replace", "bad call",
             "error page", "upgrade", "go back", "outage", "start again", "timer", "cancel timer",
             "cancel effect", "purge", "purge run", "retry letters", "drop letters", "pause type",
-            "pause app"]
+            "pause app", "reuse key"]
+# With these, a run may end in an unusual way.
+LATE_ENDINGS = ["long wait", "long rate", "child undo", "unstorable", "leftovers"]
 # These need real processes.
 REAL_COMMANDS = ["restore", "reshard", "erase", "rescue", "pause node", "pin"]
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
             "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
             "expiry", "earlier form", "rejects", "cleanup", "give up", "named race", "progress",
             "undo uncertain", "start and signal", "retry exceptions", "remove type", "rename",
-            "rate", "served types"]
+            "rate", "served types", *LATE_ENDINGS, "nested child", "shielded restart"]
 # Most rules need one of these, so more programs have them.
 FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace",
-            "undo uncertain", "await run", "give up", "cleanup"}
+            "undo uncertain", "await run", "give up", "cleanup", "child", "cancel", "child undo",
+            "nested child", "leftovers", "fail", "rate"}
 # With these, a correct result depends on timing.
 TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry",
-          "cancel run", "rate"}
+          "cancel run", "rate", *LATE_ENDINGS}
 
 
 class Generator:
@@ -73,9 +81,16 @@ class Generator:
         if self.features & TIMING:
             script += [f"{self.pick([*commands, 'wait', 'wait'])} {self.pick(FLOWS)}"
                        for _ in range(self.random.randrange(8))]
+        for name in [each for each in ("cancel", "terminate") if self.uses(each, 0.4)]:
+            script += ["wait a"] * self.random.randrange(5) + [f"{name} {self.pick(FLOWS)}"]
         for name in self.among(REAL_COMMANDS):
             script.insert(0 if name == "pin" else self.random.randint(3, len(script)), name + " a")
         script += ["go back a", "replace a"] * self.uses("go back", 0.3)
+        if "reuse key" in self.features:
+            self.flows |= SESSION_FLOWS
+            script += ["reuse key a"] * self.random.randrange(4)
+        periods = [HOUR_MS, DAY_MS] if self.uses("long rate", 0.7) else [RATE_PERIOD_MS]
+        period_ms = self.pick(periods) * self.uses("rate", 0.7)
         return {"shards": self.pick([1, 1, 2]),
                 "cancellation": self.pick(["stop", "stop", "stop", "interrupt"]),
                 "versions": [1, 2] if "upgrade" in self.features else [1],
@@ -83,7 +98,8 @@ class Generator:
                 "retries_exceptions": "retry exceptions" in self.features,
                 "removes_type": "remove type" in self.features,
                 "splits_types": "served types" in self.features,
-                "period_ms": RATE_PERIOD_MS * self.uses("rate", 0.7),
+                "period_ms": period_ms,
+                "waits_long": "long wait" in self.features or period_ms > RATE_PERIOD_MS,
                 "renames": "rename" in self.features,
                 "lifetimes_ms": [SHORT_LIFE_MS if self.uses("expiry", share) else LONG_LIFE_MS
                                  for share in (0.7, 0.2)],
@@ -96,9 +112,22 @@ class Generator:
         body = self.flows[name] = self.block(depth, 1, 2 + depth)
         if kind := self.pick([None, *self.among(ENDINGS)]):
             ending = self.new(kind)
-            body.insert(self.random.randint(1, len(body)) if kind == "bug" else len(body), ending)
+            place = self.random.randint(1, len(body)) if kind == "bug" else len(body)
+            body[place:place] = [*self.leftovers(depth, kind), ending]
             if kind == "restart":
                 self.flows[ending["id"]] = self.block(0, 1, 2)
+            if kind == "restart" and self.uses("shielded restart"):
+                pause = self.new("sleep") | {"ms": MINUTE_MS}
+                body[-1] = self.new("shielded") | {"body": [pause, ending]}
+
+    def leftovers(self, depth: int, ending: str) -> list[dict]:
+        """Steps that are still pending at this ending."""
+        if not depth or not self.uses("leftovers", 0.7):
+            return []
+        kinds = self.among(["child"]) + ["effect"] * 2
+        steps = [self.step(depth, kind=self.pick(kinds)) for _ in range(self.random.randint(1, 3))]
+        pause = [self.new("sleep") | {"ms": 2000}] * (ending == "fail" and self.uses("leftovers"))
+        return [each | {"no_wait": True} for each in steps] + pause
 
     def new(self, kind: str) -> dict:
         self.count += 1
@@ -113,6 +142,8 @@ class Generator:
         if self.uses("progress", 0.15):
             return self.new("progress")
         made = self.step(depth)
+        if made["do"] == "child" and depth and self.uses("nested child", 0.4):
+            return self.new("try") | {"body": [made], "catch": [], "rethrow": False}
         if made["do"] == "effect" and "earlier" not in made and self.uses("give up", 0.4):
             made |= self.giving_up()
         elif made["do"] in ("effect", "call", "child") and self.uses("no wait", 0.35):
@@ -142,13 +173,14 @@ class Generator:
             made |= {"catch": self.block(0, 0, 1), "rethrow": self.uses("rethrow")}
         return made
 
-    def step(self, depth: int, is_awaited: bool = False) -> dict:
+    def step(self, depth: int, is_awaited: bool = False, kind: str = "") -> dict:
         # Flow a never awaits flow b, because two runs that await each other do not end.
         can_await = self.last_child or self.other_run == "a1"
+        child_depth = 1 if "nested child" in self.features else 2
         kinds = [each for each in self.among(STEPS)
-                 if not (each == "child" and depth < 2 or each == "send" and is_awaited
+                 if not (each == "child" and depth < child_depth or each == "send" and is_awaited
                          or each == "await run" and not can_await)]
-        made = self.new(self.pick(["effect"] * 4 + kinds))
+        made = self.new(kind or self.pick(["effect"] * 4 + kinds + ["child"] * ("child" in kinds)))
         match made["do"]:
             case "effect":
                 made |= self.effect() | {"limited": self.uses("limit", 0.8)}
@@ -156,22 +188,28 @@ class Generator:
                     made["earlier"] = True
                 elif self.uses("rejects"):
                     made["rejects"] = True
+                if self.uses("unstorable", 0.25):
+                    made["unstorable"] = True
                 if made["limited"] and self.uses("limit key", 0.8):
                     made["limit_key"] = self.pick(LIMIT_KEYS)
             case "call" | "send":
                 throws = ["flaky"] * 3 if "retry exceptions" in self.features else ["throw"]
                 made["handler"] = self.pick(["ok", "ok", "reject", *throws])
             case "sleep":
-                made["ms"] = self.pick([300, 2000, MINUTE_MS])
+                is_long = self.uses("long wait", 0.3)
+                made["ms"] = LONG_WAIT_MS if is_long else self.pick([300, 2000, MINUTE_MS])
             case "child":
                 self.last_child = ""
                 self.add_flow(made["id"], depth=0)
+                if self.uses("long wait", 0.6):
+                    self.flows[made["id"]].insert(0, self.new("sleep") | {"ms": LONG_WAIT_MS})
                 self.last_child = made["id"]
             case "await run" if self.last_child:
                 made["child"] = self.last_child
             case "await run" | "cancel run":
                 made["run"] = self.other_run
-        if made["do"] in ("effect", "call") and self.uses("undo", 0.7):
+        is_undone = made["do"] == "child" and self.uses("child undo", 0.7)
+        if is_undone or made["do"] in ("effect", "call") and self.uses("undo", 0.7):
             is_of_step = made["do"] == "effect" and "earlier" not in made
             made["undo"] = self.undo(is_of_step)
             if is_of_step and "undo uncertain" not in self.features:
@@ -219,7 +257,7 @@ def simpler_blocks(block: list[dict]) -> Iterator[list[dict]]:
                              if inner or part == "catch"]
         replacements += [[{name: value for name, value in each.items() if name != part}]
                          for part in ("undo", "options", "replies", "limited", "limit_key",
-                                      "within_ms", "give_up", "rejects", "named")
+                                      "within_ms", "give_up", "rejects", "named", "unstorable")
                          if each.get(part)]
         yield from (block[:at] + replacement + block[at + 1:] for replacement in replacements)
 
@@ -227,11 +265,12 @@ def simpler_blocks(block: list[dict]) -> Iterator[list[dict]]:
 def simpler(program: dict) -> Iterator[dict]:
     """The programs with one part less."""
     script, flows = program["script"], program["flows"]
-    for name in filter(flows.get, flows):
+    generated = {name: block for name, block in flows.items() if name not in SESSION_FLOWS}
+    for name in filter(flows.get, generated):
         yield program | {"flows": flows | {name: []}}
     for at in range(len(script)):
         yield program | {"script": script[:at] + script[at + 1:]}
-    for name, block in flows.items():
+    for name, block in generated.items():
         yield from (program | {"flows": flows | {name: each}} for each in simpler_blocks(block))
 
 

@@ -2,38 +2,22 @@
 
 import json
 import math
-from collections.abc import Iterator
 from itertools import pairwise
-from typing import NamedTuple
 
+import ending_rules
 from history import RECOVERY_MS, Attempt, Command, History, Note, waits_of
-from programs import TIMER_MS
+from programs import RATE_PERIOD_MS, TIMER_MS
+from violations import LATENCY_MS, Violation, Violations
 
-LATENCY_MS = 1000  # Without a crash, a commit reaches the workers within this time.
 CLOCK_ERROR_MS = 100  # Between cluster time and the time of a stage.
 IDLE_MS = 10_000  # Longer than any pause between the attempts of a generated step.
 RETRY_PERIOD_MS, TIMEOUT_MS, TIMEOUTS_MAX = 12 * 3_600_000, 60_000, 5
-
-
-class Violation(NamedTuple):
-    what: str  # Without keys or values, so that shrinking recognizes it.
-    key: str = ""  # Of the run or actor.
-    part: str = ""  # The ID of the step or message.
-    detail: str = ""
-
-
-Violations = Iterator[Violation]
 
 
 def check(h: History) -> list[Violation]:
     if h.errors:
         return [Violation("the trial does not finish", detail="; ".join(h.errors))]
     return [] if h.is_stand_in else [violation for rule in RULES for violation in rule(h)]
-
-
-def live_runs(h: History) -> list[str]:
-    """Those that no operator has ended by force."""
-    return [run for run in h.statuses if not h.sent("terminate", "delete", run=run)]
 
 
 def may_have_expired(h: History, written: float) -> bool:
@@ -202,7 +186,8 @@ def at_most_once_holds(h: History) -> Violations:
     """A repair may repeat only a step that has stopped the run, so not one that is handled."""
     for (run, step), attempts in h.by_step().items():
         options = h.options(step)
-        repairs = [] if h.is_handled(step) else h.sent("resume", "retry", run=run)
+        is_handled = h.is_handled(step) and "unstorable" not in h.statements[step]
+        repairs = [] if is_handled else h.sent("resume", "retry", run=run)
         retries = 0
         for last, again in pairwise(attempts if options.get("at_most_once") else []):
             if any(last.began <= each.replied and each.sent <= again.began for each in repairs):
@@ -214,7 +199,7 @@ def at_most_once_holds(h: History) -> Violations:
 
 
 def steps_get_their_retries(h: History) -> Violations:
-    """An effect ages from its start, except while it waits for a permit."""
+    """An effect ages from its first attempt, except while it waits for a permit."""
     cancelled = [each.subject["value"] for each in h.sent("cancel effect")]
     cancelled += [{"run": note.run, "step": note.step} for note in h.noted("withdrawn")]
     for note in h.noted("uncertain"):
@@ -225,9 +210,10 @@ def steps_get_their_retries(h: History) -> Violations:
         began = attempts[0].began if attempts else note.time
         start = min([began, *(each.time for each in h.noted("started", note.run)
                               if each.step == note.step)])
-        if h.has_crash(start, note.time) or h.sent("cancel", "terminate", "delete", run=note.run):
+        if h.has_crash(start, note.time) or h.may_be_cancelled(note.run) or (
+                note.run not in h.live_runs()):
             continue
-        age = note.time - (began if h.statements[note.step].get("limited") else start)
+        age = note.time - (start if h.language == "cpp" else began)
         thrown = sum(each.reply in ("error", "lost") for each in attempts)
         late = sum(each.ended - each.began > options.get("timeout", TIMEOUT_MS)
                    for each in attempts)
@@ -253,7 +239,8 @@ def withdrawals(h: History) -> list[Note]:
     """The calls of `step.cancel` that no fault, bug or operator can have kept from committing."""
     return [note for note in h.noted("withdrawn") if not (
         h.has_crash(note.time, note.time) or h.sent("go back") or h.pauses_of_all_runs()
-        or h.sent("resume", "cancel", "terminate", "delete", "pause", run=note.run))]
+        or h.may_be_cancelled(note.run)
+        or h.sent("resume", "terminate", "delete", "pause", run=note.run))]
 
 
 def withdrawn_steps_end(h: History) -> Violations:
@@ -263,8 +250,8 @@ def withdrawn_steps_end(h: History) -> Violations:
             yield Violation("a cancelled step begins again", run, step)
         statement = h.statements[step]
         if statement["give_up"] == "leave" and h.phase(run) == "completed" and (
-                has_taken_effect(h, run, step)) and not (
-                is_undone(h, run, "undo " + step) if "undo" in statement else h.letters(run)):
+                h.has_taken_effect(run, step)) and not (
+                h.is_undone(run, "undo " + step) if "undo" in statement else h.letters(run)):
             yield Violation("a cancelled step is neither undone nor reported", run, step)
 
 
@@ -280,7 +267,7 @@ def runs_end(h: History) -> Violations:
 
 
 def steps_make_progress(h: History) -> Violations:
-    for run, time in h.waiting:
+    for run, time in h.waiting if h.program.get("period_ms", 0) <= RATE_PERIOD_MS else []:
         activity = [each.ended for each in h.attempts if each.began <= time]
         activity += [each.time for each in h.notes if each.time <= time]
         activity += [each.replied for each in h.sent("resume", "retry") if each.sent <= time]
@@ -290,44 +277,23 @@ def steps_make_progress(h: History) -> Violations:
             yield Violation("a step waits although the service is idle", run)
 
 
-def has_taken_effect(h: History, run: str, step: str) -> bool:
-    return f"{run} {step}" in h.stored("ledger") or any(
-        each.is_applied for each in h.attempts_of(run, step))
-
-
-def is_undone(h: History, run: str, undo: str) -> bool:
-    """Also if the undo step was rejected or purged, which the run's error reports."""
-    handler = h.statements[undo].get("handler")
-    if handler and h.purged("ledger"):
-        return True
-    if handler == "ok":
-        return f"{run} {undo}" in h.stored("ledger")
-    return any(each.reply != "error" for each in h.attempts_of(run, undo))
-
-
-def restarted_flows(h: History, run: str) -> set[str]:
-    """Those that the run has left with a restart."""
-    return {h.statements[note.step]["flow"] for note in h.noted("restarts", run)}
-
-
 def failed_runs_are_undone(h: History) -> Violations:
-    for run in live_runs(h):
-        if h.phase(run) == "completed" and h.undoing(run) and not h.sent("cancel", run=run):
+    for run in h.live_runs():
+        if h.phase(run) == "completed" and h.undoing(run) and not h.may_be_cancelled(run):
             yield Violation("a completed run is undone", run)
         if not (h.phase(run) == "failed" or not h.phase(run) and h.undoing(run)):
             continue
-        forgotten = restarted_flows(h, run)
+        forgotten = h.restarted_flows(run)
         for step, statement in h.statements.items():
             if "undo" in statement and statement["flow"] not in forgotten and (
-                    has_taken_effect(h, run, step) and not is_undone(h, run, "undo " + step)):
+                    h.is_left_applied(run, step)):
                 yield Violation("a failed run leaves a step applied", run, step)
 
 
 def ended_runs_are_cleaned_up(h: History) -> Violations:
-    for run in [run for run in live_runs(h) if h.phase(run) in ("completed", "failed")]:
+    for run in [run for run in h.live_runs() if h.phase(run) in ("completed", "failed")]:
         for step, statement in h.statements.items():
-            if statement.get("undo", {}).get("cleanup") and (
-                    has_taken_effect(h, run, step) and not is_undone(h, run, "undo " + step)):
+            if statement.get("undo", {}).get("cleanup") and h.is_left_applied(run, step):
                 yield Violation("a cleanup step does not run", run, step)
 
 
@@ -365,18 +331,18 @@ def signals_arrive(h: History) -> Violations:
             yield Violation("a signal is received twice", run, unique)
         is_accepted = not command.error or command.subject.get("starts") and h.phase(run)
         if is_accepted and not (takers or f'"{unique}"' in json.dumps(h.letters(run))) and (
-                run in live_runs(h) and h.phase(run) not in ("running", "stuck")):
+                run in h.live_runs() and h.phase(run) not in ("running", "stuck")):
             yield Violation("a signal is dropped", run, unique)
 
 
 def cancellations_arrive(h: History) -> Violations:
     for command in h.sent("cancel"):
         run = command.key
-        if command.error or run not in live_runs(h) or h.sent("retry", run=run):
+        if command.error or run not in h.live_runs() or h.sent("retry", run=run):
             continue
         # Under the rule "interrupt", a restart forgets a cancellation that the code has caught.
         is_used = h.program["cancellation"] == "interrupt" and any(
-            h.statements[note.step]["flow"] in restarted_flows(h, run)
+            h.statements[note.step]["flow"] in h.restarted_flows(run)
             for note in h.noted("cancelled", run))
         if h.phase(run) and not h.statuses[run][-1]["cancel_requested"] and not is_used:
             yield Violation("a cancellation is dropped", run)
@@ -388,18 +354,18 @@ def cancellations_arrive(h: History) -> Violations:
 
 
 def steps_take_effect(h: History) -> Violations:
-    for run in live_runs(h):
+    for run in h.live_runs():
         for step, outcome in dict(line.split() for line in h.result(run)).items():
             kind = h.statements[step]["do"]
             if kind not in ("effect", "call", "send", "child"):
                 continue
-            is_applied = has_taken_effect(h, run, step) or f"{run}.{step}" in h.statuses
+            is_applied = h.has_taken_effect(run, step) or f"{run}.{step}" in h.statuses
             if outcome == "ok" and not is_applied or (
                     outcome == "failed" and kind == "call" and is_applied):
                 yield Violation("a step reports the wrong outcome", run, step)
             is_purged = kind == "send" and h.purged("ledger")
             if outcome == "started" and not (
-                    is_applied or is_purged or h.letters(run) or h.sent("cancel", run=run)):
+                    is_applied or is_purged or h.letters(run) or h.may_be_cancelled(run)):
                 yield Violation("a step is dropped", run, step)
 
 
@@ -475,8 +441,6 @@ def limits_hold(h: History) -> Violations:
             and attempt.began <= each.replied + LATENCY_MS)])
 
     limited = [each for each in h.attempts if h.statements[each.step].get("limited")]
-    if period_ms and h.language == "cpp":  # Its retries do not wait for a rate.
-        limited = [each for each in limited if each is h.attempts_of(each.run, each.step)[0]]
     for count, new in enumerate(limited):
         key = h.statements[new.step].get("limit_key")
         running = [each for each in limited[:count] if released(each) > new.began
@@ -493,7 +457,7 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          cancelled_effects_end, timers_fire, letters_are_resolved, versions_wait, retries_end,
          withdrawn_steps_end, ended_runs_are_cleaned_up, progress_is_stored,
          exceptions_are_retried, queries_succeed, awaits_give_the_outcome, pauses_hold,
-         rows_agree_with_fields]
+         rows_agree_with_fields, *ending_rules.RULES]
 
 
 def summary_at_end(h: History, run: str) -> dict:

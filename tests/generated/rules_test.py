@@ -27,6 +27,10 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "half", "do": "progress"},
     {"id": "try", "do": "try", "rethrow": False, "body": [{"id": "tip", **ONCE}]},
     {"id": "nap", "do": "sleep"},
+    {"id": "part", "do": "child", "undo": {}},
+    {"id": "junk", "do": "effect", "unstorable": True},
+    {"id": "safe", "do": "shielded", "body": [{"id": "wire", "do": "sleep"}]},
+    {"id": "quit", "do": "fail"},
     {"id": "again", "do": "restart"}], "again": [{"id": "rest", "do": "sleep"}]}}
 
 
@@ -216,12 +220,11 @@ class Rules(unittest.TestCase):
         with self.breaks("a limit is exceeded"):
             self.attempt("mail", run="a3")
 
-    def test_only_a_cpp_retry_may_exceed_a_rate(self):
-        self.h.program, self.h.language = PROGRAM | {"period_ms": 4000}, "cpp"
+    def test_a_retry_counts_towards_a_rate(self):
+        self.h.program = PROGRAM | {"period_ms": 4000}
         self.attempt("mail", "error")
-        self.attempt("mail")
         with self.breaks("a limit is exceeded"):
-            self.h.language = "python"
+            self.attempt("mail")
 
     def test_resuming_the_app_does_not_end_the_pause_of_a_type(self):
         pause, _ = self.command("pause all", ""), self.command("resume all", "")
@@ -266,13 +269,13 @@ class Rules(unittest.TestCase):
         with self.breaks("a step is given up early"):
             given_up.time = first.ended
 
-    def test_an_effect_ages_before_its_first_attempt_unless_it_has_a_limit(self):
-        events = [self.note("post", "started")]
+    def test_an_effect_ages_from_its_first_attempt(self):
+        self.note("post", "started")
+        first = self.attempt("post", "error")
         self.h.now += 5000
-        events += [self.attempt("post", "error"), self.note("post", "uncertain")]
+        self.attempt("post", "error"), self.note("post", "uncertain")
         with self.breaks("a step is given up early"):
-            for each in events:
-                each.step = "mail"
+            self.h.attempts.remove(first)
 
     def test_a_timeout_uses_up_a_retry_but_is_not_final(self):
         late, thrown = self.attempt("ping", "slow"), self.attempt("ping", "error")
@@ -352,6 +355,7 @@ class Rules(unittest.TestCase):
             self.h.dead_letters.clear()
 
     def test_a_cancellation_shows_in_the_status(self):
+        self.status["phase"] = "failed"
         with self.breaks("a cancellation is dropped"):
             self.command("cancel")
 
@@ -371,12 +375,13 @@ class Rules(unittest.TestCase):
             caught.step = "rest"
 
     def test_a_restart_keeps_a_cancellation_under_the_stop_rule(self):
+        self.status["phase"] = "failed"
         self.catch_and_restart()
         with self.breaks("a cancellation is dropped"):
             self.h.program["cancellation"] = "stop"
 
     def test_a_cancellation_stops_later_steps(self):
-        self.status["cancel_requested"] = True
+        self.status.update(phase="failed", cancel_requested=True)
         self.command("cancel")
         with self.breaks("a step begins after a cancellation"):
             self.attempt("pay")
@@ -501,6 +506,130 @@ class Rules(unittest.TestCase):
         self.status.update(result=["half progress"], progress="half")
         with self.breaks("a run's last progress is lost"):
             self.status["progress"] = None
+
+    def child(self, **status):
+        self.h.statuses["a1.part"] = [self.status | {"phase": "failed", "ended_ms": 1} | status]
+        return self.h.statuses["a1.part"][0]
+
+    def reuse(self, unique, has_begun, phase):
+        self.h.now += 100_000
+        command = self.command("reuse key", "session-a", id=unique)
+        command.value, command.subject = has_begun, {"read": self.h.now, "phase": phase}
+        if has_begun:
+            self.h.notes.append(Note("session-a", "input", "receives", {"id": unique, "extra": ""}))
+        return command
+
+    def test_a_cancelled_run_completes_only_after_a_shield_or_the_exception(self):
+        self.command("cancel")
+        self.status.update(cancel_requested=True, result=["book started", "wire started"])
+        self.attempt("book"), self.attempt("undo book")
+        self.h.commands[-1].replied = self.h.now
+        with self.breaks("a run completes without seeing its cancellation"):
+            self.status["result"].reverse()
+
+    def test_a_cancelled_run_is_undone(self):
+        self.attempt("book"), self.attempt("undo book"), self.command("cancel")
+        self.status.update(cancel_requested=True,
+                           result=["book started", "book ok", "nap cancelled"])
+        with self.breaks("a cancelled run leaves a step applied"):
+            self.h.attempts.pop()
+
+    def test_a_cancellation_reaches_a_child(self):
+        self.command("cancel")
+        self.status.update(phase="failed", cancel_requested=True)
+        child = self.child(ended_ms=10**7)
+        with self.breaks("a cancellation misses a child"):
+            child["cancel_requested"] = False
+
+    def test_only_a_step_that_has_begun_is_uncertain(self):
+        self.note("pay", "started"), self.attempt("pay", "error")
+        self.h.uncertain.append(("a1", "pay"))
+        with self.breaks("a step that never began is uncertain"):
+            self.h.attempts.clear()
+
+    def test_a_bug_in_a_step_is_not_retried(self):
+        self.attempt("junk", "unstorable")
+        self.h.fixed = self.attempt("junk").began
+        with self.breaks("a bug is retried"):
+            self.h.fixed += 1
+
+    def test_a_function_does_not_see_a_bug_as_uncertain(self):
+        self.attempt("junk", "unstorable")
+        self.assertEqual(rules.check(self.h), [])
+        self.note("junk", "uncertain")
+        self.assertIn("a bug passes for an outage", {each.what for each in rules.check(self.h)})
+
+    def test_a_failing_run_shows_its_error_and_cancels_its_child(self):
+        self.note("quit", "fails")
+        first = self.status | {"phase": "running", "error": "the program fails"}
+        self.status["phase"] = "failed"
+        self.h.statuses["a1"].insert(0, first)
+        with self.breaks("a failing run shows no error"):
+            first["error"] = ""
+        first["error"] = "the program fails"
+        child = self.child() | {"phase": "running", "cancel_requested": True}
+        self.h.statuses["a1.part"].insert(0, child)
+        with self.breaks("undoing waits for a child that it has not cancelled"):
+            child["cancel_requested"] = False
+
+    def test_a_finished_run_s_effects_can_be_stopped(self):
+        self.status["ended_ms"] = 1
+        self.attempt("post", "error")
+        self.command("terminate", error={"code": "refused"})
+        with self.breaks("a finished run cannot be stopped"):
+            self.attempt("post")
+
+    def test_a_failed_run_begins_no_queued_effect(self):
+        started = self.note("mail", "started")
+        self.h.now = started.time = 5000
+        self.status.update(phase="failed", ended_ms=5000)
+        self.attempt("mail")
+        with self.breaks("a failed run begins a queued effect"):
+            started.time = 0
+
+    def test_a_retry_comes_before_a_first_attempt(self):
+        self.h.program = PROGRAM | {"period_ms": 60_000}
+        for run, reply in [("a1", "error"), ("a1", "ok"), ("a2", "ok")]:
+            self.h.statuses[run] = [self.status]
+            self.attempt("mail", reply, run)
+            self.h.now += 60_000
+        with self.breaks("a first attempt overtakes a retry"):
+            _, retry, first = self.h.attempts
+            retry.run, retry.key, first.run, first.key = first.run, first.key, retry.run, retry.key
+
+    def test_a_late_retry_names_its_option(self):
+        self.h.program = PROGRAM | {"period_ms": 86_400_000}
+        self.attempt("text", "error")
+        self.h.now += 86_400_000
+        self.note("text", "uncertain")
+        self.status["error"] = "step 1 (effect text) has an unknown outcome: raise retryPeriodMs"
+        with self.breaks("a late retry does not name its option"):
+            self.status["error"] = "step 1 (effect text) has an unknown outcome: no worker"
+
+    def test_a_start_that_reuses_a_key_replaces_a_finished_run(self):
+        self.reuse("m1", True, "")
+        second = self.reuse("m2", False, "running")
+        with self.breaks("a finished run is not replaced"):
+            second.subject["phase"] = "completed"
+        second.subject["phase"] = "running"
+        with self.breaks("a start is wrong about its run"):
+            second.value = True
+        second.value = False
+        with self.breaks("a key cannot be reused"):
+            second.value, second.error = None, {"code": "refused"}
+
+    def test_a_repeated_start_begins_no_run(self):
+        first = self.reuse("m1", True, "")
+        self.h.now += 1500
+        again = self.command("repeat reuse", "session-a", id="m1")
+        again.value, again.subject = True, {"value": True, "status": {"started_ms": first.sent}}
+        with self.breaks("a repeated start begins another run"):
+            again.subject["status"]["started_ms"] = again.sent
+
+    def test_a_session_gets_no_signal_of_the_earlier_one(self):
+        self.reuse("m1", True, ""), self.reuse("m2", False, "running")
+        with self.breaks("an earlier run reaches the next one"):
+            self.h.notes.append(Note("session-a", "nap", "receives", {"id": "m2", "extra": ""}))
 
     def test_a_stand_in_is_compared_only_up_to_the_repairs(self):
         self.note("book", "started")

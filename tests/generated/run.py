@@ -38,7 +38,7 @@ STAGES = {
 }
 # The same stages, with effects as the tool calls of agents.
 STAGES |= {f"agent-{name}": (["env", "GENERATED_AGENTS=1", *STAGES[name][0]],
-                             STAGES[name][1] - {"earlier form"})
+                             STAGES[name][1] - {"earlier form", "unstorable"})
            for name in ("python", "processes")}
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {

@@ -49,6 +49,9 @@ class Trial:
         history = self.history
         replies = history.statements[step].get("replies", [])
         reply = [*replies[len(history.attempts_of(run, step)):], "ok"][0]
+        if reply == "ok" and "unstorable" in history.statements[step] and (
+                history.now < history.fixed):
+            reply = "unstorable"
         ms = SLOW_SERVICE_MS if reply == "slow" else SERVICE_MS
         history.attempts.append(
             Attempt(run, step, key, reply, history.now, history.now + ms, undone_key))

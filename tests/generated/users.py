@@ -7,7 +7,7 @@ import json
 from collections.abc import Generator
 
 from history import RECOVERY_MS, Command, History, waits_of
-from programs import FLOWS, MINUTE_MS, TIMER_MS
+from programs import FLOWS, LONG_WAIT_MS, MINUTE_MS, SESSION, TIMER_MS
 
 Task = Generator[dict, dict, object]
 ROUTES = {"retry": "retry-runs", "terminate": "terminate-runs", "delete": "delete-runs",
@@ -16,7 +16,7 @@ PAGES = [404, 502, 302, 503, 405, 504]
 PAUSE_MS = 20_000  # During a plan, the simulator cannot skip it.
 LONG_PAUSE_MS = 2 * MINUTE_MS  # Longer than a worker owns a run.
 OUTAGE_MS = 13 * 60 * MINUTE_MS  # Longer than the default retry period.
-QUIET_MS = 62 * MINUTE_MS  # Longer than all sleeps, deadlines and retries of a program.
+QUIET_MS = 62 * MINUTE_MS  # Longer than all short sleeps, deadlines and retries of a program.
 REPAIRS_MAX = 30
 
 
@@ -56,6 +56,7 @@ class Users:
         self.version = 1
         self.is_switching = False
         self.starts = dict.fromkeys(FLOWS, 0)
+        self.long_wait_ms = LONG_WAIT_MS * history.program.get("waits_long", False)
 
     def opening(self) -> Task:
         program = self.history.program
@@ -82,6 +83,8 @@ class Users:
                 if any(not each.error and each.replied <= self.history.now
                        for each in self.history.sent("start", run=run)):
                     yield from self.start_again(run, given | {"id": "other"}, number % 2 == 1)
+            case "reuse key":
+                yield from self.reuse_key(f"{SESSION}-{flow}")
             case "timer":
                 yield from self.add(flow, handler="later")
             case "cancel timer":
@@ -124,7 +127,7 @@ class Users:
             case "outage":
                 self.history.crashes.append(self.history.now)
                 yield {"do": "kill workers"}
-                yield {"do": "wait", "ms": OUTAGE_MS}
+                yield {"do": "wait", "ms": OUTAGE_MS + self.long_wait_ms}
                 yield {"do": "start worker", "version": self.version}
                 self.history.crashes.append(self.history.now)
             case "pause":
@@ -155,11 +158,15 @@ class Users:
             yield {"do": "wait", "ms": RECOVERY_MS}  # The plan may still delay a handler.
         for _ in range(REPAIRS_MAX):
             repairs = [(name, run) for run in history.statuses for name in self.remedy(run)]
-            if not repairs:
+            if not repairs and not self.may_have_long_waits():
                 break
             for name, run in repairs:
                 yield from self.control(name, run)
             yield from self.look()
+        for run in history.statuses:
+            steps = (yield from required(call("job", run, "steps")))["steps"]
+            history.uncertain += [(run, statement_of(each)) for each in steps
+                                  if (each["kind"], each["state"]) == ("effect", "uncertain")]
         for kind, key in [("ledger", "ledger"), *(("cart", flow) for flow in FLOWS)]:
             history.actors[key] = yield from required(call(kind, key, "show"))
         history.dead_letters = (yield from required(admin("dead-letters", "GET")))["items"]
@@ -179,6 +186,19 @@ class Users:
             yield from self.send("signal", action)
         else:
             yield from self.send("start again", call("job", run, "start", **other))
+
+    def reuse_key(self, run: str) -> Task:
+        """Starts a session with its signal, and repeats that request once the session is over."""
+        before = (yield call("job", run, "status")).get("value")
+        subject = {"read": self.history.now, "phase": before and before["phase"]}
+        payload = self.payload()
+        action = call("job", run, "go", **payload) | {
+            "input": {"flow": {"name": SESSION}} | payload, "reuse": payload["id"]}
+        first = yield from self.send("reuse key", action, subject)
+        yield {"do": "wait", "ms": 1500}
+        if not first.error:
+            again = yield from self.send("repeat reuse", action, {"value": first.value})
+            again.subject["status"] = (yield call("job", run, "status")).get("value")
 
     def listed(self, route: str) -> Task:
         return (yield admin(route, "GET")).get("value", {"items": []})["items"]
@@ -207,7 +227,7 @@ class Users:
         resume.replied = self.history.now
 
     def look(self) -> Task:
-        yield {"do": "wait", "ms": QUIET_MS}
+        yield {"do": "wait", "ms": QUIET_MS + self.long_wait_ms}
         history = self.history
         for run in history.runs():
             status = yield from required(call("job", run, "status"))
@@ -227,6 +247,13 @@ class Users:
             looks = statuses.count(statuses[-1])
             return ["resume"] * (looks < 3) + ["cancel"] * (looks == 3)
         return ["signal"] * ("signal" in waits_of(statuses[-1]))
+
+    def may_have_long_waits(self) -> bool:
+        """One may have begun since the last look did, and then has not ended yet."""
+        history = self.history
+        times = [each.began for each in history.attempts] + [each.time for each in history.notes]
+        since = history.now - self.long_wait_ms - QUIET_MS
+        return self.long_wait_ms > 0 and max(times, default=0) >= since
 
     def payload(self) -> dict:
         """A unique ID. Only version 2 has the field `extra`."""

@@ -213,6 +213,7 @@ class interpreter {
       w_.set_progress(id);
       record(s, "progress");
     } else if (kind == "fail") {
+      current_link->note(w_.key(), id, "fails");
       throw step_failed("the program fails");
     } else if (kind == "bug") {
       if (!current_link->is_fixed) throw std::logic_error("a planted bug");
@@ -269,16 +270,22 @@ class interpreter {
   started start(const json& s) {
     const std::string id = s.at("id");
     const auto one = new_step(s, s.at("do"), id);
-    if (s.contains("undo")) add_undo(std::get<0>(one), s.at("undo"), "undo " + id);
+    if (s.contains("undo") && s.at("do") == "child") {
+      add_undo(std::get<step<trace>>(one), s.at("undo"), "undo " + id);
+    } else if (s.contains("undo")) {
+      add_undo(std::get<step<void>>(one), s.at("undo"), "undo " + id);
+    }
     record(s, "started");
     return one;
   }
 
-  void add_undo(const step<void>& undone, const json& undo, const std::string& id) {
+  template <class T>
+  void add_undo(const step<T>& undone, const json& undo, const std::string& id) {
     const bool is_cleanup = undo.value("cleanup", false);
     if (undo.contains("handler")) {
       const add sent{w_.key() + ' ' + id, undo.at("handler")};
-      is_cleanup ? undone.cleanup<ledger>("ledger", sent) : undone.undo<ledger>("ledger", sent);
+      is_cleanup ? undone.template cleanup<ledger>("ledger", sent)
+                 : undone.template undo<ledger>("ledger", sent);
     } else {
       std::visit([&](const auto& sent) { is_cleanup ? undone.cleanup(sent) : undone.undo(sent); },
                  request_for(undo, w_.key(), id));

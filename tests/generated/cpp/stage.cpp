@@ -70,6 +70,9 @@ class stage final : public durable::simulation_hooks {
                                   .value = durable::encode_result_of([] {}).value(),
                                   .is_rejection = reply == "reject"};
     if (ended.should_retry || ended.is_rejection) ended.failure = {error_code::refused, reply, {}};
+    if (reply == "unstorable") {  // as encode_result_of() reports it
+      ended = {.failure = {error_code::too_large, reply, {}}, .is_rejection = true};
+    }
     ++unfinished_;
     cluster.events().after(milliseconds(served.value("ms", 0)), [this, done, ended] {
       --unfinished_;
@@ -169,6 +172,13 @@ class stage final : public durable::simulation_hooks {
     auto sent = encoded(name, action.at("body"));
     if (action.contains("input")) {
       sent = durable::encode_start_signal(encoded("start", action.at("input")), sent);
+    }
+    if (action.contains("reuse")) {
+      const auto report = [done](const outcome<durable::encoded_reading>& r) {
+        done(r ? json{{"value", r->value == durable::encode_value(true)}} : result_of(r.error()));
+      };
+      return sim_.app_client()->call(to, durable::encode_start_again(sent),
+                                     {.idempotency_key = action.value("reuse", "")}, report);
     }
     const auto& handler = handlers.at(name);
     const auto conclude = [this, &handler, done](const outcome<durable::encoded_reading>& r) {

@@ -38,7 +38,7 @@ async def request(run: str, step: str, declines: bool = False, key: str = "",
         raise (Declined if declines else troupe.Reject)("the service rejects it")
     if served["reply"] in ("error", "lost"):
         raise ConnectionError("no response")
-    return step
+    return object() if served["reply"] == "unstorable" else step
 
 
 async def keyed_request(run: str, step: str, declines: bool = False) -> str:
@@ -145,10 +145,12 @@ class Version:
         self.job = app.workflow(name="job", signals=[Go], progress=str)(
             second if version == 2 else first)
 
-    async def start_and_signal(self, client: troupe.AsyncClient, action: dict) -> None:
+    async def start_and_signal(self, client: troupe.AsyncClient, action: dict) -> bool | None:
         given = action["input"] | {"flow": self.flow(**action["input"]["flow"])}
         run = client.workflow(self.job, action["key"])
-        await run.start_and_signal(self.signal(**action["body"]), **given)
+        if "reuse" in action:
+            run = run.options(reuse_key=True, idempotency_key=action["reuse"])
+        return await run.start_and_signal(self.signal(**action["body"]), **given)
 
 
 class Run:
@@ -197,6 +199,7 @@ class Run:
                 if self.code.app.version == 2 and w.version == 2:
                     await self.block(s["body"])
             case "fail":
+                link.note(w.key, s["id"], "fails")
                 raise troupe.StepFailed("the program fails")
             case "bug":
                 if not link.is_fixed:

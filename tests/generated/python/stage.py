@@ -98,7 +98,7 @@ class Stage:
         match action["do"]:
             case "call" if "input" in action:
                 code = self.codes[2 if "extra" in action["body"] else 1]
-                await code.start_and_signal(self.t.async_client, action)
+                return await code.start_and_signal(self.t.async_client, action)
             case "call":
                 if action.get("page"):
                     self.pages[action["body"]["id"]] = action["page"]

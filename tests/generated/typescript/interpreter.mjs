@@ -26,7 +26,7 @@ export async function request(run, step, declines = false, { key = "", undoneKey
   await link.sleep(ms);
   if (reply === "reject") throw new (declines ? Declined : troupe.Reject)("the service rejects it");
   if (reply === "error" || reply === "lost") throw new Error("no response");
-  return step;
+  return reply === "unstorable" ? request : step;
 }
 
 const keyedRequest = (run, step, declines) => request(run, step, declines, troupe.attempt());
@@ -157,7 +157,8 @@ export async function interpret(code, w, flow) {
     },
     shielded: (s) => w.shielded(() => block(s.body)),
     "if version 2": (s) => block(code.version === 2 && w.version === 2 ? s.body : []),
-    fail() {
+    fail(s) {
+      link.note(w.key, s.id, "fails");
       throw new troupe.Reject("the program fails");
     },
     bug(s) {

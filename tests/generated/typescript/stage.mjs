@@ -79,10 +79,11 @@ class Stage {
 
   // The actions.
 
-  call({ type, key, name, body, page, input }) {
+  call({ type, key, name, body, page, input, reuse }) {
     if (page) this.pages.set(body.id, page);
     const code = this.codes.at(body.extra || name === "show" ? -1 : 0);
     const [{ client }, options] = [this.sim, { timeoutMs: 10_000 }];
+    if (reuse) Object.assign(options, { reuseKey: true, idempotencyKey: reuse });
     if (input) return client.workflow(code.job, key).startAndSignal(input, name, body, options);
     return client.ref(code[type], key).call(name, body, options);
   }
