@@ -189,9 +189,12 @@ void live_run::set_paused(bool is_paused) {
 /// whole type would take all places from other types. So the append that may be on its way can
 /// still begin attempts, and an owner is asked at once to begin no others.
 void live_run::pause_with_type() {
-  if (live_.is_paused) return;
-  set_paused(true);
-  live_.has_last_append = true;
+  if (!live_.is_paused) {
+    set_paused(true);
+    live_.has_last_append = true;
+  } else if (!backend_.supports(codec::feature::run_endings)) {
+    return;
+  }
   if (!live_.running.empty() && state_.phase == run_phase::running) replay_again();
 }
 

@@ -91,6 +91,17 @@ TEST_CASE("the runs of a paused type report their attempts, and hold no other pe
   for (const auto* const key : {"b", "c"}) CHECK(s.news(key).ends_with("ready"));
 }
 
+TEST_CASE("a type's pause also reaches the owner of a run that is paused by itself") {
+  live_shard s;
+  s.start("a", step_record(1, "effect"));
+  s.append("a", attempt_record(1));
+  REQUIRE(s.apply(control_command{actor_action::pause, {"Flow", "a"}}).success);
+  REQUIRE(pause_type(s, "Flow"));
+  s.advance(0);
+  REQUIRE(s.apply(control_command{actor_action::resume, {"Flow", "a"}}).success);
+  CHECK(s.news("a") == "resume");
+}
+
 TEST_CASE("a pause and the waits for permits survive another shard count") {
   live_shard old;
   for (const auto* const key : {"a", "b"}) {
