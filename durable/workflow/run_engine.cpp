@@ -77,7 +77,7 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
   if (reuses_key && !backend_.supports(codec::feature::key_reuse)) {
     return reject(needs_level_message(codec::feature::key_reuse, "reusing a run's key"));
   }
-  const auto respond = [&](encoded_outcome done, bool has_begun) {
+  const auto respond = [&](const encoded_outcome& done, bool has_begun) {
     return done && reuses_key && parent.id == 0 ? encode_value(has_begun) : done;
   };
   if (reuses_key && run_phase::is_final(state_.phase) && !journal_.header().is_deleted) {

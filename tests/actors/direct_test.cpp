@@ -83,6 +83,7 @@ TEST_CASE_METHOD(rig, "direct: an actor further up the stack is not entered agai
 TEST_CASE_METHOD(rig, "direct: a long chain of actors continues on the scheduler") {
   constexpr int length = 1000;
   std::vector<listener> chain;
+  chain.reserve(length);
   for (int i = 0; i < length; ++i) {
     chain.push_back(spawn_listener(t, [&](listener::pointer, int number) {
       seen.push_back(number);
