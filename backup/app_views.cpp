@@ -409,7 +409,9 @@ call_result app_views::pin_here(const std::string& view, const nlohmann::json& s
     }
     if (!state || state->point.index < held_at) continue;
     const auto number = shard.at("shard").get<std::uint32_t>();
-    auto saved = std::make_shared<pinned_group>(id, *std::move(state), form);
+    const bool is_only_shard = form == saved_as::it_is && is_shard_of_app(*node_, id);
+    auto saved = std::make_shared<pinned_group>(id, *std::move(state),
+                                                is_only_shard ? saved_as::only_shard : form);
     if (local_.add(view, number, std::move(saved))) pinned.push_back(number);
   }
   return call_message{{{"pinned", std::move(pinned)}}};

@@ -21,8 +21,9 @@ raft::expected<std::string, error> backup_exports::offer(const std::string& grou
             : error{error_code::storage_failed, state.error().message(), {}});
   }
   auto name = std::to_string(++last_name_);
-  auto pinned =
-      std::make_shared<durable::pinned_group>(*id, *std::move(state), durable::saved_as::it_is);
+  const auto form =
+      is_shard_of_app(*node_, *id) ? durable::saved_as::only_shard : durable::saved_as::it_is;
+  auto pinned = std::make_shared<durable::pinned_group>(*id, *std::move(state), form);
   if (views_.add(name, 0, std::move(pinned))) return name;
   return raft::unexpected(error{error_code::overloaded, "too many copies are being fetched", {}});
 }

@@ -100,7 +100,8 @@ std::string pinned_group::next_part() {
   if (next_ == 0) {
     return part_of_numbers(part_kind::group, state_.point.index.value(), state_.point.term.value());
   }
-  const bool is_shard = form_ == saved_as::stopped_shard;
+  const bool is_shard = form_ != saved_as::it_is;
+  const bool is_stopped = form_ == saved_as::stopped_shard;
   const auto shard_key = data_space + row_key(row_kind::shard);
   // A node that does not run the shard has not declared it as a cluster record.
   const auto mark_key = data_space + row_key(row_kind::restore);
@@ -108,7 +109,7 @@ std::string pinned_group::next_part() {
   const auto from = from_;
   state_.records->scan({}, from, [&](std::string_view key, std::string_view value) {
     from_.assign(key).push_back('\0');
-    const auto stopped = is_shard && key == shard_key ? stopped_shard_row(value) : std::string();
+    const auto stopped = is_stopped && key == shard_key ? stopped_shard_row(value) : std::string();
     const codec::backup_record r{key.front(), key.substr(1), stopped.empty() ? value : stopped};
     if ((r.space == data_space || r.space == own_space) && !(is_shard && key == mark_key) &&
         !persistence::tells_of_cluster(group_, r)) {

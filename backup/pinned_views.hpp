@@ -22,7 +22,8 @@ namespace troupe::durable {
 /// Otherwise it would exchange messages with shards that are not restored yet. In backups.
 inline constexpr std::uint64_t backup_origin = 1;
 
-enum class saved_as : std::uint8_t { it_is, stopped_shard };
+/// A shard is saved without its restore mark, and stopped unless it is its app's only one.
+enum class saved_as : std::uint8_t { it_is, only_shard, stopped_shard };
 
 class pinned_group {
  public:

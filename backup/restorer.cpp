@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <map>
+#include <optional>
 #include <random>
 #include <set>
 #include <thread>
@@ -175,16 +177,19 @@ status verify_prepared(const std::string& path, const codec::content_sum& saved)
 }
 
 /// See restore_plan::paused. A shard that does not respond cannot be marked, and a restore may be
-/// meant to repair it.
-std::set<std::string> paused_apps(const restore_plan& plan, const placement::directory& cluster,
-                                  restore_marks& marks) {
-  constexpr int status_polls_max = 3;
+/// meant to repair it. None if `pause` returns false.
+std::optional<std::set<std::string>> paused_apps(const restore_plan& plan,
+                                                 const placement::directory& cluster,
+                                                 restore_marks& marks,
+                                                 const std::function<bool()>& pause) {
+  constexpr std::chrono::seconds election_time_max{6};  // allows a second query after a timeout
   std::set<std::string> paused;
   for (const auto& group : plan.groups) {
     if (!cluster.apps.contains(group.name)) continue;
+    const auto end = std::chrono::steady_clock::now() + election_time_max;
     auto is_needed = marks.needs_mark(group.name);
-    for (int polls = 0; !is_needed && polls < status_polls_max; ++polls) {
-      std::this_thread::sleep_for(between_changes);  // for an election
+    while (!is_needed && std::chrono::steady_clock::now() < end) {
+      if (!pause()) return std::nullopt;
       is_needed = marks.needs_mark(group.name);
     }
     if (!is_needed) {
@@ -522,7 +527,9 @@ std::string restorer::check_level(std::uint32_t needed) {
 raft::expected<restore_plan, std::string> restorer::with_number(restore_plan plan,
                                                                 std::uint64_t now_ms) {
   if (marks_ && placed_ && codec::supports(agreed_level(*node_), codec::feature::lasting_pauses)) {
-    plan.paused = paused_apps(plan, *placed_->directory(), *marks_);
+    auto paused = paused_apps(plan, *placed_->directory(), *marks_, [this] { return pause(); });
+    if (!paused) return raft::unexpected(std::string("the node is stopping"));
+    plan.paused = *std::move(paused);
   }
   const auto shards = shards_in(plan);
   if (!marks_ || shards.empty() ||

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "actors/logging.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/unnamed_group.hpp"
 #include "groups/member/prepared_state.hpp"
 #include "node/node_internals.hpp"
@@ -87,6 +88,15 @@ raft::expected<raft::group_id, error> stored_group_id(node& on, const std::strin
   }
   if (const auto is_stored = parts.stored->check(id); is_stored && *is_stored) return id;
   return raft::unexpected(no_such_state(group));
+}
+
+bool is_shard_of_app(node& on, raft::group_id group) {
+  bool is_shard = false;
+  on.inside().cluster->read([&](const placement::directory& state) {
+    const auto* const record = placement::lookup(state.groups, group);
+    is_shard = record != nullptr && state.apps.contains(record->app) && !state.is_kind(record->app);
+  });
+  return is_shard;
 }
 
 std::shared_ptr<state_copies> copies_of(std::shared_ptr<node> of) {

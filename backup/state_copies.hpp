@@ -54,6 +54,9 @@ class state_copies {
 /// Of a registered or an unregistered group. Error: unknown_group.
 raft::expected<raft::group_id, error> stored_group_id(node& on, const std::string& group);
 
+/// By the node's view of the directory, so also if no node has the app's code.
+bool is_shard_of_app(node& on, raft::group_id group);
+
 /// Keeps the node alive.
 std::shared_ptr<state_copies> copies_of(std::shared_ptr<node> of);
 

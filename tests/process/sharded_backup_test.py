@@ -184,6 +184,29 @@ class ShardedBackupTest(unittest.TestCase):
         new.ctl("restore", file)
         self.start_restored(new, total + 1)
 
+    def test_an_unregistered_app_that_was_restored_while_paused_can_be_restored_again(self):
+        cluster = self.begin(1, shards=1)
+        node, = cluster.nodes
+        wait_until(lambda: all(group["level"] >= 6 for group in
+                               node.get_json("/admin/v1/groups")["groups"]), "level 6")
+        total = bank.open_accounts(node)
+        first, second = (pathlib.Path(cluster.directory) / name for name in ("first", "second"))
+        cluster.ctl("backup", "--group", "bank", first)
+        cluster.ctl("app", "pause", "bank")
+        self.assertIn("bank has pauses", cluster.ctl("restore", "--replace", first))
+        cluster.ctl("app", "resume", "bank")
+        node.terminate()
+        node.prefix = ["env", "BANK_SHARDS=0"]
+        node.start()
+        cluster.wait_ready(cluster.nodes)
+        wait_until(lambda: (shown := cluster.placement()) and not shown["apps"][0]["nodes"],
+                   "no node registers the app")
+        cluster.ctl("backup", "--group", "bank", second)
+        cluster.kill_all()
+        new = self.begin(1, shards=1)
+        new.ctl("restore", second)
+        self.start_restored(new, total)
+
     def test_a_second_restore_is_rejected_while_another_node_is_restoring(self):
         cluster = self.begin(4, shards=2, is_placed=True)
         file = pathlib.Path(cluster.directory) / "backup"
