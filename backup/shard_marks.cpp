@@ -4,6 +4,7 @@
 
 #include "backup/awaited.hpp"
 #include "durable/protocol.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
 #include "troupe/node.hpp"
 
 namespace troupe::durable {
@@ -50,9 +51,7 @@ raft::expected<bool, error> shard_marks::needs_mark(const std::string& app) {
   node_->group(app).query(raft::bytes(encode(status_query{})), {mark_timeout}, asked.taker());
   const auto status = status_in(asked, app);
   if (!status) return raft::unexpected(status.error());
-  return status->restore.is_restoring() ||
-         status->backlogs.paused(pause_reason::by_operator).count > 0 ||
-         std::ranges::any_of(status->type_pauses, &type_pause::is_active);
+  return needs_restore_mark(*status);
 }
 
 error shard_marks::mark(const std::vector<std::string>& shards, std::uint64_t number,

@@ -151,7 +151,7 @@ void simulated_cluster::restore(const simulated_backup& backup) {
   active_version_ = 1;
   for (std::size_t index = 0; index < shards_.size(); ++index) {
     auto state = *backup.shards[index];
-    if (shards_.size() > 1) state.keys.erase(row_key(row_kind::restore));
+    if (node(1).program.app) state.keys.erase(row_key(row_kind::restore));
     replace_state(shards_[index], std::move(state));
     active_version_ = std::max(active_version_, backup.shards[index]->version);
   }
@@ -160,13 +160,15 @@ void simulated_cluster::restore(const simulated_backup& backup) {
 void simulated_cluster::restore_in_place(std::uint32_t shard, int leader, checkpoint state) {
   const auto old = members(shard).at(leader).save();
   if (shards_.size() > 1) {
-    // As in a real backup, the shard is stopped and the mark is that of the cluster.
+    // As in a real backup, the shard is stopped.
     auto& row = state.keys.at(row_key(row_kind::shard));
     auto record = decode_row<shard_record>(row);
     record.status.origin = origin_ + 1;
     record.status.held_until_ms = 0;
     row = encode_fields(record);
-    const auto mark = row_key(row_kind::restore);
+  }
+  if (node(leader).program.app) {
+    const auto mark = row_key(row_kind::restore);  // belongs to the cluster, not to the backup
     state.keys.erase(mark);
     if (old->keys.contains(mark)) state.keys[mark] = old->keys.at(mark);
   }

@@ -6,6 +6,7 @@
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/api/shard_map.hpp"
 #include "durable/shard/queues/channel_check.hpp"
+#include "durable/shard/storage/restore_mark.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 
 namespace troupe::testing {
@@ -257,7 +258,13 @@ void simulation::restore(const backup_ptr& from) {
 
 void simulation::restore_in_place(const backup_ptr& from, std::optional<int> shards_done) {
   check_backup(from);
-  const int marked = shards() > 1 ? shards() : 0;
+  const auto only_shard_needs_mark = [this] {
+    const auto replied = await(shard_group(0).query(durable::encode(durable::status_query{})));
+    if (!replied) return false;  // the restore may be meant to repair it
+    const auto status = durable::decode_reply<durable::shard_status>(replied->data.view());
+    return status && durable::needs_restore_mark(*status);
+  };
+  const int marked = shards() > 1 || (client_ && only_shard_needs_mark()) ? shards() : 0;
   std::uint64_t number = 1;
   for (int shard = 0; shard < marked; ++shard) {
     number = std::max(number, status_of(shard).restore.number + 1);

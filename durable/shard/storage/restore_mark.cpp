@@ -1,5 +1,6 @@
 #include "durable/shard/storage/restore_mark.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include "codec/status_texts.hpp"
@@ -42,6 +43,12 @@ void store_restore_mark(shard_write& w, const restore_mark& mark,
 
 restore_mark load_restore_mark(const state_view& view, const std::string& key_prefix) {
   return load_mark_row(view, key_prefix).mark;
+}
+
+bool needs_restore_mark(const shard_status& status) {
+  return status.restore.is_restoring() ||
+         status.backlogs.paused(pause_reason::by_operator).count > 0 ||
+         std::ranges::any_of(status.type_pauses, &type_pause::is_active);
 }
 
 error check_mark(const std::string& app, const shard_status& status, const restore_mark& wanted,

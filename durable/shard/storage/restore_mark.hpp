@@ -21,6 +21,9 @@ struct operator_pauses {
 /// `key_prefix` is for a view of more than the shard's rows.
 restore_mark load_restore_mark(const state_view& view, const std::string& key_prefix = {});
 
+/// Whether a restore must mark an app's only shard: it has a pause to keep, or an unfinished mark.
+bool needs_restore_mark(const shard_status& status);
+
 /// A restore and a resharding exclude each other, and only a shard that runs under `origin` can be
 /// frozen: its successors will run.
 error check_mark(const std::string& app, const shard_status& status, const restore_mark& wanted,

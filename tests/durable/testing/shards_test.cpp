@@ -528,6 +528,26 @@ TEST_CASE("after a rescue of the sender or the receiver later messages arrive an
   CHECK(b.sim.status_of(1).gaps == 1);
 }
 
+TEST_CASE("a simulated restore keeps the pauses in force, and no others") {
+  sharded_bank b(GENERATE(1, 2), {});
+  const auto control = [&](actor_action action) {
+    REQUIRE(b.sim.await(b.sim.shard_group(0).propose(encode(control_command{action, {}}))));
+  };
+  const auto is_paused = [&] {
+    return std::ranges::any_of(b.sim.status_of(0).type_pauses, &type_pause::is_active);
+  };
+  const auto saved = b.sim.backup();
+  control(actor_action::pause_type);
+  b.sim.restore_in_place(saved);
+  b.sim.start_app();
+  CHECK(is_paused());
+  control(actor_action::resume);
+  b.sim.restore_in_place(saved);
+  b.sim.start_app();
+  CHECK_FALSE(is_paused());
+  CHECK(b.balance(0) == 1000);
+}
+
 TEST_CASE("a simulation says what is wrong with its zones and replicas and shards") {
   using Catch::Contains;
   CHECK_THROWS_WITH(simulation(bank::app(), {.zones = 4}), Contains("zones is 4"));
