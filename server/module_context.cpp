@@ -1,12 +1,17 @@
 // What modules register: checked here, installed by module_host.
 #include <algorithm>
 #include <array>
+#include <stdexcept>
 
 #include "http/wire/error_answer.hpp"
 #include "server/module_host.hpp"
 
 namespace troupe {
 namespace {
+
+void require_setup(const module_context::internals& context, const std::string& function) {
+  if (context.is_set_up) throw std::logic_error(function + "() must be called during setup()");
+}
 
 void note_failure(module_context::internals& context, error failure) {
   if (context.failure.code == error_code::ok) context.failure = std::move(failure);
@@ -88,12 +93,14 @@ group module_context::group(const std::string& name) const {
 }
 
 void module_context::add(std::shared_ptr<processor> p, std::optional<text_form> form) {
+  require_setup(inside_, "add");
   if (form) inside_.server.http.forms.emplace(p->group(), std::move(*form));
   note_failure(inside_, node().add(std::move(p)));
 }
 
 void module_context::route(std::string method, std::string pattern,
                            std::function<void(const http_call&)> handler, route_access access) {
+  require_setup(inside_, "route");
   auto problem = route_problem(method, pattern);
   if (problem.empty() && !inside_.taken.insert(route_key(method, pattern)).second) {
     problem = "it exists already";
@@ -117,18 +124,22 @@ void module_context::route(std::string method, std::string pattern,
 }
 
 void module_context::readiness(std::function<std::string()> check) {
+  require_setup(inside_, "readiness");
   inside_.checks.push_back(std::move(check));
 }
 
 void module_context::gauge(std::string name, std::string help, std::function<double()> read) {
+  require_setup(inside_, "gauge");
   add_metric(inside_, {std::move(name), std::move(help), false, std::move(read)});
 }
 
 void module_context::counter(std::string name, std::string help, std::function<double()> read) {
+  require_setup(inside_, "counter");
   add_metric(inside_, {std::move(name), std::move(help), true, std::move(read)});
 }
 
 void module_context::console_page(std::string title, std::string path) {
+  require_setup(inside_, "console_page");
   // Browsers take //host and /\host for another site.
   if (!path.starts_with('/') || path.starts_with("//") ||
       path.find_first_of("\\\t\r\n") != std::string::npos) {

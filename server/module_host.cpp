@@ -9,6 +9,14 @@
 namespace troupe::apps {
 namespace {
 
+/// Outlives setup(), because a module's handlers may have captured the context.
+struct kept_context {
+  explicit kept_context(module_context::internals from) : inside(std::move(from)) {}
+
+  module_context::internals inside;
+  module_context context{inside};
+};
+
 /// Turns an exception into an error, and names the module in either.
 error call_hook(const server_module& module, const std::function<error()>& hook) {
   error result;
@@ -97,17 +105,18 @@ error module_host::declare(std::vector<setting>& to) {
 }
 
 error module_host::setup(server_assembly& server) {
-  std::set<std::string> taken;
   for (const auto& module : modules_) {
-    module_context::internals inside{server, taken};
+    const auto kept = std::make_shared<kept_context>(module_context::internals{server, taken_});
+    server.kept.push_back(kept);
+    auto& inside = kept->inside;
     inside.extension.name = module->name();
-    module_context context(inside);
     auto result = call_hook(*module, [&] {
-      auto own = module->setup(context);
+      auto own = module->setup(kept->context);
       if (own.code != error_code::ok) return own;
       ++set_up_;
       return inside.failure;
     });
+    inside.is_set_up = true;
     if (result.code != error_code::ok) return result;
     server.http.extensions.push_back(extension_of(std::move(inside)));
   }

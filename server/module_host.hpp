@@ -52,6 +52,7 @@ class module_host {
   std::vector<std::shared_ptr<server_module>> modules_;
   std::size_t set_up_ = 0;
   std::deque<std::string> texts_;  ///< what the settings point to
+  std::set<std::string> taken_;    ///< the routes and metric names of all modules
 };
 
 }  // namespace troupe::apps
@@ -87,6 +88,7 @@ class module_context::internals {
   std::vector<metric> metrics{};
   std::vector<std::function<std::string()>> checks{};
   error failure{};  ///< the first invalid registration
+  bool is_set_up = false;
 };
 
 }  // namespace troupe

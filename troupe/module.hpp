@@ -85,8 +85,9 @@ class http_call {
 /// Who may call a route when the server runs with --auth.
 enum class route_access : std::uint8_t { administrators, signed_in_users, everyone };
 
-/// What a module can register. Valid only during server_module::setup(). An invalid registration
-/// makes run() fail with a message that names it.
+/// What a module can register. An invalid registration makes run() fail with a message that names
+/// it. Handlers may keep a reference to the context for node() and group(). Its other functions
+/// throw std::logic_error once server_module::setup() has returned.
 ///
 /// Handlers, checks and metric readers run concurrently on the server's threads and must not
 /// block: call groups with a completion callback. An exception results in status 500.

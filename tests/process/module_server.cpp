@@ -67,6 +67,7 @@ class shop final : public troupe::server_module {
 
   troupe::error start() override {
     if (is_broken("start")) throw std::runtime_error("no stock");
+    if (is_broken("late")) register_late_();
     return {};
   }
   void drain() override { std::fprintf(stderr, "shop drains\n"); }
@@ -86,9 +87,10 @@ class shop final : public troupe::server_module {
     context.route("PUT", "/shop/note", [this](const http_call& call) {
       notes_->propose(troupe::raft::bytes(std::string(call.body())), {}, respond_to(call));
     });
-    context.route("GET", "/shop/note", [this](const http_call& call) {
-      notes_->query(troupe::raft::bytes(), {}, respond_to(call));
+    context.route("GET", "/shop/note", [&context](const http_call& call) {
+      context.group("notes").query(troupe::raft::bytes(), {}, respond_to(call));
     });
+    register_late_ = [&context] { context.route("GET", "/shop/late", [](const http_call&) {}); };
     context.route("GET", "/shop/throw", [](const http_call&) { throw std::runtime_error("bug"); });
   }
 
@@ -98,6 +100,7 @@ class shop final : public troupe::server_module {
   bool is_closed_ = false;
   std::atomic<int> greetings_{0};
   std::optional<troupe::group> notes_;
+  std::function<void()> register_late_;
 };
 
 }  // namespace
