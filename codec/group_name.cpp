@@ -44,6 +44,10 @@ std::string_view kind_named_by(std::string_view name) {
   return is_key && is_valid_kind(kind) ? kind : std::string_view{};
 }
 
+std::string describe_bare_kind(const std::string& kind) {
+  return kind + " is a kind; name one of its groups, as in " + kind + ":KEY";
+}
+
 std::string exact_group_name(std::string_view name, raft::group_id id) {
   return std::string(name) + '@' + std::to_string(id.value());
 }

@@ -32,6 +32,9 @@ bool is_valid_kind(std::string_view kind);
 /// Otherwise empty. The name of a shard has this form too.
 std::string_view kind_named_by(std::string_view name);
 
+/// The error message for a request that names a kind where it needs a group.
+std::string describe_bare_kind(const std::string& kind);
+
 /// `NAME@ID`. The name of a kind's group can be used again after a removal, so nodes and clients
 /// address a command by this exact name once they know which group it is for.
 std::string exact_group_name(std::string_view name, raft::group_id id);

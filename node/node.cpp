@@ -229,6 +229,10 @@ void node::ask_catalog(const codec::catalog_request& request, std::chrono::milli
   if (request.action != codec::catalog_action::remove || !is_fixed_group) {
     return internals_->changer->ask(request, timeout, std::move(done));
   }
+  if (const auto added = internals_->apps->find(request.name); added && added->is_kind()) {
+    const error why{error_code::refused, codec::describe_bare_kind(request.name), {}};
+    return done(raft::unexpected(why));
+  }
   groups::remove_everywhere(removal_parts_of(*internals_), request.name,
                             [done = std::move(done)](error why) {
                               if (why.code == error_code::ok) return done(response{});

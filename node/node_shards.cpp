@@ -83,8 +83,7 @@ error node::internals::add_kind(const std::string& kind,
   app.versions = {versions.lowest, versions.highest};
   app.make_group = std::move(make);
   for (const auto& [id, record] : log->replicas()) {
-    if (record->app != kind || !record->is_live()) continue;
-    app.stored_through = std::max(app.stored_through, *record->created);
+    if (record->app == kind && record->is_live()) app.stored_at_start.insert(id);
   }
   return add_app(std::move(app));
 }

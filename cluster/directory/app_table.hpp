@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,9 +43,9 @@ struct app_spec {
   std::optional<clock::time_point> resharded_at{};
   /// A kind has this in place of `make_replica`. It may throw.
   std::function<group_spec(const std::string& group)> make_group{};
-  /// Of a kind: the newest of the replicas that the node had stored when the kind was added.
-  /// Readiness ignores later groups, or every creation would make the node unready for a moment.
-  placement::generation stored_through{};
+  /// Of a kind: the groups that the node had stored when the kind was added. Readiness ignores the
+  /// others, or every creation would make the node unready for a moment.
+  std::set<raft::group_id> stored_at_start{};
 
   [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   [[nodiscard]] bool allows(std::uint32_t count) const {

@@ -72,7 +72,9 @@ class directory_placement final : public group_placement {
     std::uint32_t shard_count = 0;
     bool is_listed = false;
     bool is_resharding = false;
+    bool is_kind = false;
     directory_->read([&](const placement::directory& known) {
+      is_kind = known.is_kind(group);
       const auto* record = placement::lookup(known.apps, app);
       if (record != nullptr) shard_count = record->shard_count;
       has_directory = has_directory || !known.nodes.empty();
@@ -99,7 +101,9 @@ class directory_placement final : public group_placement {
       return rejected_name(error_code::no_leader,
                            "this node has not started group '" + group + "' yet");
     }
-    auto unknown = unknown_name(group);
+    auto unknown = is_kind
+                       ? rejected_name(error_code::unknown_group, codec::describe_bare_kind(group))
+                       : unknown_name(group);
     unknown.may_be_new =
         shard_count == 0 && has_directory && !is_listed && codec::is_valid_group_name(app);
     return unknown;
@@ -195,10 +199,11 @@ class directory_placement final : public group_placement {
     if (!id.is_none() && (wanted.id.is_none() ? has_read_->load() : wanted.id == id)) {
       return name_check{.exact_name = codec::exact_group_name(wanted.name, id)};
     }
-    auto unknown = id.is_none() ? unknown_name(wanted.name)
-                                : rejected_name(error_code::unknown_group,
-                                                "group '" + std::string(wanted.name) +
-                                                    "' was removed and created again; repeat the "
+    const auto named = "group '" + std::string(wanted.name) + "'";
+    auto unknown = rejected_name(error_code::unknown_group,
+                                 id.is_none() ? "there is no " + named
+                                              : named +
+                                                    " was removed and created again; repeat the "
                                                     "request if it is meant for the new group");
     unknown.may_be_new = true;
     return unknown;

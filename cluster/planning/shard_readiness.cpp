@@ -31,7 +31,7 @@ bool is_just_resharded(const app_spec_ptr& app) {
 
 /// Whether the node's readiness depends on its replica of the group. `app` may be null.
 bool is_needed(const placement::group_record& group, const app_spec_ptr& app, raft::node_id self) {
-  if (app && app->is_kind() && group.generation > app->stored_through) return false;
+  if (app && app->is_kind() && !app->stored_at_start.contains(group.id)) return false;
   return is_settled_voter(group, self) && !is_just_resharded(app);
 }
 

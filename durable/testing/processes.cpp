@@ -185,7 +185,9 @@ int processes::shards() const {
 }
 
 troupe::group processes::shard_group(int shard) {
-  if (parts_->is_kind) fail(parts_->group + " is a kind; use group(name) with one of its groups");
+  if (parts_->is_kind) {
+    fail(parts_->group + " is a kind; pass one of its groups to group(name) or leader(name)");
+  }
   return parts_->connection->group(parts_->group_of(shard));
 }
 

@@ -107,9 +107,10 @@ std::vector<int> test_cluster::nodes_in_zone(int zone) const {
 
 int test_cluster::leader(int shard) {
   check_shard(shard);
+  const auto name = shard_group(shard).name();
   int found = 0;
   if (!run_until([&] { return (found = current_leader(shard)) != 0; }, grace)) {
-    fail("no leader was elected in a minute; a majority must be running and connected");
+    fail(name + ": no leader was elected in a minute; a majority must be running and connected");
   }
   return found;
 }

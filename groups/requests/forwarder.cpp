@@ -418,7 +418,8 @@ void after_hop(self_pointer self, const hop_ended& ended) {
     if (why.code == error_code::unreachable) return ask(self, p, {asked.to, true});
     if (!hint.is_none()) return ask(self, p, {hint});
   }
-  wait(self, p, why.message);
+  // The text of not_leader speaks of the other node as "this node".
+  wait(self, p, why.code == error_code::not_leader ? std::string() : why.message);
 }
 
 void wake(self_pointer self) {

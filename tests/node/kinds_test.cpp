@@ -53,6 +53,9 @@ TEST_CASE("a malformed name, an unknown kind and a name in use are rejected") {
   CHECK(n.create_group("tenants:a").get().message == "no node has added a kind 'tenants'");
   CHECK(n.list_groups("tenants").get().error().code == error_code::refused);
   CHECK(n.catalog().remove_group("tenant:b").get().code == error_code::unknown_group);
+  CHECK(n.group("tenant:b").query("").get().error().message == "there is no group 'tenant:b'");
+  CHECK_THAT(n.group("tenant").query("").get().error().message, Catch::Contains("is a kind"));
+  CHECK_THAT(n.catalog().remove_group("tenant").get().message, Catch::Contains("is a kind"));
   CHECK(n.add_kind("tenant", make_counter).code == error_code::duplicate_group);
   CHECK(n.add_kind("counter", make_counter).code == error_code::duplicate_group);
   CHECK(n.add(std::make_shared<counter>("tenant")).code == error_code::duplicate_group);
@@ -185,6 +188,33 @@ TEST_CASE("the groups of a lost node are rebuilt, and all come back after a rest
   }));
   for (const std::uint64_t id : {1, 2, 3}) c.restart(id);
   for (const auto& group : groups) CHECK(c.sum_on(c.at(1), group) == "3");
+}
+
+TEST_CASE("a restarted node is not ready before a group that has been repaired since it got it") {
+  tenant_cluster c(4);
+  c.place(1s);
+  c.create("tenant:a");
+  c.add("tenant:a", "3");
+  const auto voters = c.voters_of("tenant:a");
+  const auto restarted = voters.front();
+  c.stop(voters.back());
+  REQUIRE(eventually([&] {
+    const auto state = c.at(restarted.value()).inside().cluster->snapshot();
+    const auto& settled = state->groups.at(state->group_ids.at("tenant:a")).settled_voters;
+    return settled.size() == 3 && !placement::has(settled, voters.back());
+  }));
+  c.stop(restarted);
+  c.start(restarted);
+  auto& n = c.at(restarted.value());
+  const auto make = [](const std::string&) -> std::shared_ptr<processor> {
+    throw std::runtime_error("not yet");
+  };
+  REQUIRE(n.add_kind("tenant", make).code == error_code::ok);
+  n.finish_adding();
+  CHECK(eventually([&] {
+    const auto reasons = cluster::reasons_of(n);
+    return reasons.size() == 1 && reasons.front().starts_with("tenant:a: ");
+  }));
 }
 
 TEST_CASE("a group's first command has the version of its kind") {
