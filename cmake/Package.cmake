@@ -2,7 +2,7 @@
 # services, and troupe-dev_….deb, with the library. Either can be installed alone, so both have the
 # manual, laid out as in the sources to keep its links working.
 install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev)
-install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev
+install(DIRECTORY deploy docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev
         REGEX "/(build|node_modules|__pycache__|\\.venv)$" EXCLUDE)
 # The licences of the libraries whose headers put code into both packages. These files
 # exist only on Debian and its derivatives.
@@ -19,7 +19,7 @@ endforeach()
 if(TARGET trouped)
   install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe
           COMPONENT programs)
-  install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
+  install(DIRECTORY deploy docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
   install(DIRECTORY deploy/grafana deploy/prometheus
           DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)
   install(CODE "
