@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(counter LANGUAGES CXX)
-find_package(troupe 0.4 REQUIRED)
+find_package(troupe 0.5 REQUIRED)
 add_executable(counter main.cpp)
 target_link_libraries(counter PRIVATE troupe::replication)
 

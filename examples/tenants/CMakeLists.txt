@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(tenants LANGUAGES CXX)
-find_package(troupe 0.4 REQUIRED COMPONENTS server_core)
+find_package(troupe 0.5 REQUIRED COMPONENTS server_core)
 add_executable(tenants main.cpp)
 target_link_libraries(tenants PRIVATE troupe::server_core)
 
