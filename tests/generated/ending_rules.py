@@ -160,7 +160,10 @@ def reused_keys_start_one_run(h: History) -> Violations:
         run, unique = each.key, each.body["id"]
         others = [other for other in commands if other.key == run and other is not each
                   and (other.error or other.replied >= each.subject["read"] - RECOVERY_MS)]
-        if each.error and each.error["code"] in ("refused", "invalid_argument"):
+        has_unknown_field = "extra" in each.body and any(
+            back.sent <= each.replied and each.sent <= back.replied for back in h.sent("go back"))
+        code = each.error and each.error["code"]
+        if code == "refused" or code == "invalid_argument" and not has_unknown_field:
             yield Violation("a key cannot be reused", run, unique, str(each.error))
         if not each.error and each.value != (unique in inputs):
             yield Violation("a start is wrong about its run", run, unique)

@@ -618,6 +618,14 @@ class Rules(unittest.TestCase):
         with self.breaks("a key cannot be reused"):
             second.value, second.error = None, {"code": "refused"}
 
+    def test_a_start_with_a_field_of_version_2_is_rejected_only_while_going_back(self):
+        start = self.reuse("m1", None, "")
+        start.body["extra"], start.error = "m1", {"code": "invalid_argument"}
+        back = self.command("go back")
+        back.sent, back.replied = start.sent - 10, start.sent + 10
+        with self.breaks("a key cannot be reused"):
+            back.replied = start.sent - 1
+
     def test_a_repeated_start_begins_no_run(self):
         first = self.reuse("m1", True, "")
         self.h.now += 1500
