@@ -15,6 +15,7 @@ from comparison.worker_scenarios import KEYS
 
 BEFORE = "d95155a9"
 CALLS_BEFORE = "92343b49"  # the release with the fastest calls to workers
+LAST_RELEASE = "ad45342d"
 LANGUAGES = tuple(sdks.WORKERS)
 PARTITIONS = {"1 partition": 1, "24 partitions": 24}
 NACOS_LOADS = ("query", "read", "ephemeral", "persistent", "publish")
@@ -134,7 +135,7 @@ def workers(contest: Contest, systems: Systems, loads: Loads) -> None:
 def server(contest: Contest, systems: Systems, loads: Loads) -> None:
     """Each load has its own clusters, so that the two sides of a ratio are seconds apart."""
     def beside_release(name: str, system: Callable[[str], Any], load: Load) -> None:
-        contest.run(*(Side(system(one), {f"{name}, {one}": load}) for one in (NOW, BEFORE)))
+        contest.run(*(Side(system(one), {f"{name}, {one}": load}) for one in (NOW, LAST_RELEASE)))
 
     rates: dict[str, tuple[Callable[[str], Any], Load]]
     rates = {"C++ calls": (systems.cpp_actors, loads.calls()),
@@ -144,9 +145,9 @@ def server(contest: Contest, systems: Systems, loads: Loads) -> None:
                 for name in NACOS_LOADS}}
     for name, (system, load) in rates.items():
         beside_release(name, system, load)
-        contest.compare(f"{name}, {NOW}", f"{name}, {BEFORE}", at_least=NOISE)
+        contest.compare(f"{name}, {NOW}", f"{name}, {LAST_RELEASE}", at_least=NOISE)
     beside_release("failover", systems.trouped, loads.failover())
-    contest.compare(f"failover, {NOW}", f"failover, {BEFORE}", "gap ms")
+    contest.compare(f"failover, {NOW}", f"failover, {LAST_RELEASE}", "gap ms")
 
 
 def threads(contest: Contest, systems: Systems, loads: Loads) -> None:
