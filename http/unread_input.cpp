@@ -47,7 +47,8 @@ constexpr input_rule input_rules[] = {
     {"POST", "restore", " backup groups replace optional level reshard apps "},
     {"POST", "tokens", " user name ", body_form::fields},
     {"DELETE", "tokens", " user name ", body_form::fields},
-    {"POST", "import/user", " username hash role ", body_form::fields},
+    // A script for Nacos may send its `group` with every request. Users belong to none.
+    {"POST", "import/user", " username hash role ", body_form::fields, " group "},
     // These take all the fields of a Nacos publication.
     {"POST", "import/config", "*", body_form::fields},
     {"DELETE", "import/config", "*", body_form::fields},
