@@ -9,12 +9,13 @@
 namespace troupe::apps {
 namespace {
 
-/// Outlives setup(), because a module's handlers may have captured the context.
-struct kept_context {
-  explicit kept_context(module_context::internals from) : inside(std::move(from)) {}
+/// Outlives the hook that receives it, because a module may have kept a reference.
+template <class Argument>
+struct kept_argument {
+  explicit kept_argument(typename Argument::internals from) : inside(std::move(from)) {}
 
-  module_context::internals inside;
-  module_context context{inside};
+  typename Argument::internals inside;
+  Argument argument{inside};
 };
 
 /// Turns an exception into an error, and names the module in either.
@@ -93,12 +94,14 @@ http::extension extension_of(module_context::internals&& registered) {
 
 error module_host::declare(std::vector<setting>& to) {
   for (const auto& module : modules_) {
-    module_settings::internals inside{texts_.emplace_back(module->name()).c_str(), to, texts_};
-    module_settings settings(inside);
+    const auto kept = std::make_shared<kept_argument<module_settings>>(
+        module_settings::internals{texts_.emplace_back(module->name()).c_str(), to, texts_});
+    kept_.push_back(kept);
     auto result = call_hook(*module, [&, first = to.size()] {
-      module->declare(settings);
+      module->declare(kept->argument);
       return check_last_names(to, first);
     });
+    kept->inside.is_declared = true;
     if (result.code != error_code::ok) return result;
   }
   return {};
@@ -106,12 +109,13 @@ error module_host::declare(std::vector<setting>& to) {
 
 error module_host::setup(server_assembly& server) {
   for (const auto& module : modules_) {
-    const auto kept = std::make_shared<kept_context>(module_context::internals{server, taken_});
+    const auto kept =
+        std::make_shared<kept_argument<module_context>>(module_context::internals{server, taken_});
     server.kept.push_back(kept);
     auto& inside = kept->inside;
     inside.extension.name = module->name();
     auto result = call_hook(*module, [&] {
-      auto own = module->setup(kept->context);
+      auto own = module->setup(kept->argument);
       if (own.code != error_code::ok) return own;
       ++set_up_;
       return inside.failure;

@@ -51,8 +51,9 @@ class module_host {
  private:
   std::vector<std::shared_ptr<server_module>> modules_;
   std::size_t set_up_ = 0;
-  std::deque<std::string> texts_;  ///< what the settings point to
-  std::set<std::string> taken_;    ///< the routes and metric names of all modules
+  std::deque<std::string> texts_;            ///< what the settings point to
+  std::set<std::string> taken_;              ///< the routes and metric names of all modules
+  std::vector<std::shared_ptr<void>> kept_;  ///< what modules got in declare()
 };
 
 }  // namespace troupe::apps
@@ -64,6 +65,7 @@ class module_settings::internals {
   const char* section;
   std::vector<apps::setting>& settings;
   std::deque<std::string>& texts;
+  bool is_declared = false;
 };
 
 class module_context::internals {

@@ -1,4 +1,6 @@
 // The settings that modules declare, as entries of the server's table.
+#include <stdexcept>
+
 #include "server/module_host.hpp"
 
 namespace troupe {
@@ -10,6 +12,9 @@ template <class Value, class Parse>
 apps::setting& add_setting(module_settings::internals& to, std::string name, std::string help,
                            const char* value_name, std::string shown_default, Value& value,
                            Parse parse) {
+  if (to.is_declared) {
+    throw std::logic_error("setting '" + name + "' must be added during declare()");
+  }
   const auto keep = [&to](std::string text) {
     return to.texts.emplace_back(std::move(text)).c_str();
   };

@@ -48,6 +48,7 @@ class shop final : public troupe::server_module {
     settings.add("shelves", shelves_, "number of shelves", 1, 9);
     settings.add("closed", is_closed_, "report the node as not ready");
     if (is_broken("setting")) settings.add("data-dir", key_, "taken");
+    add_setting_late_ = [this, &settings] { settings.add("late", key_, "is never read"); };
   }
 
   troupe::error setup(troupe::module_context& context) override {
@@ -68,6 +69,7 @@ class shop final : public troupe::server_module {
   troupe::error start() override {
     if (is_broken("start")) throw std::runtime_error("no stock");
     if (is_broken("late")) register_late_();
+    if (is_broken("late-setting")) add_setting_late_();
     return {};
   }
   void drain() override { std::fprintf(stderr, "shop drains\n"); }
@@ -101,6 +103,7 @@ class shop final : public troupe::server_module {
   std::atomic<int> greetings_{0};
   std::optional<troupe::group> notes_;
   std::function<void()> register_late_;
+  std::function<void()> add_setting_late_;
 };
 
 }  // namespace

@@ -88,7 +88,8 @@ class ModuleTest(unittest.TestCase):
         node, = self.make(1)
         for fault, named in [("setting", "data-dir"), ("reserved", "/kv/v2"),
                              ("duplicate", "/shop/greeting/"), ("metric", "shop shelves"),
-                             ("start", "no stock"), ("late", "during setup")]:
+                             ("start", "no stock"), ("late", "during setup"),
+                             ("late-setting", "during declare")]:
             done = run_to_exit(node, BROKEN=fault)
             self.assertEqual(done.returncode, 3, done.stderr)
             self.assertRegex(done.stderr, f"module shop: .*{named}")
