@@ -120,12 +120,14 @@ class SmallDiskTest(unittest.TestCase):
         node.prefix = [*IN_OWN_NAMESPACE, "sh", "-c", MOUNT, str(node.data), *node.prefix]
         cluster.start()
         wait_for_level_5(node)
-        for number in range(16):
+        for number in range(32):
             put = ctl(node.http_address, "kv", "put", str(number), "-", stdin=os.urandom(500_000))
             self.assertEqual(put.returncode, 0, put.stderr)
+        # This writes all values to disk, so that no later write-back changes the free space.
+        self.assertTrue(ctl_json(node.http_address, "erase")["erased"])
         ballast = ballast_of(node)
-        # The reserve is 48 MiB.
-        ballast.write_bytes(bytes(shutil.disk_usage(ballast.parent).free - (52 << 20)))
+        # Writes need the reserve of 48 MiB, and an erasure also the 15 MiB of the values.
+        ballast.write_bytes(bytes(shutil.disk_usage(ballast.parent).free - (58 << 20)))
         done = ctl(node.http_address, "erase")
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn(b"too full", done.stderr)
