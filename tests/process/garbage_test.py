@@ -108,7 +108,8 @@ class Bystanders:
 class GarbageTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        # Only the garbage may cause an election, not a disk that other programs keep busy.
+        cls.cluster = Cluster(flags=["--election-timeout-ms", "5000"])
         cls.addClassCleanup(cls.cluster.__exit__, None)
         cls.cluster.start()
         cls.node = cls.cluster.leader_of(KV)
