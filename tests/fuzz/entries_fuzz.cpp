@@ -27,10 +27,14 @@ void check_session(std::string_view data) {
   const auto encoded = codec::encode_session(first->header, first->command.view());
   fuzz::demand(encoded == data, "a session's command is encoded as it came");
   constexpr std::uint64_t later_ms = 1'700'000'000'000;
+  constexpr std::uint64_t id_offset = 1U << 20U;
   auto wanted = *first;
   wanted.header.stamp_ms = later_ms;
-  const auto stamped = codec::decode_session(codec::stamped(fuzz::borrowed(data), later_ms));
-  fuzz::demand(stamped && is_same(*stamped, wanted), "a stamp changes nothing else");
+  if (wanted.header.client == 0) wanted.header.sequence = id_offset;
+  const auto stamped =
+      codec::decode_session(codec::stamped(fuzz::borrowed(data), later_ms, id_offset));
+  fuzz::demand(stamped && is_same(*stamped, wanted),
+               "a stamp changes only the time and a registration's id offset");
 }
 
 }  // namespace
