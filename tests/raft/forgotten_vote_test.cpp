@@ -1,0 +1,104 @@
+// A replica whose disks were restored from an old copy may have forgotten a vote: cases 1 and 2 of
+// raft/vote_guard.hpp.
+#include <catch2/catch.hpp>
+
+#include "cluster.hpp"
+
+namespace forgotten_vote_test {
+
+using namespace troupe::raft;
+using namespace troupe::raft::testing;
+
+/// Node 1 of three, just restarted in term 2 with one entry of term 1.
+host restarted(log_origin origin) {
+  auto options = options_of(1);
+  options.asks_what_is_committed = true;
+  options.pre_vote = options.check_quorum = false;
+  options.origin = origin;
+  return {options, disk_with({1, 2, 3}, {1}, 2)};
+}
+
+void report_commit(host& replica, std::uint64_t peer, std::uint64_t peer_term) {
+  replica.receive(peer, peer_term, commit_response{.index = log_index{1}, .term = term{1}});
+}
+
+bool grants(host& voter, std::uint64_t election) {
+  voter.receive(3, election, vote_request{false, false, log_index{1}, term{1}});
+  const auto sent = voter.take_sent<vote_response>();
+  return !sent.empty() && sent.back().granted;
+}
+
+TEST_CASE("forgotten vote: a restarted replica abstains in every term that a peer had entered") {
+  const std::uint64_t entered = GENERATE(2U, 5U);
+  auto replica = restarted(log_origin::own);
+  report_commit(replica, 2, entered);
+  report_commit(replica, 3, 2);
+  for (std::uint64_t election = 2; election <= entered; ++election) {
+    CAPTURE(election);
+    CHECK_FALSE(grants(replica, election));
+  }
+  CHECK(grants(replica, entered + 1));
+}
+
+TEST_CASE("forgotten vote: a restarted replica campaigns above the terms that peers reported") {
+  auto replica = restarted(log_origin::own);
+  report_commit(replica, 2, 5);
+  report_commit(replica, 3, 2);
+  replica->campaign();
+  replica.run();
+  CHECK(replica.durable.hard == hard_state{term{6}, node_id{1}});
+}
+
+TEST_CASE("forgotten vote: a duplicate report after the check does not cost another term") {
+  auto replica = restarted(log_origin::own);
+  report_commit(replica, 2, 2);
+  report_commit(replica, 3, 2);
+  report_commit(replica, 3, 3);
+  CHECK(grants(replica, 3));
+}
+
+TEST_CASE("forgotten vote: a known copy abstains in the term reported with a peer's log end") {
+  auto replica = restarted(log_origin::moved);
+  report_commit(replica, 2, 2);
+  report_commit(replica, 3, 2);
+  replica.receive(2, 5, log_end_response{.index = log_index{1}, .term = term{1}});
+  replica.receive(3, 2, log_end_response{.index = log_index{1}, .term = term{1}});
+  CHECK_FALSE(grants(replica, 5));
+  CHECK(grants(replica, 6));
+}
+
+TEST_CASE("forgotten vote: a term does not get a second leader") {
+  cluster group(3, [](core_options& o) {
+    o.asks_what_is_committed = true;
+    o.pre_vote = o.check_quorum = false;
+  });
+  group.elect(1);
+  group.tick();
+  const auto copy = group[3].durable;
+
+  // Node 3 elects node 2, whose first entry reaches nobody. Node 1 misses that term.
+  group.isolate(1);
+  group.loses = [](const message& m) { return std::holds_alternative<append_request>(m.body); };
+  group.elect(2);
+  const auto contested = group[2]->soft().term;
+
+  // Node 3 restarts without that vote. It gets node 2's report, and nothing else from node 2.
+  group.heal();
+  group.loses = [](const message& m) {
+    return m.from == node_id{2} && !std::holds_alternative<commit_response>(m.body);
+  };
+  group[3].crash();
+  group[3].durable = copy;
+  group[3].start();
+  group[1].crash();
+  group[1].start();
+  group.settle();
+  for (const auto id : {1U, 3U}) {
+    group[id]->campaign();
+    group.settle();
+    CHECK(group[id]->soft().role == role::leader);
+    CHECK(group[id]->soft().term > contested);
+  }
+}
+
+}  // namespace forgotten_vote_test
