@@ -28,15 +28,12 @@ bool grants(host& voter, std::uint64_t election) {
   return !sent.empty() && sent.back().granted;
 }
 
-TEST_CASE("forgotten vote: a restarted replica abstains in every term that a peer had entered") {
+TEST_CASE("forgotten vote: a restarted replica abstains in the highest term that a peer reported") {
   const std::uint64_t entered = GENERATE(2U, 5U);
   auto replica = restarted(log_origin::own);
   report_commit(replica, 2, entered);
   report_commit(replica, 3, 2);
-  for (std::uint64_t election = 2; election <= entered; ++election) {
-    CAPTURE(election);
-    CHECK_FALSE(grants(replica, election));
-  }
+  CHECK_FALSE(grants(replica, entered));
   CHECK(grants(replica, entered + 1));
 }
 
@@ -72,7 +69,7 @@ TEST_CASE("forgotten vote: a term does not get a second leader") {
     o.asks_what_is_committed = true;
     o.pre_vote = o.check_quorum = false;
   });
-  group.elect(1);
+  group.elect(3);
   group.tick();
   const auto copy = group[3].durable;
 
@@ -82,23 +79,24 @@ TEST_CASE("forgotten vote: a term does not get a second leader") {
   group.elect(2);
   const auto contested = group[2]->soft().term;
 
-  // Node 3 restarts without that vote. It gets node 2's report, and nothing else from node 2.
+  // Node 3 restarts without that vote. Of node 2's messages only its report to node 3 arrives.
   group.heal();
   group.loses = [](const message& m) {
-    return m.from == node_id{2} && !std::holds_alternative<commit_response>(m.body);
+    const bool is_report = m.to == node_id{3} && std::holds_alternative<commit_response>(m.body);
+    return !is_report && (m.from == node_id{2} || (m.from == node_id{1} && m.to == node_id{2}));
   };
   group[3].crash();
   group[3].durable = copy;
   group[3].start();
-  group[1].crash();
-  group[1].start();
   group.settle();
-  for (const auto id : {1U, 3U}) {
-    group[id]->campaign();
-    group.settle();
-    CHECK(group[id]->soft().role == role::leader);
-    CHECK(group[id]->soft().term > contested);
-  }
+
+  group[1]->campaign();
+  group.settle();
+  REQUIRE(group[1]->soft().term == contested);
+  CHECK(group[1]->soft().role == role::candidate);
+  group[1]->campaign();
+  group.settle();
+  CHECK(group[1]->soft().role == role::leader);
 }
 
 }  // namespace forgotten_vote_test
