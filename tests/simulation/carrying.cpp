@@ -194,6 +194,9 @@ void world::on_arrive(node& to, std::uint32_t slot) {
   for (auto& [group, msg] : *decoded) {
     trace_.step();
     auto& m = *to.members[group.value() - 1];
+    if (std::holds_alternative<raft::commit_request>(msg.body)) {
+      m.restarted_peers.push_back(msg.from);
+    }
     tell_ticks(m);
     m.core->step(std::move(msg));
     after_input(m);

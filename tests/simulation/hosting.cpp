@@ -150,6 +150,8 @@ void world::on_tick(node& n) {
     }
     if (n.life == life && m->core->ticks_until_due() == UINT32_MAX) {
       check_quiescence(*m);
+    } else {
+      m->restarted_peers.clear();
     }
   }
 }
@@ -167,7 +169,10 @@ void world::check_quiescence(member& m) {
   }
   require(has_majority, "a leader that cannot reach a majority is not quiescent");
   for (const auto& p : s.progress) {
-    require(p.id == n.id || p.match == s.last || n.is_disconnected_from(p.id),
+    // A restarted follower's request resets its progress. The reply to the probe that follows, or
+    // the report of its loss, wakes the leader.
+    const bool is_probed_anew = std::ranges::count(m.restarted_peers, p.id) > 0;
+    require(p.id == n.id || p.match == s.last || is_probed_anew || n.is_disconnected_from(p.id),
             "a quiescent leader has no connected follower that is behind");
   }
 }

@@ -69,6 +69,7 @@ struct member {
   /// The last entry that it may have acknowledged before its disks were restored or the replica was
   /// deleted. Kept until its log is that long again.
   raft::log_index held_once;
+  raft::term entered_once;  ///< its term before its disks were restored
   raft::log_origin origin = raft::log_origin::own;  ///< what its node finds when it starts
 
   // ---- process ----------------------------------------------------------------------------
@@ -91,6 +92,8 @@ struct member {
   // ---- what was seen of the core ----------------------------------------------------------
   raft::soft_state seen;
   raft::log_index seen_commit;
+  /// Peers that asked what is committed since the last tick at which its timers ran.
+  std::vector<raft::node_id> restarted_peers;
   raft::log_index issued_last;  ///< last entry of any write
   raft::term appending_term;    ///< it led in this term when it last took an output
   /// Configurations in force and before it, as the log brought them.

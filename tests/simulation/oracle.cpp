@@ -46,6 +46,9 @@ void oracle::written(const raft::entry_ptr& e, raft::term before) {
   }
   at_of(known_, e->index.value()).push_back({e->term, before, e});
   if (e->peers) {
+    // Thesis §4.1: until then another leader's uncommitted change may still take effect.
+    require(std::ranges::binary_search(chosen_, e->term, {}, &chosen_entry::term),
+            "a leader changes the members only after it has committed an entry");
     configurations_.emplace_back(e->index, *e->peers);
   }
 }
@@ -120,12 +123,6 @@ void oracle::voted(raft::term t, raft::node_id voter, raft::node_id candidate) {
     }
   }
   cast.emplace_back(voter, candidate);
-}
-
-void oracle::forgot(raft::node_id voter) {
-  for (auto& cast : votes_) {
-    std::erase_if(cast, [voter](const auto& vote) { return vote.first == voter; });
-  }
 }
 
 // ---- state ----------------------------------------------------------------------------------

@@ -30,9 +30,6 @@ class oracle {
   void entered(raft::term t) const { require(t <= campaigned_, "a term begins with a campaign"); }
   /// A vote left, or a candidate's request, which is its own vote.
   void voted(raft::term t, raft::node_id voter, raft::node_id candidate);
-  /// The disks of a member were put back: it no longer knows its votes. One leader a term there is
-  /// all the same.
-  void forgot(raft::node_id voter);
 
   // ---- state ------------------------------------------------------------------------------
   /// State machine safety.

@@ -1,5 +1,5 @@
 // Disks that are restored from an old copy, as from a backup: the node has forgotten what it
-// acknowledged since. It detects this as long as a peer with that knowledge is reachable
+// acknowledged since. It detects this as long as a voter with that knowledge is reachable
 // (raft/vote_guard.hpp), so the simulation keeps one, and injects no other fault until the node has
 // caught up.
 #include <algorithm>
@@ -39,7 +39,9 @@ bool world::may_put_back(const node& n) const {
   for (std::uint32_t g = 0; g < plan_.groups; ++g) {
     const auto entered = n.members[g]->log.hard().term;
     const auto is_witness = [&](const std::unique_ptr<node>& other) {
-      return other->is_up && !is_refused(*other, n) && groups_[g].peers().contains(other->id) &&
+      const bool stays_up =
+          other->is_up && !other->fails_next_sync && other->full_until <= timeline_.now();
+      return stays_up && !is_refused(*other, n) && groups_[g].peers().is_voter(other->id) &&
              other->members[g]->core->commit() == groups_[g].chosen() &&
              other->members[g]->log.hard().term >= entered;
     };
@@ -54,21 +56,33 @@ bool world::may_put_back(const node& n) const {
 }
 
 void world::put_back(node& n) {
-  trace_.strike(fault::old_copy, n.index);
+  // A disk snapshot goes undetected; copied files are detected. A detected copy may need an answer
+  // from every voter, which a wiped one never gives.
+  const bool wipes = plan_.faults.has(fault::wipe) || plan_.faults.has(fault::impostor);
+  const bool is_detected = !wipes && chance_.one_in(2);
+  trace_.strike(fault::old_copy, n.index, is_detected ? 1 : 0);
   for (std::uint32_t g = 0; g < plan_.groups; ++g) {
     auto& m = *n.members[g];
     m.held_once = std::max(m.held_once, m.log.last());
+    m.entered_once = std::max(m.entered_once, m.log.hard().term);
     m.log = n.copy->logs[g];
-    // A disk snapshot goes undetected; copied files are detected.
-    m.origin = n.life % 2 == 0 ? raft::log_origin::own : raft::log_origin::moved;
+    m.origin = is_detected ? raft::log_origin::moved : raft::log_origin::own;
     m.state.install(n.copy->states[g]);
-    groups_[g].forgot(n.id);
   }
   for (std::size_t i = 0; i < severed_.size(); ++i) {
     mend(static_cast<std::uint32_t>(i));
   }
   for (auto& f : frames_) {
     f.is_void = f.is_void || f.from == n.index || f.to == n.index;
+  }
+  // New connections open at once, and a stall of an old one does not delay them.
+  for (auto& other : nodes_) {
+    other->links[n.index].last_arrival = n.links[other->index].last_arrival = 0;
+    std::erase(n.disconnected, other->id);
+    if (std::erase(other->disconnected, n.id) > 0 && other->is_up) {
+      on_unreachable(*other, n.id);
+      flush_links(*other);
+    }
   }
 }
 
@@ -87,7 +101,8 @@ bool world::is_quiet() const {
   return std::any_of(nodes_.begin(), nodes_.end(), [this](const std::unique_ptr<node>& n) {
     return !n->is_wiped &&
            std::any_of(n->members.begin(), n->members.end(), [&](const std::unique_ptr<member>& m) {
-             return !m->held_once.is_none() && groups_[m->group].peers().contains(n->id);
+             const bool lags = !m->held_once.is_none() || m->log.hard().term < m->entered_once;
+             return lags && groups_[m->group].peers().contains(n->id);
            });
   });
 }
