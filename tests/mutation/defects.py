@@ -7,10 +7,8 @@ import collections
 
 Defect = collections.namedtuple("Defect", "name says changes")
 
-# A member waits for ever only where several rare things met: tens of thousands of seeds found each
-# of the first two once, 2,000 need not. The next two need a copy whose witness is away, which the
-# simulation does not draw. The next three escape the first 2,000 seeds, and the last four cost only
-# an election or a delay. A case in tests/raft finds each.
+# The first seven need several rare events to coincide, so 2,000 seeds may or may not find them. The
+# last four cost only an election or a delay. A case in tests/raft finds each.
 RARE = {"round_waits_for_removed", "stale_candidate_not_told", "copy_waits_for_nobody",
         "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones",
         "notice_commits_any_entry", "woken_follower_is_silent", "appends_renew_leases",
