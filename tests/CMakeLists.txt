@@ -38,6 +38,17 @@ function(troupe_suite name)
   endif()
 endfunction()
 
+# troupe_seeds_tests(NAME PROGRAM FIRST LAST COUNT): runs a simulation's seeds as tests of COUNT
+# seeds each. Choose it so that a test takes under a third of its timeout on a slow machine.
+# SEEDS in NAME stands for a test's range.
+function(troupe_seeds_tests name program first last count)
+  foreach(from RANGE ${first} ${last} ${count})
+    math(EXPR to "${from} + ${count} - 1")
+    string(REPLACE SEEDS "seeds ${from} to ${to}" title "${name}")
+    add_test(NAME "${title}" COMMAND ${program} --seeds ${from}..${to})
+  endforeach()
+endfunction()
+
 # ./run demo uses it, so it must build without Catch2.
 if(TROUPE_APPS)
   troupe_test_server(shop ../examples/shop/main.cpp troupe::server_core)
@@ -354,8 +365,7 @@ troupe_suite(simulation/raft troupe_simulate)
 set(short_simulation "simulation_raft: 200 seeds keep Raft's invariants and the clients' guarantees")
 add_test(NAME "${short_simulation}" COMMAND troupe_simulate --seeds 1..200)
 set_tests_properties("${short_simulation}" PROPERTIES LABELS quick)
-add_test(NAME "simulation_raft: 1,800 more seeds keep them too"
-         COMMAND troupe_simulate --seeds 201..2000)
+troupe_seeds_tests("simulation_raft: SEEDS keep them too" troupe_simulate 201 2000 200)
 add_test(NAME "simulation_raft: the same seed gives the same trace"
          COMMAND troupe_simulate --seeds 1..100 --twice)
 

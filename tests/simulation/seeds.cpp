@@ -1,6 +1,7 @@
 #include "tests/simulation/seeds.hpp"
 
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,7 +23,8 @@ namespace {
 constexpr std::size_t jobs_max = 64;
 constexpr std::size_t failures_kept = 4096;
 constexpr std::size_t lines_kept = 60;
-constexpr unsigned seed_seconds_max = 30;
+// CPU time, so that a busy or paused machine fails no seed.
+constexpr itimerval seed_time_max{.it_interval = {}, .it_value = {.tv_sec = 30, .tv_usec = 0}};
 
 /// Lies in memory that all workers share.
 struct board {
@@ -103,7 +105,7 @@ void work(board& shared, std::size_t self, std::uint64_t last, const run_options
       break;
     }
     shared.running[self] = seed;
-    alarm(seed_seconds_max);
+    setitimer(ITIMER_PROF, &seed_time_max, nullptr);
     auto o = simulate(seed, options.changes);
     if (options.twice && simulate(seed, options.changes).hash != o.hash) {
       o.what = "the same seed gave another trace";
@@ -176,7 +178,7 @@ run_result run_seeds(seed_range range, const run_options& options) {
     const auto self = static_cast<std::size_t>(at - workers.begin());
     const bool is_killed = WIFSIGNALED(status);
     if (is_killed) {
-      const bool hangs = WTERMSIG(status) == SIGALRM;
+      const bool hangs = WTERMSIG(status) == SIGPROF;
       ++shared.done;
       shared.fail(shared.running[self],
                   hangs ? "the simulation does not end" : last_line(at->errors));

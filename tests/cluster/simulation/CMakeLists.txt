@@ -9,8 +9,8 @@ target_link_libraries(troupe_simulate_cluster PRIVATE troupe_simulated_nodes tro
                       nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actors troupe_simulate_cluster)
 
-add_test(NAME "simulation_cluster: 200 seeds lose no write and recover by following the advice"
-         COMMAND troupe_simulate_cluster --seeds 1..200)
+troupe_seeds_tests("simulation_cluster: SEEDS lose no write and recover by following the advice"
+                   troupe_simulate_cluster 1 200 25)
 add_test(NAME "simulation_cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
 foreach(incident broken_link churning_tenants forgotten_pause full_disk hanging_disk idle_directory
