@@ -26,6 +26,7 @@ jobs:
     timeout-minutes: 360
     env:
       CCACHE_DIR: /var/cache/ccache
+      RELEASES: /var/cache/troupe-releases
       RUNS_ALL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     steps:
       # Without git, the checkout would be an archive, and every file would count as changed.
@@ -51,8 +52,23 @@ jobs:
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # For the upgrade tests. They are saved at once, so that a failed test does not lose them.
       - if: env.RUNS_ALL == 'true'
-        run: ./test all
+        id: releases
+        uses: actions/cache/restore@v5
+        with:
+          path: ${{ env.RELEASES }}
+          key: releases-${{ hashFiles('tests/install/released/commits.txt') }}
+          restore-keys: releases-
+      - if: env.RUNS_ALL == 'true'
+        run: tests/install/build_releases.sh "$RELEASES"
+      - if: env.RUNS_ALL == 'true' && steps.releases.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v5
+        with:
+          path: ${{ env.RELEASES }}
+          key: ${{ steps.releases.outputs.cache-primary-key }}
+      - if: env.RUNS_ALL == 'true'
+        run: TROUPE_RELEASED="$RELEASES" ./test all
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

@@ -34,14 +34,18 @@ def unpacked_server(test, release):
 
 def released_servers(test, commit=""):
     """The trouped of each release whose path contains `commit`, until `test` ends. If there is
-    none, or one cannot run here, that part of the test is reported as skipped."""
+    none, or one cannot run here, that part of the test is reported as skipped. It fails instead
+    with TROUPE_NEEDS_RELEASES, which ./test all sets."""
     def skip(release, reason):
         with test.subTest(released=release):
+            if os.environ.get("TROUPE_NEEDS_RELEASES"):
+                test.fail(reason)
             test.skipTest(reason)
 
     releases = [each for each in released_programs() if commit in str(each)]
     if not releases:
-        skip(commit or "any", "needs a released trouped; name its folder in TROUPE_RELEASED")
+        skip(commit or "any", "needs a released trouped; name its folder in TROUPE_RELEASED."
+                              " CONTRIBUTING.md says how to build one")
     servers = []
     for release in releases:
         server = unpacked_server(test, release)

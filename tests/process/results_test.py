@@ -78,15 +78,16 @@ class ResultsTest(ScriptsCase):
         self.assertEqual(times["idle"], "0:00")
         self.assertGreaterEqual(times["busy one"], "0:01")
 
-    def test_an_upgrade_without_a_released_program_is_reported_as_skipped(self):
+    def test_an_upgrade_without_a_released_program_is_skipped_unless_releases_are_needed(self):
         (self.folder / "sample_test.py").write_text(
             "import unittest\nfrom programs import released_servers\n"
             "class Sample(unittest.TestCase):\n"
             "    def test_upgrade(self): self.assertEqual(released_servers(self), [])\n"
             "    def test_other(self): pass\n")
-        code, lines = self.run_stages(
-            f"export TROUPE_RELEASED=.; stage a count_runner python3 {ROOT}/tests/process/run.py"
-            " --folder .")
+        stage = f"stage a count_runner python3 {ROOT}/tests/process/run.py --folder ."
+        code, lines = self.run_stages(f"export TROUPE_RELEASED=. TROUPE_NEEDS_RELEASES=1; {stage}")
+        self.assertEqual((code, lines[-1]), (1, "1 passed, 1 failed"))
+        code, lines = self.run_stages(f"export TROUPE_RELEASED=. TROUPE_NEEDS_RELEASES=; {stage}")
         self.assertEqual((code, lines[-3], lines[-1]), (0, "Skipped:", "1 passed, 0 failed"))
         self.assertRegex(lines[-2], "test_upgrade.*TROUPE_RELEASED")
 

@@ -38,8 +38,8 @@ language = None
 class UpgradeTest(unittest.TestCase):
     def setUp(self):
         folders = [each.parent for each in released_programs() if each.parent.name == RELEASE]
-        servers = folders and released_servers(self, RELEASE)
-        if not servers:
+        servers = released_servers(self, RELEASE)
+        if not folders or not servers:
             self.skipTest(f"needs the programs and SDKs of {RELEASE}")
         self.packages, self.released = folders[0], servers[0]
         self.cluster = self.enterContext(Cluster(3))

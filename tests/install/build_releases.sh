@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# build_releases: builds the programs and SDKs that the upgrade tests need, from the git history.
+# Set TROUPE_RELEASED to FOLDER afterwards. A release that is already there is not built again.
+#
+#   tests/install/build_releases.sh FOLDER [COMMIT…]     default: those of released/commits.txt
+set -euo pipefail
+TROUPE_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+FOLDER=$(realpath -m "${1:?usage: build_releases.sh FOLDER [COMMIT…]}")
+cd "$TROUPE_ROOT"
+. scripts/say.sh
+. scripts/packages.sh
+WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-releases.XXXXXX")
+trap 'rm -rf "$WORK"' EXIT
+
+# pack_sdks SOURCES OUTPUT
+pack_sdks() {
+  install_packages_for npm packages-npm.txt
+  python3 -m venv "$WORK/venv"
+  "$WORK/venv/bin/pip" wheel --quiet --no-deps --wheel-dir "$2" "$1/sdk/python"
+  (
+    cd "$1/sdk/typescript"
+    npm ci --include=dev --ignore-scripts --no-audit --no-fund
+    npm pack --silent --pack-destination "$2"
+  )
+}
+
+# build_release COMMIT: its folder appears only when it is complete.
+build_release() {
+  local sources=$WORK/$1 output=$WORK/packed
+  mkdir "$sources" "$output"
+  git archive "$1" | tar -x -C "$sources"
+  "$sources/run" build
+  # A minimal Debian has no xz for tar.
+  env -C "$sources/build/release/apps" python3 -m tarfile -c "$output/programs.tar.xz" \
+    trouped troupectl
+  [ ! -d "$sources/sdk" ] || pack_sdks "$sources" "$output"
+  mv "$output" "$FOLDER/$1"
+  rm -rf "$sources"
+}
+
+mapfile -t commits < <(grep -oE '^\w+' tests/install/released/commits.txt)
+[ $# -eq 1 ] || commits=("${@:2}")
+mkdir -p "$FOLDER"
+for commit in "${commits[@]}"; do
+  [ ! -d "$FOLDER/$commit" ] || continue
+  git cat-file -e "$commit^{commit}" 2>/dev/null ||
+    die "git does not know the release $commit; use a clone with the whole history"
+  build_release "$commit"
+done
+say "The releases are in $FOLDER"
