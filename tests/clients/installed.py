@@ -163,7 +163,11 @@ def interpreter(version):
         run([*pip, "-r", needed])
 
     once(shared, needed.read_text(encoding="utf-8"), install)
-    once(own, version, lambda: run([*pip, "--target", own, f"nacos-sdk-python=={version}"]))
+    packages = [f"nacos-sdk-python=={version}"]
+    if version.startswith("3."):
+        lines = (SOURCE / "python" / "requirements-3.txt").read_text(encoding="utf-8").splitlines()
+        packages += [line for line in lines if not line.startswith("#")]
+    once(own, " ".join(packages), lambda: run([*pip, "--target", own, *packages]))
     return ["env", f"PYTHONPATH={own}", f"HOME={HOME}", shared / "bin" / "python"]
 
 
