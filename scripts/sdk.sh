@@ -5,7 +5,8 @@ SDK_BIN=$TROUPE_ROOT/build/sdk/venv/bin
 # The first of each is the oldest that the SDK's package accepts; the second means the newest.
 RUNTIMES="python=3.10 python nodejs=18.19 nodejs bun deno"
 # The check CHECK of an SDK is the function LANGUAGE_CHECK. Not every SDK has every check.
-SDK_CHECKS="lint apps tests conformance packaging agent board bank operations resharding upgrade"
+SDK_CHECKS="lint apps examples tests conformance"
+SDK_CHECKS+=" packaging agent board bank operations resharding upgrade"
 
 # Reads the output of pytest, unittest or Node's runner, and prints the names of the failed tests.
 # Node's runner names a file if the failure is outside its tests.
@@ -31,18 +32,29 @@ sdk_check() {
 }
 
 # These three run only the test that ONLY names, if it is set.
-run_pytest() { cd "$1" && "$SDK_BIN/pytest" -q -rfEs -p no:cacheprovider ${ONLY:+"$ONLY"}; }
+run_pytest() {
+  [ -z "$ONLY" ] || set -- "$1" "$ONLY"
+  cd "$1" && "$SDK_BIN/pytest" -q -rfEs -p no:cacheprovider "${@:2}"
+}
 run_unittest() { "$1" "$2" ${ONLY:+-k "*.$ONLY"} "${@:3}"; }
 run_npm() { cd "$1" && TEST_NAME=${ONLY:+$(exactly "$ONLY")} npm run "$2"; }
 
 install_npm_packages() { cd "$1" && npm ci --ignore-scripts --no-audit --no-fund; }
 
-python_install() {
-  local install=("$SDK_BIN/pip" install --quiet --no-index --find-links build/sdk/wheels)
+# install_python_packages PIP_ARGUMENT…: together with the SDK.
+install_python_packages() {
+  [ -x "$SDK_BIN/pip" ] || python3 -m venv "${SDK_BIN%/bin}" || return
   # An older environment has the SDK's files under its former name.
-  python3 tests/sdk/wheels.py && "$SDK_BIN/pip" uninstall --quiet --yes troupe &&
-    "${install[@]}" -r tests/sdk/requirements.txt ./sdk/python
+  "$SDK_BIN/pip" uninstall --quiet --yes troupe &&
+    "$SDK_BIN/pip" install --quiet --no-compile "$@" ./sdk/python
 }
+
+python_install() {
+  python3 tests/sdk/wheels.py &&
+    install_python_packages --no-index --find-links build/sdk/wheels -r tests/sdk/requirements.txt
+}
+
+python_apps_install() { install_python_packages "$(grep ^pytest== tests/sdk/requirements.txt)"; }
 
 # ./test lint runs flake8 on the SDK.
 python_lint() {
@@ -50,7 +62,8 @@ python_lint() {
     "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy
 }
 
-python_apps() { run_pytest examples/python; }
+python_apps() { run_pytest examples/python theatre_test.py trips_test.py; }
+python_examples() { run_pytest examples/python; }
 python_tests() { run_pytest sdk/python; }
 python_packaging() { run_unittest python3 tests/sdk/install_test.py; }
 python_agent() { run_pytest examples/agent; }
@@ -66,9 +79,10 @@ python_conformance() {
 
 # The build also checks the types.
 typescript_install() { install_npm_packages sdk/typescript && npm run build; }
+typescript_apps_install() { install_npm_packages sdk/typescript && npm run build:unchecked; }
 typescript_lint() { run_npm sdk/typescript lint; }
-typescript_apps() { run_npm sdk/typescript test:cluster; }
-typescript_tests() { run_npm sdk/typescript test; }
+typescript_apps() { run_npm sdk/typescript test:app; }
+typescript_tests() { run_npm sdk/typescript test:all; }
 typescript_board() { install_npm_packages examples/board && run_npm . test; }
 # Its worker is in Python, and that SDK's installation may not have finished.
 typescript_resharding() {
@@ -99,16 +113,40 @@ install_sdk_packages() {
   install_packages_for npm packages-npm.txt
 }
 
-# install_sdk LANGUAGE: once in a run.
+# install_sdk LANGUAGE: once in a run. A failure also fails each later stage that needs it.
 install_sdk() {
-  [ -e "$RESULTS/installed-$1" ] ||
-    { sdk_check "$1: install" "$1_install" && touch "$RESULTS/installed-$1"; }
+  local mark=$RESULTS/installed-$1
+  if [ ! -e "$mark" ]; then
+    if sdk_check "$1: install" "$1_install"; then touch "$mark"; else say failed >"$mark"; fi
+  fi
+  [ ! -s "$mark" ] || { fail_stage && return 1; }
+}
+
+# install_for_checks LANGUAGE CHECK…: ./test runs only `apps`, which needs much less.
+install_for_checks() {
+  if [ "${*:2}" = apps ] && [ ! -e "$RESULTS/installed-$1" ]; then
+    install_sdk "$1_apps"
+  else
+    install_sdk "$1"
+  fi
+}
+
+# prepare_sdks "LANGUAGE…" CHECK…: all that compiles, so that it does not run beside a test.
+prepare_sdks() {
+  local language
+  install_sdk_packages
+  [ "${*:2}" = lint ] || build_for_sdks || return
+  [[ ${*:2} != *board* ]] || install_packages_for chromium packages-console.txt
+  {
+    for language in $1; do install_for_checks "$language" "${@:2}" & done
+    wait
+  } | count_lines
 }
 
 # check_sdk LANGUAGE CHECK…
 check_sdk() {
   local check name
-  install_sdk "$1" || return
+  install_for_checks "$@" || return
   for check in "${@:2}"; do
     declare -F "$1_$check" >/dev/null || continue
     sdk_check "$1: $check" "$1_$check" && continue
@@ -132,13 +170,12 @@ test_sdk() {
     esac
     shift
   done
-  checks=${checks:-$SDK_CHECKS}
-  install_sdk_packages
-  [ "$checks" = " lint" ] || build_for_sdks || return
-  [[ $checks != *board* ]] || install_packages_for chromium packages-console.txt
+  checks=${checks:-$SDK_CHECKS} languages=${languages:-python typescript}
+  # shellcheck disable=SC2086
+  prepare_sdks "$languages" $checks || return
   # Side by side, because nodes and workers mostly wait.
   {
-    for language in ${languages:-python typescript}; do
+    for language in $languages; do
       # shellcheck disable=SC2086
       check_sdk "$language" $checks &
     done
@@ -182,7 +219,7 @@ test_uptime() {
 # the workers.
 on_runtime() {
   local prefix=$TROUPE_ROOT/build/runtimes/${1/=/-} name language check ONLY=""
-  local checks="apps tests conformance"
+  local checks="examples tests conformance"
   rm -rf "$prefix"
   sdk_check "$1: install" micromamba create --yes --prefix "$prefix" --channel conda-forge "$1" ||
     return
@@ -207,6 +244,7 @@ on_runtime() {
     sdk_check "$name: install the SDK" typescript_install || return
   fi
   for check in $checks; do
+    declare -F "${language}_$check" >/dev/null || continue
     sdk_check "$name: $check" "${language}_$check" || note_rerun runtimes "$1"
   done
 }

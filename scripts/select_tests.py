@@ -4,6 +4,7 @@
 select_tests.py parts [NAME…]    reads changed paths from its input, and prints parts of ./test,
                                  the most relevant first, without the process tests named
 select_tests.py programs NAME…   prints the programs that these process tests need
+select_tests.py suites PRESET    prints the unit test suites that ./test ci runs in that build
 """
 
 import functools
@@ -17,6 +18,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 TABLE = "tests/relevant.txt"
 MODULE_FOLDERS = ("tests/process", "tests/sdk", "tests/clients/plain")
 OTHER_PROGRAMS = ("troupe-simulator", "troupe-bench", "troupe-bench-nacos", "troupe_check_history")
+SANITIZED_SUITES = ("routes", "corpus")
+STATIC_SUITES = ("tidy", "docs")
 # Enough to keep two jobs busy, and few enough that a part ends soon after the time is up.
 PROCESS_TESTS_PER_PART = 4
 
@@ -49,8 +52,24 @@ def process_tests() -> list[str]:
 
 @functools.cache
 def unit_folders() -> list[str]:
-    """Without those that ./test always runs."""
-    return re.findall(r"^ *troupe_tests\((\S+) (?!QUICK)", text_of("tests/CMakeLists.txt"), re.M)
+    """Without those that the gate always runs."""
+    return programs_with("(?!QUICK|GATE)")
+
+
+def programs_with(keyword: str) -> list[str]:
+    """The folders of the Catch2 programs whose first keyword matches."""
+    return re.findall(rf"^ *troupe_tests\((\S+) {keyword}", text_of("tests/CMakeLists.txt"), re.M)
+
+
+def suites(preset: str) -> list[str]:
+    """The prefixes of the tests' names. `./test docs` runs the suites that need no build."""
+    if preset == "asan":
+        folders = [*programs_with("(?!UNSANITIZED)"), "script", *SANITIZED_SUITES]
+    else:
+        others = re.findall(r"^ *troupe_suite\(([\w/]+)", text_of("tests/CMakeLists.txt"), re.M)
+        folders = [*programs_with("(?:QUICK|GATE|UNSANITIZED)"), "linearizability",
+                   *(name for name in others if name not in (*SANITIZED_SUITES, *STATIC_SUITES))]
+    return [folder.replace("/", "_") + ":" for folder in folders]
 
 
 @functools.cache
@@ -130,6 +149,8 @@ def main() -> None:
         lines = parts(sys.stdin.read().splitlines(), names)
     elif command == ["programs"]:
         lines = sorted({program for name in names for program in programs_of(name)})
+    elif command == ["suites"]:
+        lines = suites(*names)
     else:
         sys.exit(__doc__)
     sys.stdout.writelines(f"{line}\n" for line in lines)

@@ -95,14 +95,14 @@ test_docs() {
   run_ctest release -L static
 }
 
-# test_unit [--quick | --sanitized | --unsanitized | FOLDER… | NAME…]
+# test_unit [--quick | --gate | --sanitized | --unsanitized | FOLDER… | NAME…]
 test_unit() {
   case ${1:-} in
     "") try_build release; run_ctest release ;;
-    --quick | --sanitized) try_build release "${1#--}"; run_ctest release -L "^${1#--}" ;;
+    --quick | --gate | --sanitized) try_build release "${1#--}"; run_ctest release -L "^${1#--}" ;;
     --unsanitized)
       try_build release unsanitized
-      run_ctest release -LE '^(static|quick|sanitized)$'
+      run_ctest release -LE '^(static|quick|gate|sanitized)$'
       ;;
     *) run_selected release "$@" ;;
   esac

@@ -96,7 +96,8 @@ tier_gate() {
   LEFT_OUT="Not run: the tests, because a check failed."
   tier_checks || return
   tier_quick
-  part sdk tests conformance
+  part unit --gate
+  part sdk examples tests conformance
   part generated
   tier_changed --minutes "$CHANGED_MINUTES"
 }

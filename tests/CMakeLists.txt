@@ -6,18 +6,22 @@ set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
 # The tiers of CONTRIBUTING.md. Each target builds the programs of one tier, and the label of the
 # same name selects its tests.
 #   quick        ./test, which needs no Clang. ./test ci compiles them again, with sanitizers.
+#   gate         the same for the gate: what would make the first ./test too slow.
 #   sanitized    ./test ci compiles these unit tests only with sanitizers.
 #   unsanitized  the rest, also without a label: simulations that compute too much for sanitizers,
 #                and tests of tools that the sanitizer build would otherwise not contain.
 # Tests with the label `static` need no build.
 add_custom_target(quick)
+add_custom_target(gate)
 add_custom_target(sanitized)
 add_custom_target(unsanitized)
 add_custom_target(test_servers)  # what the process tests start, besides trouped and troupectl
 if(TROUPE_SANITIZE)
   set(quick_tier sanitized)
+  set(gate_tier sanitized)
 else()
   set(quick_tier quick)
+  set(gate_tier gate)
 endif()
 
 # troupe_test_server(NAME SOURCE libraries...)
@@ -73,12 +77,13 @@ target_link_libraries(catch_main PUBLIC Catch2::Catch2)
 target_compile_definitions(catch_main PRIVATE CATCH_CONFIG_MAIN)
 target_compile_options(catch_main PRIVATE -O0)
 
-# troupe_tests(FOLDER [QUICK | UNSANITIZED] [COUNTS_MUCH] [WITH sources...] DEPENDS targets...):
-# one executable for the tests of a folder. It is optimized only with COUNTS_MUCH, which doubles the
-# compile time.
+# troupe_tests(FOLDER [QUICK [GATE] | GATE | UNSANITIZED] [COUNTS_MUCH] [WITH sources...]
+# DEPENDS targets...): one executable for the tests of a folder. It is optimized only with
+# COUNTS_MUCH, which doubles the compile time. With both QUICK and GATE, the tests that have the tag
+# [gate] are left to the gate.
 function(troupe_tests folder)
   string(REPLACE "/" "_" name ${folder})
-  cmake_parse_arguments(arg "QUICK;UNSANITIZED;COUNTS_MUCH" "" "DEPENDS;WITH;WITHOUT" ${ARGN})
+  cmake_parse_arguments(arg "QUICK;GATE;UNSANITIZED;COUNTS_MUCH" "" "DEPENDS;WITH;WITHOUT" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp")
   list(REMOVE_ITEM sources ${arg_WITHOUT})
   if(NOT sources)
@@ -96,14 +101,21 @@ function(troupe_tests folder)
   endif()
   if(arg_QUICK)
     set(tier ${quick_tier})
+  elseif(arg_GATE)
+    set(tier ${gate_tier})
   elseif(arg_UNSANITIZED)
     set(tier unsanitized)
   else()
     set(tier sanitized)
   endif()
   add_dependencies(${tier} ${name}_tests)
-  catch_discover_tests(${name}_tests TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST
-                       PROPERTIES LABELS ${tier})
+  set(discovery ${name}_tests TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST)
+  if(arg_QUICK AND arg_GATE)
+    add_dependencies(${gate_tier} ${name}_tests)
+    catch_discover_tests(${discovery} TEST_SPEC "[gate]" PROPERTIES LABELS ${gate_tier})
+    list(APPEND discovery TEST_SPEC "~[gate]~[.]")
+  endif()
+  catch_discover_tests(${discovery} PROPERTIES LABELS ${tier})
 endfunction()
 
 # The runner of interaction scripts, and the invariants that it checks.
@@ -118,7 +130,7 @@ set(shared_sources ${raft_script_sources})
 list(FILTER shared_sources EXCLUDE REGEX "_verbs")  # each has a table of the same name
 troupe_compile_together(troupe_raft_script ${shared_sources})
 target_link_libraries(troupe_raft_script PUBLIC troupe::raft)
-target_compile_options(troupe_raft_script PRIVATE -Wall -Wextra)
+target_compile_options(troupe_raft_script PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-Og>)
 add_executable(raft_script ${raft_script_main})
 target_link_libraries(raft_script PRIVATE troupe_raft_script)
 file(GLOB raft_scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/raft/scripts/*.txt")
@@ -132,10 +144,14 @@ troupe_suite(script raft_script)
 
 troupe_tests(raft QUICK COUNTS_MUCH DEPENDS troupe_raft_script
              WITHOUT ${raft_script_main} ${raft_script_sources})
-troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
-troupe_tests(persistence QUICK COUNTS_MUCH DEPENDS troupe::persistence ${troupe_rocksdb})
-troupe_tests(actors DEPENDS troupe::actors ${troupe_rocksdb})
-troupe_tests(groups DEPENDS troupe::groups ${troupe_rocksdb})
+# ./test compiles these, and half of a unit's time goes into library templates.
+foreach(folder codec actors groups)
+  troupe_merge_units(tests_${folder} tests_${folder}_0 tests_${folder}_1 tests_${folder}_2)
+endforeach()
+troupe_tests(codec QUICK DEPENDS troupe::codec msgpackc-cxx)
+troupe_tests(persistence QUICK GATE COUNTS_MUCH DEPENDS troupe::persistence ${troupe_rocksdb})
+troupe_tests(actors QUICK DEPENDS troupe::actors ${troupe_rocksdb})
+troupe_tests(groups QUICK DEPENDS troupe::groups ${troupe_rocksdb})
 troupe_tests(cluster/placement UNSANITIZED COUNTS_MUCH DEPENDS troupe::placement)
 file(GLOB_RECURSE not_of_cluster_tests CONFIGURE_DEPENDS cluster/placement/*.cpp
      cluster/simulation/*.cpp)
@@ -146,9 +162,9 @@ troupe_tests(backup DEPENDS troupe::backup ${troupe_rocksdb})
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
-troupe_tests(durable/shard QUICK DEPENDS troupe::durable)
-troupe_tests(durable/testing QUICK DEPENDS troupe::testing)
-troupe_tests(durable/workflow QUICK DEPENDS troupe::testing
+troupe_tests(durable/shard GATE DEPENDS troupe::durable)
+troupe_tests(durable/testing GATE DEPENDS troupe::testing)
+troupe_tests(durable/workflow GATE DEPENDS troupe::testing
              WITH durable/shard/probe_app.cpp durable/shard/test_shard.cpp)
 troupe_tests(durable/host DEPENDS troupe::processors troupe::backup nlohmann_json::nlohmann_json)
 troupe_tests(durable/workers DEPENDS troupe::durable nlohmann_json::nlohmann_json)

@@ -174,7 +174,7 @@ TEST_CASE("erased ranges: puts into a range, also during its first scan, keep th
   CHECK(cost_of_scan(*s.state->view(), "", 100, 22) < 100);
 }
 
-TEST_CASE("erased ranges: scans of batches and of old and new views agree with a model") {
+TEST_CASE("erased ranges: scans of batches and of old and new views agree with a model", "[gate]") {
   constexpr std::uint64_t keys = 600;
   std::mt19937_64 random(GENERATE(1, 2, 3));
   const job_store s;

@@ -110,12 +110,12 @@ std::string expected_after(std::uint64_t applied) {
   return everything(*fresh.state->view());
 }
 
-TEST_CASE("state faults: data and applied index go together wherever the power is lost") {
+void lose_power_while_applying(int rounds) {
   // Never a table, now and then one, nothing but tables.
   const auto table_bytes_min = GENERATE(1U << 20U, 2000U, 1U);
   std::mt19937_64 chance(1);
   const auto whole = expected_after(400);
-  for (int round = 0; round < 40; ++round) {
+  for (int round = 0; round < rounds; ++round) {
     faulty_state s(table_bytes_min);
     s.env.freeze_after(chance() % 500);
     static_cast<void>(apply_up_to(*s.state, 400));
@@ -130,10 +130,19 @@ TEST_CASE("state faults: data and applied index go together wherever the power i
   }
 }
 
-TEST_CASE("state faults: wherever a scrub loses power, the flushed state is whole") {
+TEST_CASE("state faults: data and applied index go together wherever the power is lost", "[gate]") {
+  lose_power_while_applying(40);
+}
+
+TEST_CASE("state faults: data and applied index match after a few power losses") {
+  lose_power_while_applying(6);
+}
+
+/// Cuts the power at the first operation, then `step` operations later, and so on.
+void lose_power_while_scrubbing(std::uint64_t step) {
   const auto whole = expected_after(40);
   bool was_cut = true;
-  for (std::uint64_t operations = 0; was_cut; ++operations) {
+  for (std::uint64_t operations = 0; was_cut; operations += step) {
     INFO("cut after " << operations << " operations");
     faulty_state s;
     for (const auto last : {20U, 40U}) {
@@ -153,6 +162,14 @@ TEST_CASE("state faults: wherever a scrub loses power, the flushed state is whol
     CHECK(s.state->applied() == log_index{40});
     CHECK(everything(*s.state->view()) == whole);
   }
+}
+
+TEST_CASE("state faults: wherever a scrub loses power, the flushed state is whole", "[gate]") {
+  lose_power_while_scrubbing(1);
+}
+
+TEST_CASE("state faults: a scrub that loses power at every seventh operation keeps the state") {
+  lose_power_while_scrubbing(7);
 }
 
 TEST_CASE("state faults: wherever a table loses power, nothing or all of it is there") {

@@ -149,7 +149,8 @@ TEST_CASE("write back: long scans see every key once, over all that lies above e
   CHECK(scanned(*batch) == expected);
 }
 
-TEST_CASE("write back: any order of commits, rounds, views and restarts agrees with a map") {
+TEST_CASE("write back: any order of commits, rounds, views and restarts agrees with a map",
+          "[gate]") {
   const auto seed = GENERATE(1U, 2U, 3U, 4U, 5U);
   const std::string large(seed == 5 ? 300'000 : 0, 'v');  // so that overwritten changes are freed
   const auto table_bytes_min = GENERATE(batches, some_tables, tables);

@@ -12,7 +12,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
 import select_tests  # noqa: E402  (found through the path above)
-from select_tests import parts, programs_of, table, tests_of, text_of  # noqa: E402
+from select_tests import (parts, programs_of, programs_with, suites, table,  # noqa: E402
+                          tests_of, text_of)
 
 
 def listed(part):
@@ -21,7 +22,8 @@ def listed(part):
 
 
 def shell_list(script, variable):
-    return set(re.search(f'^{variable}="(.*)"', text_of(f"scripts/{script}"), re.M)[1].split())
+    return set(" ".join(re.findall(rf'^{variable}\+?="(.*)"', text_of(f"scripts/{script}"),
+                                   re.M)).split())
 
 
 class TableTest(unittest.TestCase):
@@ -38,14 +40,42 @@ class TableTest(unittest.TestCase):
                          - shell_list("test.sh", "QUICK_PROCESS_TESTS"))
 
     def test_the_listed_unit_tests_are_those_that_the_main_tests_lack(self):
-        suites = re.findall(r"^ *troupe_suite\(([\w/]+)", text_of("tests/CMakeLists.txt"), re.M)
+        others = re.findall(r"^ *troupe_suite\(([\w/]+)", text_of("tests/CMakeLists.txt"), re.M)
         always_run, need_sanitizers = {"script", "tidy", "docs"}, {"routes", "corpus"}
-        self.assertEqual(listed("unit"), {*select_tests.unit_folders(), *suites, "linearizability"}
+        self.assertEqual(listed("unit"), {*select_tests.unit_folders(), *others, "linearizability"}
                          - always_run - need_sanitizers)
 
     def test_the_listed_sdk_checks_are_those_that_the_gate_lacks(self):
         self.assertEqual(listed("sdk"), shell_list("sdk.sh", "SDK_CHECKS")
-                         - {"lint", "apps", "tests", "conformance"})
+                         - {"lint", "apps", "examples", "tests", "conformance"})
+
+
+class SuitesTest(unittest.TestCase):
+    def test_every_registered_test_is_in_a_suite_that_ci_runs(self):
+        """The names of Catch2's tests get their prefix from troupe_tests."""
+        registered = {prefix for path in ROOT.glob("tests/**/CMakeLists.txt")
+                      for prefix in re.findall(r'"([a-z_]+:) ', path.read_text(encoding="utf-8"))}
+        registered |= {folder.replace("/", "_") + ":" for folder in programs_with("")}
+        self.assertEqual(registered - {"tidy:", "docs:"}, {*suites("release"), *suites("asan")})
+
+    def test_the_tests_that_are_too_slow_for_sanitizers_run_without_them(self):
+        for line in re.findall(r"^\w.*", text_of("tests/sanitizers/slow.txt"), re.M):
+            suite, name = line.split(" ", 1)
+            self.assertIn(suite, suites("release"))
+            sources = ROOT.glob(f"tests/{suite[:-1].replace('_', '/')}/**/*_test.cpp")
+            self.assertTrue(any(f'"{name}' in path.read_text(encoding="utf-8") for path in sources),
+                            line)
+
+    def test_the_main_tests_include_every_layer_of_the_engine(self):
+        self.assertLessEqual(set(tidy.ARROW[:tidy.ARROW.index("cluster")]),
+                             set(programs_with("QUICK")))
+
+    def test_every_release_that_an_upgrade_test_names_is_built_at_night(self):
+        named = {commit for path in ROOT.glob("tests/*/*_test.py") for commit in re.findall(
+            r'(?:released_servers\(self, |^RELEASE.* = )"(\w+)"', path.read_text("utf-8"), re.M)}
+        built = re.findall(r"^\w+", text_of("tests/install/released/commits.txt"), re.M)
+        self.assertIn("d95155a9", named)
+        self.assertLessEqual(named, set(built))
 
 
 class ChoiceTest(unittest.TestCase):
@@ -54,7 +84,7 @@ class ChoiceTest(unittest.TestCase):
 
     def test_the_row_of_a_subfolder_precedes_that_of_its_folder(self):
         tests = tests_of("actors/tls/new.cpp")
-        self.assertLess(tests.index("process tls_ports"), tests.index("unit actors"))
+        self.assertLess(tests.index("process tls_ports"), tests.index("unit node"))
 
     def test_each_changed_folder_gets_a_test_before_any_gets_two(self):
         self.assertEqual(parts(["backup/a.cpp", "backup/b.cpp", "nacos/state/a.cpp"])[:2],
