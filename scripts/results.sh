@@ -30,7 +30,7 @@ note_rerun() {
 }
 
 # skip NAME REASON
-skip() { say "$1: $2" >>"$RESULTS/skipped"; }
+skip() { say "$1: $2" >>"$TROUPE_SKIPPED"; }
 
 # count_command COMMAND…: counts as one test.
 count_command() { if "$@"; then count 1 0; else count 0 1; fi; }
@@ -52,7 +52,7 @@ count_lines() {
     case $line in
       "ok "*) count 1 0 ;;
       "failed "*) count 0 1 ;;
-      "skipped "*) say "${line#skipped }" >>"$RESULTS/skipped" ;;
+      "skipped "*) say "${line#skipped }" >>"$TROUPE_SKIPPED" ;;
     esac
   done
 }
@@ -82,12 +82,15 @@ quiet_stage() {
 }
 
 # part NAME [ARGUMENT…]: runs what ./test runs for these arguments, as a quiet stage. If it fails
-# without naming a test, the whole part is the test to run again.
+# without naming a test, the whole part is the test to run again. False if it fails.
 part() {
   local -x TROUPE_RERUNS
+  local failed=0
   TROUPE_RERUNS=$(mktemp -p "$RESULTS")
-  quiet_stage "$*" "test_$1" "${@:2}" || [ -s "$TROUPE_RERUNS" ] || note_rerun "$@"
+  quiet_stage "$*" "test_$1" "${@:2}" || failed=1
+  [ "$failed" -eq 0 ] || [ -s "$TROUPE_RERUNS" ] || note_rerun "$@"
   cat "$TROUPE_RERUNS" >>"$RESULTS/reruns"
+  return "$failed"
 }
 
 show_times() {
@@ -120,6 +123,7 @@ report() {
   cat "$RESULTS/tracebacks"
   show_list "Could not be built:" "$RESULTS/unbuilt"
   show_times
+  [ ! -s "$RESULTS/remembered" ] || cat "$RESULTS/remembered"
   [ -s "$RESULTS/skipped" ] || say "No test was skipped."
   show_list "Skipped:" "$RESULTS/skipped"
   show_list "Left out for lack of time:" "$RESULTS/late"

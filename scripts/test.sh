@@ -3,6 +3,8 @@
 # results.sh.
 
 QUICK_PROCESS_TESTS="failover shop trips"
+# These run compilers, which could make another test's nodes time out. So they run alone.
+COMPILING_PROCESS_TESTS="manual typescript_sdk"
 TSAN_TESTS="raft codec"
 # The unit tests that start threads.
 THREADED_TESTS="actors backup groups node durable/host http nacos/naming nacos/http nacos/grpc"
@@ -56,25 +58,36 @@ run_ctest() {
 
 # try_build PRESET [TARGET…]: each file that cannot be built is a failed test. The other targets are
 # still built, so callers go on unless they need all of them. A run builds a target only once, so a
-# stage whose targets are done can run beside another build in the same folder.
+# stage whose targets are done starts no compiler.
 try_build() {
-  local preset=$1 target result=ok is_done=true
+  local preset=$1 target marks=() unbuilt=
   shift
-  for target in "${@:-all}"; do
-    [ -e "$RESULTS/built-$preset-$target" ] || is_done=false
-    ! grep -qs failed "$RESULTS/built-$preset-$target" || result=failed
-  done
-  if ! "$is_done"; then
-    if (build "$preset" "$@"); then result=ok; else result=failed && note_unbuilt "$preset"; fi
-    for target in "${@:-all}"; do say "$result" >"$RESULTS/built-$preset-$target"; done
+  for target in "${@:-all}"; do marks+=("$RESULTS/built-$preset-$target"); done
+  if ! ls "${marks[@]}" >/dev/null 2>&1; then
+    if ! (build "$preset" "$@"); then
+      fail_stage
+      unbuilt=$(unbuilt_files "$preset" | tee -a "$RESULTS/unbuilt")
+    fi
+    for target in "${@:-all}"; do
+      if [ -n "$unbuilt" ] && needs_any "$preset" "$target" "$unbuilt"; then say failed; fi \
+        >"$RESULTS/built-$preset-$target"
+    done
   fi
-  [ "$result" = ok ] || { fail_stage && return 1; }
+  ! grep -q failed "${marks[@]}" || { fail_stage && return 1; }
 }
 
-# note_unbuilt PRESET
-note_unbuilt() {
-  grep -aoP '^FAILED: (\[code=\d+\] )?\K\S+' "$TROUPE_ROOT/build/$1.log" >>"$RESULTS/unbuilt" ||
-    say "the $1 preset" >>"$RESULTS/unbuilt"
+# unbuilt_files PRESET
+unbuilt_files() {
+  grep -aoP '^FAILED: (\[code=\d+\] )?\K\S+' "$TROUPE_ROOT/build/$1.log" || say "the $1 preset"
+}
+
+# needs_any PRESET TARGET FILES: also true if the build failed as a whole, or ninja cannot tell.
+needs_any() {
+  local graph
+  grep -qE '^(the .* preset|build\.ninja)$' <<<"$3" && return
+  # Not -t inputs, which leaves out the program that a target's name stands for.
+  graph=$(ninja -C "$TROUPE_ROOT/build/$1" -t graph "$2") || return 0
+  grep -oP 'label="\K[^"]+' <<<"$graph" | grep -qxFe "$3"
 }
 
 # build_with_server [TARGET…]: false if trouped or troupectl is missing.
@@ -110,9 +123,12 @@ test_unit() {
 
 # run_process_tests [NAME… | --except NAME…]
 run_process_tests() {
+  local tracebacks
+  tracebacks=$(mktemp -p "$RESULTS")
   # Nodes mostly wait.
-  count_runner python3 tests/process/run.py --tracebacks "$RESULTS/new-tracebacks" --jobs 2 "$@"
-  cat "$RESULTS/new-tracebacks" >>"$RESULTS/tracebacks"
+  count_runner python3 tests/process/run.py --tracebacks "$tracebacks" --jobs "${PROCESS_JOBS:-2}" \
+    --alone "$COMPILING_PROCESS_TESTS" "$@"
+  cat "$tracebacks" >>"$RESULTS/tracebacks"
 }
 
 # build_for_process_tests [NAME… | --except NAME…]
@@ -123,7 +139,8 @@ build_for_process_tests() {
   esac
 }
 
-test_process() {
+# prepare_process_tests [NAME… | --except NAME…]
+prepare_process_tests() {
   install_packages packages-process.txt
   if [ "$*" != "$QUICK_PROCESS_TESTS" ]; then
     install_packages_for npm packages-npm.txt
@@ -131,20 +148,26 @@ test_process() {
     unpack_package_for promtool promtool prometheus
     unpack_package_for prometheus prometheus
   fi
-  build_for_process_tests "$@" && run_process_tests "$@"
+  build_for_process_tests "$@"
 }
+
+test_process() { prepare_process_tests "$@" && run_process_tests "$@"; }
 
 # exactly TEXT: a regular expression that matches only this text.
 exactly() { sed 's/[][\\.*+?^$|(){}]/\\&/g; s/.*/^&$/' <<<"$1"; }
 
 # select_tests FOLDER…: sets TARGETS and PATTERN to the tests of those folders and their subfolders,
 # with raft also the interaction scripts. In place of a folder, it takes another suite of
-# tests/CMakeLists.txt, or the whole name of a test.
+# tests/CMakeLists.txt, the prefix of one suite (cluster_placement:), or the whole name of a test.
 select_tests() {
   local folder found name
   TARGETS=() PATTERN=
   for folder in "$@"; do
-    if [[ $folder == *:* ]]; then
+    if [[ $folder =~ ^[a-z_]+:$ ]]; then
+      TARGETS+=("${folder%:}_tests")
+      PATTERN+="|^$folder"
+      continue
+    elif [[ $folder == *:* ]]; then
       TARGETS+=("${folder%%:*}_tests")
       # Catch2 2 drops the space after a test's prefix, and Catch2 3 keeps it.
       PATTERN+="|$(exactly "$folder" | sed 's/: \?/: ?/')"
@@ -174,14 +197,14 @@ run_selected() {
 
 slow_patterns() { sed '/^#/d; s/^/^/; s/: /: ?/' tests/sanitizers/slow.txt; }
 
-# test_asan [--fast | --slow | FOLDER… | NAME…]
+# test_asan [--slow | [--fast] [FOLDER… | NAME…]]
 test_asan() {
   local slow
   slow=$(slow_patterns | paste -sd '|')
   install_packages packages-sanitizers.txt
   case ${1:-} in
     "") try_build asan sanitized; run_ctest asan -L ^sanitized ;;
-    --fast) EXCLUDED=$slow test_asan ;;
+    --fast) EXCLUDED=$slow test_asan "${@:2}" ;;
     --slow) try_build asan sanitized; run_ctest asan -R "$slow" ;;
     *) run_selected asan "$@" ;;
   esac

@@ -15,13 +15,6 @@ in_background() {
   set +m
 }
 
-# when_idle COMMAND…: most tests wait for nodes and clients, and this uses only the processor time
-# that they leave.
-when_idle() {
-  chrt --idle -p 0 "$BASHPID"
-  "$@"
-}
-
 stop_background() {
   local job
   for job in $(jobs -pr); do kill -- "-$job"; done
@@ -48,28 +41,14 @@ tier_checks() {
   ! has_failed
 }
 
-# The listed tests must exist in the tier of ./test, or ./test ci would not run them at all.
-check_slow_list() {
-  local names pattern result=0
-  names=$(ctest --preset release -N -L quick | sed -n 's/^ *Test *#[0-9]*: //p')
-  while read -r pattern; do
-    grep -qE "$pattern" <<<"$names" && continue
-    say "tests/sanitizers/slow.txt: no test of ./test matches $pattern"
-    result=1
-  done < <(slow_patterns)
-  return "$result"
-}
-
+# The parts run one after the other, so that no compiler makes a test's nodes time out.
 tier_quick() {
-  # All that the next parts need, or they would wait for the build in the background.
+  part unit --quick
   quiet_stage "build the server and its apps" \
     build_with_server shop trips trips_v2 troupe_check_history troupe-simulator
-  in_background when_idle quiet_stage "build the unit tests (background)" try_build release quick
   part process $QUICK_PROCESS_TESTS
   part sdk apps
   part clients "$QUICK_CLIENT"
-  wait
-  part unit --quick
   LEFT_OUT="Not run: the slower tests of ./test ci and ./test all; see ./test --help."
 }
 
@@ -102,42 +81,45 @@ tier_gate() {
   tier_changed --minutes "$CHANGED_MINUTES"
 }
 
-# build_and_lint [--changed]
-build_and_lint() {
-  quiet_stage "build with sanitizers (background)" try_build asan sanitized
-  part fuzz --link
-  part lint "$@" clang-tidy
-  part linters
-}
+# ci_parts [--changed]: prints one part per line, quoted as for a shell.
+ci_parts() (
+  set -e -o pipefail
+  printf '%s\n' docs "lint --except clang-tidy" site "sdk lint"
+  python3 scripts/select_tests.py suites release | sed 's/^/unit /'
+  basename -s _test.py tests/process/*_test.py | sed 's/^/process /'
+  for check in ${SDK_CHECKS#lint}; do
+    for language in python typescript; do
+      ! declare -F "${language}_$check" >/dev/null || say "sdk $language $check"
+    done
+  done
+  printf '%s\n' generated "generated --language "{,agent-}"processes --seeds 1478"
+  say "clients ${QUICK_CLIENT@Q}"
+  say "clients --except ${QUICK_CLIENT@Q} ${SLOWEST_CLIENTS[*]@Q}"
+  printf '%s\n' install "fuzz --link" linters
+  python3 scripts/lint/lint.py "$@" --components | sed "s/^/lint ${*:+$* }clang-tidy --in /"
+  python3 scripts/select_tests.py suites asan | sed 's/^/asan --fast /'
+)
 
-# ci_parts [--changed]: false if a check failed.
-ci_parts() {
+# run_ci_parts "LINT_OPTION" [--fresh]: false if a check failed.
+run_ci_parts() {
   LEFT_OUT="Not run: the tests, because a check failed."
-  tier_checks || return
-  GIBIBYTES_PER_JOB=$((2 * GIBIBYTES_PER_JOB))  # two builds run at a time
+  quiet_stage "install tools" install_tools
+  # A compiler may upgrade the system headers, so it must be installed before the first build.
   quiet_stage "install compilers" install_packages packages-sanitizers.txt
-  tier_quick
-  count_command check_slow_list
-  in_background when_idle build_and_lint "$@"
-  part process --except $QUICK_PROCESS_TESTS
-  part sdk ${SDK_CHECKS#lint apps}
-  part generated
-  part generated --language processes --seeds 1478
-  part generated --language agent-processes --seeds 1478
-  part clients --except "$QUICK_CLIENT" "${SLOWEST_CLIENTS[@]}"
-  part unit --unsanitized
-  part install
-  wait
-  part asan --fast
+  ci_parts $1 >"$RESULTS/parts"
+  # shellcheck disable=SC2181  # set -e has no effect inside a condition
+  [ $? -eq 0 ] || die "the parts of ./test ci could not be listed"
+  run_recorded "$RESULTS/parts" "${@:2}"
 }
 
 # Prints nothing if there are uncommitted changes.
 clean_commit() { [ -z "$(git status --porcelain 2>&1)" ] && git rev-parse HEAD; }
 
+# tier_ci [--fresh]
 tier_ci() {
   local commit
   commit=$(clean_commit)
-  ci_parts --changed || return
+  run_ci_parts --changed "$@" || return
   LEFT_OUT="Not run: the slowest tests of ./test all; see ./test --help."
   ! has_failed || return
   if [ -n "$commit" ] && [ "$commit" = "$(clean_commit)" ]; then
@@ -149,7 +131,8 @@ tier_ci() {
 }
 
 tier_all() {
-  ci_parts || return
+  export TROUPE_NEEDS_RELEASES=1
+  run_ci_parts "" --fresh || return
   LEFT_OUT=
   part asan --slow
   part unit --sanitized

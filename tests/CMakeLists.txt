@@ -280,6 +280,8 @@ if(Python3_FOUND)
   troupe_static_test("tidy: the house style holds" tidy/tidy.py)
   troupe_static_test("tidy: the documentation fits the tree" tidy/pages.py)
   troupe_static_test("tidy: the gate finds the tests for a change" tidy/select_tests_test.py)
+  troupe_static_test("tidy: a change repeats the parts of ./test ci that use it"
+                     tidy/part_inputs_test.py)
   troupe_static_test("tidy: no file requests our packages from a registry"
                      install/package_names_test.py)
   troupe_static_test("tidy: the checker of generated programs rejects wrong histories"

@@ -185,12 +185,12 @@ check "build a server with pkg-config" \
 check "build a server without Nacos with pkg-config" \
   link_server_with_pkg_config troupe-server-core "$WORK/tags/main.cpp"
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
-check "counter, as a shared library" run_from_shared_library
 check "a program's own CAF messages compile, with and without type IDs" own_caf_messages_compile
 check "every released header can be included" include_released_headers
 check "the public headers do not hide a program's own" own_headers_win
 check "users' code is compiled without fused multiply-add" multiplication_is_not_fused
 check "build the examples of d10cef7 and f076c61" released_are_built
+check "counter, as a shared library" run_from_shared_library
 check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
 check "counter_test" timeout 60 "$WORK/counter/build/counter_test"

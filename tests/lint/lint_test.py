@@ -96,6 +96,11 @@ class ChangesTest(TreeTest):
         self.put("node/new.cpp", "")
         self.assertEqual(self.checked(), ["http/a.cpp", "http/a.hpp", "node/new.cpp"])
 
+    def test_one_component_is_checked_without_the_others(self):
+        self.put("node/new.cpp", "")
+        [tool] = lint.work(self.root, names={"clang-tidy"}, component="http")
+        self.assertEqual(tool.files, self.all)
+
     def test_a_moved_file_has_changed_under_both_paths(self):
         changes.git(self.root, "mv", "old.py", "http/moved.py")
         self.assertEqual(changes.changed_files(self.root),

@@ -69,6 +69,32 @@ class ResultsTest(ScriptsCase):
         self.assertEqual((code, lines[-1]), (1, "1 passed, 1 failed"))
         self.assertIn("  CMakeFiles/broken.dir/broken.cpp.o", lines)
 
+    def test_a_program_that_does_not_compile_or_link_fails_only_its_own_target(self):
+        project = PROJECT + "set_property(TARGET broken PROPERTY RUNTIME_OUTPUT_DIRECTORY bin)\n"
+        for name, text in (("CMakePresets.json", PRESETS), ("CMakeLists.txt", project),
+                           ("good.cpp", "int main() {}")):
+            (self.folder / name).write_text(text)
+        stages = ("stage both try_build release good broken; build() { die compiled again; };"
+                  'for each in good broken; do try_build release $each && say "$each is ok"; done')
+        for source in ("not C++", "int missing(); int main() { return missing(); }"):
+            (self.folder / "broken.cpp").write_text(source)
+            self.assertEqual([line for line in self.run_stages(stages)[1] if " is ok" in line],
+                             ["good is ok"], source)
+        (self.folder / "CMakeLists.txt").write_text(PROJECT + "not CMake")
+        self.assertNotIn("good is ok", self.run_stages(stages)[1])
+
+    def test_a_process_test_that_compiles_runs_beside_no_other(self):
+        for name in ("a", "manual", "z"):
+            (self.folder / f"{name}_test.py").write_text(
+                "import pathlib, unittest\nclass Sample(unittest.TestCase):\n"
+                "    def test(self):\n"
+                "        done = len(list(pathlib.Path().glob('*.done')))\n"
+                f"        self.assertTrue(done == 2 or {name != 'manual'})\n"
+                f"        pathlib.Path('{name}.done').touch()\n")
+        (self.folder / "tests").symlink_to(ROOT / "tests")
+        self.assertEqual(self.run_stages("run_process_tests --folder .")[1][-1],
+                         "3 passed, 0 failed")
+
     def test_the_report_has_the_cpu_time_of_each_stage(self):
         (self.folder / "busy.py").write_text("import time\nwhile time.process_time() < 2: pass\n")
         _, lines = self.run_stages("stage 'busy one' python3 busy.py; stage idle count 1 0")
@@ -141,15 +167,10 @@ class TiersTest(ScriptsCase):
     def run_tier(self, tier, failing=""):
         """Each part is one test that takes four minutes."""
         return self.run_stages(
-            "quiet_stage() { :; }; check_slow_list() { :; };"
+            "quiet_stage() { :; };"
             "changed_parts() { printf 'unit %s\\n' a b c; };"
             f'part() {{ say "$*"; ((SECONDS += 240)); count_command [ "$*" != "{failing}" ]; }};'
             f"tier_{tier}")
-
-    def git(self, command):
-        return subprocess.check_output(
-            ["git", "-c", "user.name=a", "-c", "user.email=a@localhost", *command.split()],
-            cwd=self.folder, text=True)
 
     def test_the_gate_stops_after_a_failed_check_but_not_after_a_failed_test(self):
         for failing, continues in (("docs", False), ("sdk lint", False), ("sdk apps", True)):
@@ -165,21 +186,10 @@ class TiersTest(ScriptsCase):
                 self.assertEqual((f"  ./test unit {name}" in lines, f"unit {name}" in lines),
                                  (name in late, name not in late))
 
-    def test_only_a_passing_run_of_ci_on_committed_files_moves_the_commit(self):
-        passed = self.folder / ".ci/passed"
-        passed.parent.mkdir()
-        passed.write_text("# A comment.\nold\n")
-        (self.folder / ".gitignore").write_text("troupe-results.*\n")
-        for command in ("init -q", "add .", "commit -m a"):
-            self.git(command)
-        self.run_tier("gate")
-        self.run_tier("ci", failing="fuzz --link")
-        (self.folder / "uncommitted").touch()
-        self.run_tier("ci")
-        self.assertEqual(passed.read_text(), "# A comment.\nold\n")
-        (self.folder / "uncommitted").unlink()
-        self.run_tier("ci")
-        self.assertEqual(passed.read_text(), "# A comment.\n" + self.git("rev-parse HEAD"))
+    def test_the_main_tests_start_with_the_engine_and_the_gate_adds_the_slower_unit_tests(self):
+        _, lines = self.run_tier("quick")
+        self.assertEqual(lines[0], "unit --quick")
+        self.assertIn("unit --gate", self.run_tier("gate")[1])
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 # These start first, so that none of them runs alone at the end.
-LONGEST = ("manual", "garbage", "removed", "copies", "worker_operations", "sharded_backup")
+LONGEST = ("garbage", "removed", "copies", "worker_operations", "sharded_backup")
 
 
 class Line(unittest.TextTestResult):
@@ -46,6 +46,8 @@ def arguments():
     parser.add_argument("--tracebacks", type=pathlib.Path, metavar="FILE",
                         help="write the final tracebacks to this file instead of printing them")
     parser.add_argument("--jobs", type=int, default=1)
+    parser.add_argument("--alone", type=str.split, default=[], metavar='"NAME…"',
+                        help="files that run after the others, one at a time")
     parser.add_argument("--folder", type=pathlib.Path, default=HERE, help="where the files are")
     parser.add_argument("--except", dest="inverts", action="store_true",
                         help="run all files but the named ones")
@@ -95,13 +97,16 @@ def run_apart(folder, name, shares, jobs):
         shares.put(share)
 
 
-def run_side_by_side(folder, names, jobs):
+def run_side_by_side(folder, names, jobs, alone):
     shares = queue.Queue()
     for share in range(jobs):
         shares.put(share)
+    last = [name for name in names if name.partition(".")[0] in alone]
     with concurrent.futures.ThreadPoolExecutor(jobs) as several:
-        passed, failed, tracebacks = zip(
-            *several.map(lambda name: run_apart(folder, name, shares, jobs), names))
+        results = list(several.map(lambda name: run_apart(folder, name, shares, jobs),
+                                   [name for name in names if name not in last]))
+    results += [run_apart(folder, name, shares, jobs) for name in last]
+    passed, failed, tracebacks = zip(*results)
     return sum(passed), sum(failed), "".join(tracebacks)
 
 
@@ -125,7 +130,8 @@ def main():
     given = arguments()
     sys.stdout.reconfigure(line_buffering=True)
     if given.jobs > 1:
-        passed, failed, tracebacks = run_side_by_side(given.folder, given.names, given.jobs)
+        passed, failed, tracebacks = run_side_by_side(given.folder, given.names, given.jobs,
+                                                      given.alone)
     else:
         passed, failed, tracebacks = run_here(given.folder, given.names)
     if given.counts:
