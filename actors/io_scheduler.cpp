@@ -116,11 +116,18 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
  private:
-  /// Where an actor that is being run puts those that it wakes.
+  /// Where an actor that is being run puts those that it wakes. An actor keeps a pointer to it
+  /// after its turn, and a promise uses that from any thread, so it lives as long as the scheduler.
   class unit final : public caf::execution_unit {
    public:
     explicit unit(io_scheduler& to) : execution_unit(&to.system()), to_(to) {}
-    void exec_later(caf::resumable* actor) override { to_.enqueue(actor); }
+    /// CAF also passes the actors of other systems, which must not hold up this one's threads.
+    void exec_later(caf::resumable* job) override {
+      const bool is_actor = job->subtype() == caf::resumable::scheduled_actor ||
+                            job->subtype() == caf::resumable::io_actor;
+      auto& home = is_actor ? static_cast<caf::scheduled_actor*>(job)->home_system() : system();
+      &home == &system() ? to_.enqueue(job) : home.scheduler().enqueue(job);
+    }
 
    private:
     io_scheduler& to_;
@@ -167,13 +174,12 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   void serve() noexcept {
     serving_now = this;
     this_thread_role().runs_actors = true;
-    unit here(*this);
     std::size_t turns = 0;
     const auto start = std::chrono::steady_clock::now();
     auto hand_over_at = start + hand_over_delay;
     auto* actor = next();
     for (; actor != nullptr; actor = next()) {
-      run(*actor, here);
+      run(*actor);
       const auto now = std::chrono::steady_clock::now();
       if (now >= hand_over_at) hand_over();
       if (woken_processors.empty()) hand_over_at = now + hand_over_delay;
@@ -202,10 +208,10 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     return first;
   }
 
-  caf::resumable::resume_result take_turn(caf::resumable& actor, unit& here) const {
+  caf::resumable::resume_result take_turn(caf::resumable& actor) {
     const auto end = std::chrono::steady_clock::now() + turn_time_max;
     for (std::size_t handled = messages_at_once;; handled += messages_at_once) {
-      const auto then = actor.resume(&here, messages_at_once);
+      const auto then = actor.resume(&unit_, messages_at_once);
       if (then != caf::resumable::resume_later || handled >= max_throughput_ ||
           std::chrono::steady_clock::now() >= end) {
         return then;
@@ -221,21 +227,20 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   /// True: it has more messages.
   bool run_processor(caf::resumable& actor) {
     this_thread_role().owner = &io_;
-    unit here(*this);
     const auto& running = static_cast<caf::scheduled_actor&>(actor);
     if (running.getf(is_user_actor_flag)) running_user_actor = &running;
-    const auto then = take_turn(actor, here);
+    const auto then = take_turn(actor);
     running_user_actor = nullptr;
     if (then == caf::resumable::resume_later) return true;
     caf::intrusive_ptr_release(&actor);
     return false;
   }
 
-  void run(caf::resumable& actor, unit& here) {
+  void run(caf::resumable& actor) {
     const auto then = [&] {
       if (allows_direct_turns(actor)) return take_plain_turn(actor, max_throughput_);
       const held_thread watched([&] { return name_of(actor); });
-      return take_turn(actor, here);
+      return take_turn(actor);
     }();
     switch (then) {
       case caf::resumable::resume_later:
@@ -255,6 +260,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
   boost::asio::io_context& io_;
   const std::size_t threads_;
+  unit unit_{*this};
   processor_children children_;  ///< outlives the actors that the clock holds
   caf::detail::thread_safe_actor_clock clock_;
   std::thread timer_;

@@ -91,6 +91,37 @@ TEST_CASE("an actor runs on the thread that serves the sockets") {
   CHECK(ran.get_future().get() == s.threads.front().get_id());
 }
 
+TEST_CASE("an actor of another system runs on its own scheduler when one of ours wakes it") {
+  std::promise<std::thread::id> ran;
+  io_system other(1);
+  io_system s(1);
+  const auto foreign = other.system->spawn<caf::lazy_init>([&](counting_actor::pointer) {
+    return counting_actor::behavior_type{[&](int) { ran.set_value(std::this_thread::get_id()); }};
+  });
+  s.system->spawn([foreign](caf::event_based_actor* self) { self->send(foreign, 0); });
+  CHECK(ran.get_future().get() == other.threads.front().get_id());
+}
+
+TEST_CASE("another thread can deliver a promise after the turn of its actor") {
+  using asked_actor = caf::typed_actor<caf::replies_to<int>::with<int>>;
+  std::promise<caf::typed_response_promise<int>> made;
+  std::promise<int> received;
+  io_system s(1);
+  const auto asked = s.system->spawn([&](asked_actor::pointer self) {
+    return asked_actor::behavior_type{[&, self](int) {
+      auto promise = self->make_response_promise<int>();
+      // The only I/O thread runs this after both actors have become idle.
+      boost::asio::post(s.io, [&, promise] { made.set_value(promise); });
+      return promise;
+    }};
+  });
+  s.system->spawn([&, asked](caf::event_based_actor* self) {
+    self->request(asked, caf::infinite, 0).then([&](int number) { received.set_value(number); });
+  });
+  made.get_future().get().deliver(7);
+  CHECK(received.get_future().get() == 7);
+}
+
 TEST_CASE("a processor that an actor wakes runs elsewhere, whether or not that actor goes on") {
   const bool goes_on = GENERATE(false, true);
   std::promise<std::thread::id> ran;
