@@ -41,14 +41,18 @@ bool is_preferred(raft::group_id group, const raft::core_status& replica,
          leading_rank(group, peers, replica.self) == 0;
 }
 
-/// Led by another node, though we should lead it and, as far as we know, hold its log.
+/// This node should lead the group, and does not.
 bool should_come_here(const group_status& s, raft::group_id group,
                       const election_priorities& priorities) {
   const auto& c = s.core;
   const auto is_fault = [](const auto& p) { return impairs_replica(p.kind); };
   if (std::any_of(s.problems.begin(), s.problems.end(), is_fault)) return false;
-  return !c.soft.leader.is_none() && c.soft.leader != c.self && c.peers.is_voter(c.self) &&
-         !c.peers.is_joint() && c.applied == c.last && is_preferred(group, c, priorities);
+  return c.soft.leader != c.self && c.peers.is_voter(c.self) && is_preferred(group, c, priorities);
+}
+
+/// The group has a leader to ask and, as far as this replica knows, it holds the log.
+bool can_come_now(const raft::core_status& c) {
+  return !c.soft.leader.is_none() && !c.peers.is_joint() && c.applied == c.last;
 }
 
 void ask_for(const group_entry_ptr& entry, raft::node_id self, clock::time_point deadline) {
@@ -69,7 +73,7 @@ void look_at(const balancer_state& state, const group_entry_ptr& entry,
                    const group_status& s, const std::string&) {
     if (!should_come_here(s, entry->id(), priorities)) return;
     away->fetch_add(1);
-    ask_for(entry, s.core.self, deadline);
+    if (can_come_now(s.core)) ask_for(entry, s.core.self, deadline);
   };
   actors::send(*member,
                status_request{std::make_shared<std::function<void(group_status, std::string)>>(

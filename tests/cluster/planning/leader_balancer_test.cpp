@@ -159,6 +159,22 @@ TEST_CASE("a group that cannot be led here, or not yet, is left where it is") {
   CHECK(r.transfers() == 0);
 }
 
+TEST_CASE("a group that has no leader or is behind at the first look is asked for later") {
+  const bool has_leader = GENERATE(false, true);
+  balancer_rig r;
+  r.add(1, true);
+  auto& core = r.told.begin()->second->status.core;
+  const auto settled = core;
+  if (has_leader) core.applied = raft::log_index{6};
+  if (!has_leader) core.soft.leader = {};
+  r.start();
+  r.t.pass(10'500ms);
+  REQUIRE(r.transfers() == 0);
+  core = settled;
+  r.t.pass(1s);
+  CHECK(r.transfers() == 1);
+}
+
 TEST_CASE("at most so many groups are looked at in an interval, however many there are") {
   balancer_rig r;
   r.add(12, true);
