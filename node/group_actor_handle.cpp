@@ -1,6 +1,5 @@
 #include "troupe/caf.hpp"
 
-#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -15,84 +14,77 @@ caf::atom_value category() {
   return caf::atom("troupe");
 }
 
-using promise_ptr = std::shared_ptr<caf::typed_response_promise<response>>;
-
-promise_ptr make_promise(group_actor_handle::pointer self) {
-  return std::make_shared<promise_ptr::element_type>(self->make_response_promise<response>());
+caf::response_promise make_promise(group_actor_handle::pointer self) {
+  return self->make_response_promise<caf::response_promise>();
 }
 
-/// Brings the answer, which comes on any thread, back to the handle's own.
-completion answer_to(group_actor_handle::pointer self, promise_ptr asked) {
-  return [me = group_actor_handle(self), asked = std::move(asked)](result r) {
-    actors::send(me, group_answer{asked, std::make_shared<result>(std::move(r))});
-  };
+void respond(caf::response_promise& asked, result answer) {
+  if (answer) return asked.deliver(*std::move(answer));
+  asked.deliver(to_caf_error(std::move(answer).error()));
 }
 
 /// Holds back the commands that do not fit into a session's window, as a mailbox would.
 class session_backlog {
  public:
-  explicit session_backlog(session through) : session_(std::move(through)) {}
+  session_backlog(session through, std::shared_ptr<pending_calls> pending)
+      : session_(std::move(through)), pending_(std::move(pending)) {}
 
-  void add(group_actor_handle::pointer self, const group_command& command) {
-    auto asked = make_promise(self);
+  void add(const group_command& command, caf::response_promise asked) {
     if (window_.size() + waiting_.size() >= commands_max) {
-      asked->deliver(to_caf_error(
+      asked.deliver(to_caf_error(
           {error_code::overloaded, "1024 commands of this handle are already pending", {}}));
       return;
     }
     waiting_.emplace_back(command, std::move(asked));
-    advance(self);
-  }
-
-  void remove(group_actor_handle::pointer self, const promise_ptr& answered) {
-    std::ranges::replace(window_, answered, promise_ptr());
-    advance(self);
+    advance();
   }
 
  private:
   static constexpr std::size_t commands_max = 1024;
 
-  void advance(group_actor_handle::pointer self) {
-    while (!window_.empty() && window_.front() == nullptr) window_.pop_front();
+  void advance() {
+    for (; !window_.empty() && window_.front(); ++first_) window_.pop_front();
     while (!waiting_.empty() && window_.size() < groups::session_window::commands_max) {
-      const auto& [command, asked] = waiting_.front();
-      window_.push_back(asked);
-      session_.propose(command.data, command.options, answer_to(self, asked));
+      const auto finish = [this, number = first_ + window_.size()](caf::response_promise& asked,
+                                                                   result answer) {
+        respond(asked, std::move(answer));
+        window_[number - first_] = true;
+        advance();
+      };
+      auto& [command, asked] = waiting_.front();
+      window_.push_back(false);
+      session_.propose(command.data, command.options, pending_->add(std::move(asked), finish));
       waiting_.pop_front();
     }
   }
 
   session session_;
-  std::deque<promise_ptr> window_;  ///< from the oldest command in flight; null once answered
-  std::deque<std::pair<group_command, promise_ptr>> waiting_;
+  std::shared_ptr<pending_calls> pending_;
+  std::deque<bool> window_;  ///< from the oldest command in flight: whether it has completed
+  std::size_t first_ = 0;    ///< the number of that command
+  std::deque<std::pair<group_command, caf::response_promise>> waiting_;
 };
 
-/// Without a session, commands go straight to the group. Only the behaviour owns the backlog, whose
-/// promises refer to this actor.
+/// Without a session, commands go straight to the group. Only the behaviour owns the promises,
+/// which refer to this actor.
 group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, group to,
                                               const std::optional<session>& through) {
-  const auto ordered = through ? std::make_shared<session_backlog>(*through) : nullptr;
+  const auto pending = std::make_shared<pending_calls>(*self);
+  const auto ordered = through ? std::make_shared<session_backlog>(*through, pending) : nullptr;
   return {
       [=](const group_command& c) -> caf::result<response> {
         if (ordered) {
-          ordered->add(self, c);
+          ordered->add(c, make_promise(self));
         } else {
-          to.propose(c.data, c.options, answer_to(self, make_promise(self)));
+          to.propose(c.data, c.options, pending->add(make_promise(self), respond));
         }
         return caf::delegated<response>{};
       },
       [=](const group_query& q) -> caf::result<response> {
-        to.query(q.request, q.options, answer_to(self, make_promise(self)));
+        to.query(q.request, q.options, pending->add(make_promise(self), respond));
         return caf::delegated<response>{};
       },
-      [=](const group_answer& a) {
-        if (*a.answer) {
-          a.asked->deliver(std::move(**a.answer));
-        } else {
-          a.asked->deliver(to_caf_error(std::move(*a.answer).error()));
-        }
-        if (ordered) ordered->remove(self, a.asked);
-      },
+      [](const call_finished& finished) { finished.respond(); },
   };
 }
 

@@ -17,6 +17,7 @@
 #include "actors/apply_command.hpp"
 #include "groups/messages.hpp"
 #include "groups/processing/actor_replica.hpp"
+#include "node/pending_calls.hpp"
 #include "troupe/group.hpp"
 #include "troupe/node.hpp"
 #include "troupe/session.hpp"
@@ -123,6 +124,34 @@ class replica {
   std::shared_ptr<persistence::group_state> data_;
 };
 
+/// Internal: a processor actor that only its node's threads run. CAF would run it on the scheduler
+/// of any actor that wakes it, even in another actor system.
+template <class Actor>
+class hosted_actor final : public Actor::base {
+ public:
+  using maker = std::function<typename Actor::behavior_type(typename Actor::pointer)>;
+
+  hosted_actor(caf::actor_config& config, maker make)
+      : Actor::base(config), make_(std::move(make)) {}
+
+  using Actor::base::enqueue;
+  void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* sender) override {
+    const bool is_home = sender != nullptr && &sender->system() == &this->home_system();
+    Actor::base::enqueue(std::move(message), is_home ? sender : nullptr);
+  }
+
+  static actors::processor_actor spawn_in(caf::actor_system& system, maker make) {
+    return system.spawn<hosted_actor>(std::move(make));
+  }
+
+ private:
+  typename Actor::behavior_type make_behavior() override {
+    return std::exchange(make_, nullptr)(this);
+  }
+
+  maker make_;
+};
+
 /// Like add_actor_processor(), but Troupe handles batches, commits and queries. `Actor` is a
 /// processor_actor<...>, and `make(Actor::pointer, replica)` returns replica::behavior(). It is
 /// called again in a new actor each time the replica restarts, possibly while the old actor still
@@ -138,9 +167,11 @@ error add_actor(node& on, std::string name, Make make) {
   if constexpr (is_callable) {
     maker = [make](caf::actor_system& system,
                    const std::shared_ptr<persistence::group_state>& data) {
-      return actors::processor_actor(
-          system.spawn([make, data](typename Actor::pointer self) ->
-                       typename Actor::behavior_type { return make(self, replica(data)); }));
+      using behavior = typename Actor::behavior_type;
+      return hosted_actor<Actor>::spawn_in(system,
+                                           [make, data](typename Actor::pointer self) -> behavior {
+                                             return make(self, replica(data));
+                                           });
     };
   }
   return add_actor_processor(on, std::move(name), std::move(maker));
@@ -161,10 +192,10 @@ error add_actor_kind(node& on, const std::string& kind, Make make) {
       return [make, group](caf::actor_system& system,
                            const std::shared_ptr<persistence::group_state>& data) {
         using behavior = typename Actor::behavior_type;
-        return actors::processor_actor(
-            system.spawn([make, group, data](typename Actor::pointer self) -> behavior {
+        return hosted_actor<Actor>::spawn_in(
+            system, [make, group, data](typename Actor::pointer self) -> behavior {
               return make(self, replica(data), group);
-            }));
+            });
       };
     });
   }
@@ -183,11 +214,8 @@ struct group_query {
   query_options options;
 };
 
-/// Internal: sent by the handle to itself when a request completes.
-struct group_answer {
-  std::shared_ptr<caf::typed_response_promise<response>> asked;
-  std::shared_ptr<result> answer;
-};
+/// Internal.
+using group_answer = call_finished;
 
 /// A group as a typed actor, inside a node or a client.
 ///   accepts  group_command and group_query, and replies with a response or a caf::error
@@ -219,11 +247,6 @@ class ref;
 template <class... Messages>
 struct list;
 
-/// Internal: sent by a durable actor's handle to itself when a call completes.
-struct call_finished {
-  std::function<void()> respond;
-};
-
 /// Internal.
 template <class Actor, class Api = typename Actor::api>
 struct caf_handle_of;
@@ -235,57 +258,56 @@ struct caf_handle_of<Actor, list<Messages...>> {
       caf::typed_actor<typename caf::replies_to<Messages>::template with<result_of<Messages>>...,
                        caf::reacts_to<call_finished>>;
 
-  /// The promise belongs to the actor's thread, and the result arrives on any other.
-  static std::shared_ptr<caf::response_promise> promise_of(typename type::pointer self) {
-    return std::make_shared<caf::response_promise>(
-        self->template make_response_promise<caf::response_promise>());
+  static caf::response_promise promise_of(typename type::pointer self) {
+    return self->template make_response_promise<caf::response_promise>();
   }
 
   template <class Message>
-  static void call(typename type::pointer self, const ref<Actor>& to, const Message& message,
-                   std::chrono::milliseconds timeout,
-                   const std::shared_ptr<caf::response_promise>& promise) {
-    to.call(message, {.timeout = timeout}, [me = type(self), promise](auto r) {
-      caf::anon_send(me, call_finished{[promise, r = std::move(r)]() mutable {
-                       if (!r) {
-                         promise->deliver(to_caf_error(std::move(r).error()));
-                       } else if constexpr (std::is_void_v<result_of<Message>>) {
-                         promise->deliver(caf::make_message());
-                       } else {
-                         promise->deliver(*std::move(r));
-                       }
-                     }});
-    });
+  static void call(pending_calls& pending, const ref<Actor>& to, const Message& message,
+                   std::chrono::milliseconds timeout, caf::response_promise promise) {
+    const auto respond = [](caf::response_promise& asked, auto r) {
+      if (!r) {
+        asked.deliver(to_caf_error(std::move(r).error()));
+      } else if constexpr (std::is_void_v<result_of<Message>>) {
+        asked.deliver(caf::make_message());
+      } else {
+        asked.deliver(*std::move(r));
+      }
+    };
+    to.call(message, {.timeout = timeout}, pending.add(std::move(promise), respond));
   }
 
   static typename type::behavior_type make(typename type::pointer self, const ref<Actor>& to,
                                            std::chrono::milliseconds timeout) {
+    const auto pending = std::make_shared<pending_calls>(*self);
     return {
-        [self, to, timeout](const Messages& message) {
-          call(self, to, message, timeout, promise_of(self));
+        [self, pending, to, timeout](const Messages& message) {
+          call(*pending, to, message, timeout, promise_of(self));
           return caf::delegated<result_of<Messages>>{};
         }...,
-        [](const call_finished& finished) { finished.respond(); },
+        [pending](const call_finished& finished) { finished.respond(); },
     };
   }
 
   static typename type::behavior_type make_ordered(typename type::pointer self,
                                                    const ref<Actor>& to,
                                                    std::chrono::milliseconds timeout) {
+    const auto pending = std::make_shared<pending_calls>(*self);
     // The first call is in flight.
     const auto calls = std::make_shared<std::deque<std::function<void()>>>();
-    const auto enqueue = [self, to, timeout, calls](const auto& message) {
+    const auto enqueue = [self, pending, to, timeout, calls](const auto& message) {
       constexpr std::size_t calls_max = 1024;
-      const auto promise = promise_of(self);
+      auto promise = promise_of(self);
       if (calls->size() == calls_max) {
-        promise->deliver(to_caf_error(
+        promise.deliver(to_caf_error(
             {error_code::overloaded,
              "an ordered handle has at most " + std::to_string(calls_max) + " pending calls",
              {}}));
         return;
       }
-      calls->emplace_back(
-          [self, to, message, timeout, promise] { call(self, to, message, timeout, promise); });
+      calls->emplace_back([pending, to, message, timeout, promise] {
+        call(*pending, to, message, timeout, promise);
+      });
       if (calls->size() == 1) calls->front()();
     };
     return {
@@ -345,8 +367,6 @@ CAF_END_TYPE_ID_BLOCK(troupe_handles)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::response)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::group_command)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::group_query)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::group_answer)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::call_finished)
 
 // A struct with TROUPE_FIELDS, or a container of them, may be sent between the actors of one
 // process. For another result type that CAF rejects, such as std::optional<int>, use

@@ -210,6 +210,65 @@ TEST_CASE("an ordered group handle keeps the order when a command is lost or fin
         (code == error_code::overloaded ? "b" : "ab") + burst + "c");
 }
 
+/// Completes no request by itself.
+struct holding_backend : group_backend {
+  void propose(const std::string&, shared_bytes, const propose_options&, completion done) override {
+    held.set_value(std::move(done));
+  }
+  void query(const std::string&, shared_bytes, const query_options&, completion) override {}
+  std::promise<completion> held;
+};
+
+TEST_CASE("a completion neither keeps a handle alive nor touches its system after it has ended") {
+  const bool is_completed_first = GENERATE(true, false);
+  const auto backend = std::make_shared<holding_backend>();
+  completion done;
+  {
+    caf::actor_system_config config;
+    caf::actor_system system{config};
+    const caf::scoped_actor self{system};
+    auto handle = spawn_group_actor_handle(system, group("held", backend));
+    self->monitor(handle);
+    caf::anon_send(handle, group_command{});
+    done = backend->held.get_future().get();
+    is_completed_first ? done(response{}) : caf::anon_send_exit(handle, caf::exit_reason::kill);
+    handle = nullptr;
+    bool has_ended = false;
+    self->receive([&](const caf::down_msg&) { has_ended = true; }, caf::after(patience) >> [] {});
+    CHECK(has_ended);
+    if (!has_ended) done = nullptr;
+  }
+  if (done && !is_completed_first) done(response{});
+}
+
+TEST_CASE("a processor stays on its node's threads when an actor of another system wakes it") {
+  using asked_actor = processor_actor<caf::reacts_to<int>>;
+  std::promise<std::thread::id> processor_thread;
+  std::promise<std::thread::id> sender_thread;
+  testing::cluster nodes(1, {});
+  std::promise<asked_actor> spawned;  // a handle must not outlive the node's actor system
+  const auto added = add_actor<asked_actor>(
+      nodes.at(1), "journal", [&](asked_actor::pointer me, const replica& r) {
+        spawned.set_value(asked_actor(me));
+        return r.behavior(me, std::make_shared<journal>(),
+                          [&](int) { processor_thread.set_value(std::this_thread::get_id()); });
+      });
+  REQUIRE(added.code == error_code::ok);
+  const auto asked = spawned.get_future().get();
+  REQUIRE(nodes.at(1).group("journal").query("", {.timeout = patience}).get());
+  auto& actor = static_cast<caf::scheduled_actor&>(*caf::actor_cast<caf::abstract_actor*>(asked));
+  REQUIRE(testing::eventually([&] { return actor.mailbox().blocked(); }));
+
+  caf::actor_system_config config;
+  config.set("scheduler.max-threads", 1);
+  caf::actor_system system{config};
+  system.spawn([&](caf::event_based_actor* self) {
+    sender_thread.set_value(std::this_thread::get_id());
+    self->send(asked, 0);
+  });
+  CHECK(processor_thread.get_future().get() != sender_thread.get_future().get());
+}
+
 TEST_CASE("a leading actor gets leader_stopped when it fails and when its node stops") {
   using failing_actor = processor_actor<caf::reacts_to<int>>;
   struct counts {
