@@ -61,6 +61,8 @@ enum class feature : std::uint8_t {
   resharding = 5,
   /// Groups of a kind are created and removed at run time. Their session IDs differ between groups.
   kinds = 6,
+  /// The directory records that a shard has started, so that empty replicas cannot start it again.
+  start_records = 7,
 
   // ---- durable actors ---------------------------------------------------------------------------
   /// Groups can be the shards of an app or of the key-value store.

@@ -67,6 +67,12 @@ class membership_plan {
                                        time_point now) = 0;
   /// The replica takes no steps for now, so what it has seen of its followers goes out of date.
   virtual void pause() = 0;
+
+  /// Whether the cluster has yet to record that the group has committed an entry. The group actor
+  /// gets `due` when it has.
+  [[nodiscard]] virtual bool awaits_start() const { return false; }
+  /// For the leader, with a committed entry. The report may be lost.
+  virtual void report_start(raft::log_position /*entry*/) {}
 };
 
 /// Thread-safe and non-blocking. The answers come from this node's view, which may be old.

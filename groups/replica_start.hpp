@@ -6,6 +6,7 @@
 
 #include "codec/founding.hpp"
 #include "raft/configuration.hpp"
+#include "raft/restored_state.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::groups {
@@ -24,6 +25,9 @@ struct replica_start {
   /// If false, vote requests of candidates with an empty log are dropped. A data directory that the
   /// founding does not name may replace one that has voted already.
   bool joins_first_election = false;
+  /// An entry that the group is known to have committed; see raft/vote_guard.hpp. Zero if there is
+  /// none.
+  raft::log_position started{};
   friend bool operator==(const replica_start&, const replica_start&) = default;
 };
 

@@ -16,10 +16,17 @@ namespace troupe {
 namespace {
 
 /// Initial voters are named with their storage IDs, so such a replica has lost nothing, unless the
-/// data directory is a copy from before the shard's first entry.
-groups::replica_start start_of_shard(const raft::configuration& initial, bool is_copy) {
+/// data directory is a copy from before the shard's first entry. Not every copy is detected, so
+/// the replica is also told whether the shard has started.
+groups::replica_start start_of_shard(const groups::cluster_directory& cluster, raft::group_id id,
+                                     const raft::configuration& initial, bool is_copy) {
   if (initial.voters.empty()) return {};
-  return {.initial = initial, .may_have_lost_all = is_copy, .joins_first_election = true};
+  groups::replica_start start{
+      .initial = initial, .may_have_lost_all = is_copy, .joins_first_election = true};
+  cluster.read([&](const placement::directory& state) {
+    if (const auto* group = placement::lookup(state.groups, id)) start.started = group->started;
+  });
+  return start;
 }
 
 void replace_app(groups::app_table& table, const groups::app_spec& former, groups::app_spec next) {
@@ -194,7 +201,7 @@ void node::internals::start_replica_keeper() {
       if (app->shard_count != shard.shard_count) return false;  // add_app() has just changed it
       node_.monitors->declare(id, {app->versions.first, app->versions.last});
       if (has_unknown_shards()) mark_as_copies({id});
-      const auto start = start_of_shard(shard.initial, is_copy(id));
+      const auto start = start_of_shard(*node_.cluster, id, shard.initial, is_copy(id));
       node_.nodes_->set_founding(id, {.start = start, .is_founded = true, .is_shard = true});
       auto spec = spec_from(*app, shard, id);
       if (!spec) {

@@ -101,6 +101,11 @@ class log_store::impl {
     }
     return found;
   }
+  [[nodiscard]] bool has_history(raft::group_id group) {
+    const std::lock_guard guard(contents_mutex_);
+    const auto* log = contents_.find(group);
+    return log != nullptr && !log->last().is_none();
+  }
   void salt_segments() { salts_segments_ = true; }
 
  private:
@@ -517,6 +522,10 @@ replica_records log_store::replicas() const {
 
 std::set<raft::group_id> log_store::groups_with_history() const {
   return impl_->groups_with_history();
+}
+
+bool log_store::has_history(raft::group_id group) const {
+  return impl_->has_history(group);
 }
 
 std::uint64_t log_store::bytes(raft::group_id group) const {

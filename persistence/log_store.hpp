@@ -93,6 +93,8 @@ class log_store {
   /// Those that have, or had, an entry.
   [[nodiscard]] std::set<raft::group_id> groups_with_history() const;
   [[nodiscard]] bool has_history() const { return !groups_with_history().empty(); }
+  /// Whether the group is one of those. Does not wait for the disk.
+  [[nodiscard]] bool has_history(raft::group_id group) const;
   /// As log_store_options::salts_segments, from the next segment on.
   void salt_segments();
   /// What the group's entries take on disk.

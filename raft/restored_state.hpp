@@ -38,7 +38,7 @@ struct restored_state {
   /// Configuration entries in (snapshot.index, last], ascending.
   std::vector<std::pair<log_index, configuration>> configurations;
   log_index applied;  ///< what the state store holds; between snapshot.index and last
-  /// From the tombstone of an earlier replica on this node; see raft/vote_guard.hpp.
+  /// An entry that is known to be committed, as from a tombstone; see raft/vote_guard.hpp.
   log_position votes_only_from{};
 };
 

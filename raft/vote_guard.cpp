@@ -28,7 +28,7 @@ vote_guard::vote_guard(const core_options& options, const restored_state& state)
   if (!options.asks_what_is_committed) {
     return;
   }
-  if (state.hard.term.is_none()) {
+  if (state.hard.term.is_none() && committed_.index.is_none()) {
     // The copy may be older than the replica that it replaces.
     if (may_have_lost_all_) origin_ = options.origin;
     return;

@@ -21,6 +21,8 @@
 // 4. An earlier replica on this node was deleted, after a committed entry had removed it from the
 //    group. Its tombstone keeps its term and vote, and names that entry. The new replica supports
 //    only logs that include the entry, and with it all that the deleted one helped to commit.
+//    The host also names a committed entry to an empty replica of a group that has started without
+//    it. That replica may have been rolled back, so case 1 applies although it has seen no term.
 //
 // In cases 1 and 2 a vote may have been forgotten too, so the replica casts none in a term that a
 // peer had entered when it replied. The guard only ever withholds votes and campaigns: it cannot

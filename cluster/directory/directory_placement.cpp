@@ -125,7 +125,7 @@ class directory_placement final : public group_placement {
   }
 
   [[nodiscard]] std::unique_ptr<membership_plan> plan_for(const group_spec& spec) override {
-    return std::make_unique<reconciler>(facts_, directory_, spec);
+    return std::make_unique<reconciler>(facts_, groups_, directory_, spec);
   }
 
   [[nodiscard]] bool prepare_change(raft::group_id group, const raft::configuration& from,

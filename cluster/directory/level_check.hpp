@@ -16,6 +16,12 @@ inline codec::group_level reachable_level(const node_facts& facts) {
   return std::max(facts.nodes->agreed(), facts.nodes->common_level(facts.level_max));
 }
 
+/// Whether this node's replica of the directory has applied the level of a feature.
+inline bool directory_supports(const local_groups& groups, codec::feature wanted) {
+  const auto replica = groups.find(codec::directory_group);
+  return replica && supports(replica->level(), wanted);
+}
+
 /// For a feature that is not in use yet. no_leader: the level rises as soon as all nodes are
 /// connected. refused: it needs an operator. `what` is the subject of that message.
 inline error check_level(const node_facts& facts, codec::feature needed, const std::string& what) {

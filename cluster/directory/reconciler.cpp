@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/directory/level_check.hpp"
+
 namespace troupe::groups {
 namespace {
 
@@ -16,8 +18,10 @@ bool is_reconciled(const placement::directory& state, const placement::group_rec
 }  // namespace
 
 reconciler::reconciler(std::shared_ptr<const node_facts> facts,
+                       std::shared_ptr<const local_groups> groups,
                        std::shared_ptr<cluster_directory> cluster, const group_spec& spec)
     : facts_(std::move(facts)),
+      groups_(std::move(groups)),
       cluster_(std::move(cluster)),
       spec_(spec),
       pauses_({facts_->tick, facts_->heartbeat()}) {}
@@ -29,6 +33,23 @@ std::optional<placement::group_record> reconciler::desired() const {
     if (group != nullptr && is_reconciled(state, *group)) found = *group;
   });
   return found;
+}
+
+bool reconciler::awaits_start() const {
+  if (!spec_.is_shard() || !directory_supports(*groups_, codec::feature::start_records)) {
+    return false;
+  }
+  bool awaits = false;
+  cluster_->read([&](const placement::directory& state) {
+    const auto* group = placement::lookup(state.groups, spec_.id);
+    awaits = group != nullptr && !group->has_started();
+  });
+  return awaits;
+}
+
+void reconciler::report_start(raft::log_position entry) {
+  cluster_->propose(placement::report_started{spec_.id, entry}, std::nullopt,
+                    [](const directory_result&) {});
 }
 
 /// One report is in flight at a time. next_step() repeats it until the directory has it.

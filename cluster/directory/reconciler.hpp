@@ -19,8 +19,8 @@ namespace troupe::groups {
 
 class reconciler final : public membership_plan {
  public:
-  reconciler(std::shared_ptr<const node_facts> facts, std::shared_ptr<cluster_directory> cluster,
-             const group_spec& spec);
+  reconciler(std::shared_ptr<const node_facts> facts, std::shared_ptr<const local_groups> groups,
+             std::shared_ptr<cluster_directory> cluster, const group_spec& spec);
 
   [[nodiscard]] bool is_in_force() const override { return desired().has_value(); }
   [[nodiscard]] error objection_to(const codec::membership_request& wanted,
@@ -28,6 +28,8 @@ class reconciler final : public membership_plan {
   [[nodiscard]] step next_step(raft::core& core, codec::generation recorded,
                                clock::time_point now) override;
   void pause() override { round_.reset(); }
+  [[nodiscard]] bool awaits_start() const override;
+  void report_start(raft::log_position entry) override;
 
  private:
   /// Thesis §4.2.1: a learner has caught up if it gets, within one election timeout, everything
@@ -47,6 +49,7 @@ class reconciler final : public membership_plan {
   void report_converged(const placement::report_converged& report);
 
   const std::shared_ptr<const node_facts> facts_;
+  const std::shared_ptr<const local_groups> groups_;
   const std::shared_ptr<cluster_directory> cluster_;
   const group_spec& spec_;
   actors::backoff pauses_;  ///< between looks while the leader waits

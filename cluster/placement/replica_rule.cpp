@@ -23,6 +23,7 @@ replica_action with_replica(node_id self, const group_view& view, const stored_r
     return *stored.created < order->generation ? replica_action::write_tombstone
                                                : replica_action::keep;
   }
+  if (stored.would_start_empty && !view.is_linearizable) return replica_action::read_directory;
   const bool is_expected = view.record != nullptr && view.record->counts_on(self);
   return is_expected ? replica_action::keep : replica_action::keep_and_report;
 }

@@ -23,6 +23,9 @@ struct stored_replica {
   raft::hard_state hard;  ///< of the replica
   std::optional<placement::tombstone> tombstone;
   bool is_of_kind = false;
+  /// It is about to start as an initial member with an empty log. The disk may have been rolled
+  /// back, so only a current directory can tell whether the group is still new.
+  bool would_start_empty = false;
 };
 
 /// What the node's replica of the directory says about one group. It may be arbitrarily old.

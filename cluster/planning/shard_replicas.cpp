@@ -18,6 +18,7 @@ struct shard_replicas::shard {
   placement::group_view seen;  ///< without its record; see view()
   /// The directory has given the name to a group that is newer than the stored replica.
   bool is_replaced = false;
+  bool would_start_empty = false;
 
   [[nodiscard]] placement::group_view view() const {
     auto whole = seen;
@@ -25,7 +26,7 @@ struct shard_replicas::shard {
     return whole;
   }
   [[nodiscard]] placement::stored_replica replica(raft::hard_state hard = {}) const {
-    return {stored.created, hard, stored.tombstone, stored.is_of_kind()};
+    return {stored.created, hard, stored.tombstone, stored.is_of_kind(), would_start_empty};
   }
   [[nodiscard]] replica_action action(raft::node_id self) const {
     return placement::decide_replica(self, view(), replica());
@@ -118,12 +119,15 @@ shard_replicas::shards shard_replicas::look_up(const group_ids& due,
   shards all;
   for (const auto id : ids) {
     const auto stored = node_.log->replica(id);
+    const bool would_start_empty = stored && !stored->initial.voters.empty() &&
+                                   !running_.contains(id) && !node_.log->has_history(id);
     node_.host->read_directory([&](const placement::directory& state) {
       auto record = stored ? std::optional(*stored)
                            : first_record_of(state, placement::lookup(state.groups, id));
       if (!record && !state.closing.contains(id)) return;
       auto& found = all[id];
       if (record) found.stored = *std::move(record);
+      found.would_start_empty = would_start_empty;
       auto view = placement::view_of(state, id, node_.self, node_.storage_id, found.replica());
       if (view.record != nullptr) found.placed = *std::exchange(view.record, nullptr);
       found.seen = view;

@@ -35,7 +35,10 @@ void cluster_agreement::loaded(actors::loaded_member& stored) {
   applied(persistence::agreement_of(*data_->own_view()));
   auto& state = *stored.state;
   // An earlier release may have stored its flags with a vote.
-  if (state.last.is_none()) state.snapshot.peers = start_.initial;
+  if (state.last.is_none()) {
+    state.snapshot.peers = start_.initial;
+    state.votes_only_from = std::max(state.votes_only_from, start_.started);
+  }
   if (state.snapshot.index.is_none()) logged_initial_ = state.snapshot.peers;
   origin_ = replica_.facts().nodes->origin_of(replica_.spec.id);
 }

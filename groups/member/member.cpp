@@ -71,6 +71,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   notice_link_events(now);
   candidacy_.stand_soon(core().peers(), now);
   membership_.started();
+  start_.started();
   if (const auto& entry = replica_.entry) {
     entry->loaded_behind(compacted_to);
     entry->set_takes_part(membership_.is_member());
@@ -124,8 +125,7 @@ void member::install(const raft::install_snapshot& snapshot) {
   replica_.release(processor_);
   stop_replicators();
   replica_.core.reset();
-  for (auto& r : std::exchange(proposals_, {})) postpone(std::move(r));
-  postpone(std::exchange(queries_, {}));
+  postpone_collected();
   postpone(reads_.take_all());
   snapshots_.install(snapshot);
 }
@@ -229,6 +229,7 @@ void member::woken() {
   wakes_at_ = clock::time_point::max();
   snapshots_.compact_if_long();  // the log may be kept for a follower that is no longer there
   changes_.look_soon();
+  start_.look_again();
 }
 
 void member::agreed(const codec::agreement& on) {
@@ -272,7 +273,9 @@ void member::flush(clock::time_point now) {
 
   // Requests reach the core only if this replica is able to complete them.
   membership_.update(changes_.may_move(), now);
+  publish_service();
   if (!membership_.is_member()) reject_collected(membership_.rejection());
+  if (start_.holds_requests()) postpone_collected();
   if (const auto outage = control_.update(now)) divert_collected(*outage);
   propose_collected(now);
   if (!queries_.empty()) postpone(reads_.start(core(), std::exchange(queries_, {})));
@@ -290,10 +293,24 @@ void member::flush(clock::time_point now) {
   } while (!writes_.wait(core(), !traced_.empty()));
 
   agreement_.flushed();
+  start_.flushed(now);
   snapshots_.flushed();
   writes_.measure(replica_.leads(), replica_.node.figures->stages);
   proposal_times_.committed(core().commit(), now);
   set_timer(now);
+}
+
+/// Which of a shard's requests stay on this node. A learner may still be catching up. An outgoing
+/// voter is not told when the joint phase ends, and a voter without a leader may have been removed.
+void member::publish_service() {
+  using service = group_entry::service;
+  if (!replica_.entry) return;
+  const auto self = replica_.facts().self;
+  const auto leader = core().soft().leader;
+  const bool counts = leader == self || std::ranges::count(core().peers().voters, self) > 0;
+  if (!counts || replica_.spec.is_stand_in) return replica_.entry->set_serves(service::none);
+  const bool is_current = !leader.is_none() && !start_.holds_requests();
+  replica_.entry->set_serves(is_current ? service::all : service::local_reads);
 }
 
 void member::campaign_if_due(clock::time_point now) {
@@ -427,6 +444,11 @@ void member::reject_collected(const error& why) {
   for (auto& q : std::exchange(queries_, {})) q.done->fail(why);
 }
 
+void member::postpone_collected() {
+  for (auto& r : std::exchange(proposals_, {})) postpone(std::move(r));
+  postpone(std::exchange(queries_, {}));
+}
+
 void member::divert_collected(const processor_outage& outage) {
   for (auto& q : std::exchange(queries_, {})) {
     outage.is_brief ? postpone(std::move(q)) : q.done->fail(outage.why);
@@ -458,6 +480,7 @@ bool member::handle_output(clock::time_point now) {
     snapshots_.export_for(out.snapshots);
     if (!out.committed.empty()) {
       changes_.committed(out.committed);
+      start_.committed(*out.committed.back());
       const auto count = out.committed.size();
       send_entries(replica_.fsm_caller, actors::committed{std::move(out.committed)}, count);
     }
@@ -606,7 +629,7 @@ void member::set_timer(clock::time_point now) {
   if (const auto& entry = replica_.entry) entry->set_dormant(is_dormant_);
   // The ticker keeps each wake-up and its actor until it is due, so "never" must not be a time.
   const auto core_due = is_dormant_ ? clock::time_point::max() : ticks_->after(ticks);
-  wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now),
+  wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now), start_.next_deadline(),
                     membership_.joining_until().value_or(clock::time_point::max()),
                     changes_.next_deadline(ticks_->after(1))}));
 }

@@ -25,6 +25,7 @@
 #include "groups/member/replica_rescue.hpp"
 #include "groups/member/replica_status.hpp"
 #include "groups/member/snapshot_transfers.hpp"
+#include "groups/member/start_report.hpp"
 #include "groups/member/traced_entries.hpp"
 #include "persistence/log_time.hpp"
 
@@ -100,8 +101,10 @@ class member {
   void link_changed(raft::node_id peer, bool is_connected, clock::time_point now);
   void peer_gone(raft::node_id peer, clock::time_point now);
 
+  void publish_service();
   void campaign_if_due(clock::time_point now);
   void reject_collected(const error& why);
+  void postpone_collected();
   void divert_collected(const processor_outage& outage);
   void propose_collected(clock::time_point now);
   void propose_together(std::vector<propose_request> batch, clock::time_point now);
@@ -148,6 +151,7 @@ class member {
   membership_watch membership_{replica_};
   replica_status status_{replica_, agreement_, membership_, reads_};
   membership_changes changes_{replica_, agreement_, membership_, status_};
+  start_report start_{replica_, changes_.plan()};
   replica_rescue rescue_{replica_, agreement_, membership_, changes_};
   snapshot_transfers snapshots_{replica_, agreement_};
   processor_control control_{replica_, agreement_, status_};

@@ -48,6 +48,8 @@ class membership_changes {
   void committed(const raft::entries& entries);
   void applied(const actors::reconfigured& entry);
 
+  /// Null on a node without a group_placement.
+  [[nodiscard]] membership_plan* plan() const { return plan_.get(); }
   /// The newest plan that a leader of this group has acted on; zero if there was none.
   [[nodiscard]] codec::generation generation() const { return generation_; }
   /// Whether the plan may move this replica to another node, while this one stays in the cluster.

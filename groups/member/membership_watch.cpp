@@ -1,25 +1,8 @@
 #include "groups/member/membership_watch.hpp"
 
-#include <algorithm>
-
 #include "actors/logging.hpp"
 
 namespace troupe::groups {
-namespace {
-
-/// A learner may still be catching up. An outgoing voter is not told when the joint phase ends, and
-/// a voter without a leader may have been removed.
-group_entry::service service_of(const replica_parts& replica) {
-  const auto& core = *replica.core;
-  const auto self = replica.facts().self;
-  const bool counts =
-      core.soft().leader == self || std::ranges::count(core.peers().voters, self) > 0;
-  if (!counts || replica.spec.is_stand_in) return group_entry::service::none;
-  return core.soft().leader.is_none() ? group_entry::service::local_reads
-                                      : group_entry::service::all;
-}
-
-}  // namespace
 
 void membership_watch::started() {
   fenced_by_ = replica_.facts().nodes->fenced_by();
@@ -48,7 +31,6 @@ std::optional<clock::time_point> membership_watch::joining_until() const {
 }
 
 void membership_watch::update(bool may_move, clock::time_point now) {
-  if (replica_.entry) replica_.entry->set_serves(service_of(replica_));
   const auto before = status_;
   judge(!may_move, now);
   if (status_ == before) return;

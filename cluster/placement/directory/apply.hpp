@@ -29,6 +29,7 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
 outcome apply(directory& state, const entry_stamp& entry, const activate_version& asked);
 outcome apply(directory& state, const entry_stamp& entry, const remove_app& asked);
 outcome apply(directory& state, const entry_stamp& entry, const remove_group& asked);
+outcome apply(directory& state, const entry_stamp& entry, const report_started& asked);
 
 outcome apply(directory& state, const entry_stamp& entry, const enable_placement& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_paused& asked);

@@ -211,6 +211,16 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_group& as
   return {};
 }
 
+outcome apply(directory& state, const entry_stamp& /*entry*/, const report_started& asked) {
+  auto* group = lookup(state.groups, asked.group);
+  if (group == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
+  if (!group->is_shard() || asked.entry.index.is_none()) {
+    return reject(rejection_code::invalid_argument, {}, asked.group);
+  }
+  if (!group->has_started()) group->started = asked.entry;
+  return {};
+}
+
 outcome apply(directory& state, const entry_stamp& entry, const reset_after_rescue& asked) {
   if (state.mode == placement_mode::running) state.mode = placement_mode::paused;
   for (auto& [id, node] : state.nodes) {

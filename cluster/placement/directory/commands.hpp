@@ -180,11 +180,20 @@ struct report_thawed {
   std::uint64_t number = 0;
 };
 
+// ---- from feature level 7 -----------------------------------------------------------------------
+
+/// From a shard's leader, with an entry that is committed. Only the first report counts.
+struct report_started {
+  group_id group;
+  raft::log_position entry;
+};
+
 /// The position of each alternative is its number in the log: only append.
 using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
                              create_group, adopt_group, activate_version, remove_app, remove_group,
                              enable_placement, set_paused, move_group, cancel_move,
                              report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
-                             begin_resharding, report_built, cancel_resharding, report_thawed>;
+                             begin_resharding, report_built, cancel_resharding, report_thawed,
+                             report_started>;
 
 }  // namespace troupe::placement

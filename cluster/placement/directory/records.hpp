@@ -143,9 +143,13 @@ struct group_record {
   std::map<node_id, deletion_order> retiring;
   /// Of a kind's group: the directory's term when it was created. Zero if it was adopted.
   raft::term created_in{};
+  /// Of a shard, from feature level 7: a committed entry of its log. Every later leader has that
+  /// entry, so an empty replica supports no candidate without it. Zero until a leader reports one.
+  raft::log_position started{};
 
   /// Whether the directory places it. That includes the groups of kinds.
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
+  [[nodiscard]] bool has_started() const { return !started.index.is_none(); }
   /// Whether the node is, or may still be, a member.
   [[nodiscard]] bool counts_on(node_id node) const;
   friend bool operator==(const group_record&, const group_record&) = default;

@@ -141,6 +141,11 @@ void fields(auto& f, codec::is<report_thawed> auto& m) {
   f("number", m.number);
 }
 
+void fields(auto& f, codec::is<report_started> auto& m) {
+  f("group", m.group);
+  f("entry", m.entry, position_rule{});
+}
+
 void fields(auto& f, codec::is<rejection> auto& m) {
   f("code", m.code, up_to(rejection_code::stale_resharding));
   f("node", m.node);

@@ -39,6 +39,24 @@ void fields(auto& f, codec::is<deletion_order> auto& m) {
   f("converged", m.converged, position_rule{});
 }
 
+/// The end of a group's row. Its values are left out as long as they and all that follow are zero.
+struct group_tail_rule {
+  static void write(codec::field_writer& w, const group_record& group) {
+    if (!group.has_started()) return trailing_rule::write(w, group.created_in);
+    w("created_in", group.created_in);
+    position_rule::write(w, group.started);
+  }
+  static void read(codec::field_reader& r, std::string_view field, group_record& group) {
+    if (r.bytes_left() == 0) return;
+    r("created_in", group.created_in);
+    const bool has_start = r.bytes_left() != 0;
+    if (has_start) position_rule::read(r, "started", group.started);
+    if (has_start ? !group.has_started() : group.created_in.is_none()) {
+      r.fail(field, "must be left out");
+    }
+  }
+};
+
 void fields(auto& f, codec::is<group_record> auto& m) {
   f("name", m.name, name_rule);
   f("app", m.app, as::name_or_empty(name_bytes_max));
@@ -53,7 +71,7 @@ void fields(auto& f, codec::is<group_record> auto& m) {
   f("balanced_at_ms", m.balanced_at_ms, as::optional<>{});
   f("leaving", m.leaving, node_list_rule);
   f("retiring", m.retiring, map_rule<as::plain, as::tuple>{nodes_max, {}, {2}});
-  f("created_in", m.created_in, trailing_rule{});
+  f("tail", m, group_tail_rule{});
 }
 
 void fields(auto& f, codec::is<closing_record> auto& m) {
@@ -180,6 +198,7 @@ class row_scope {
   }
   void operator()(const cancel_resharding& asked) { add(row_kind::resharding, asked.app); }
   void operator()(const report_thawed& asked) { add(row_kind::resharding, asked.app); }
+  void operator()(const report_started& asked) { add_group(asked.group); }
 
   std::vector<std::string> keys;
 

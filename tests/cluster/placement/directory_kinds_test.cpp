@@ -37,6 +37,24 @@ TEST_CASE("a group of a kind needs its kind, a free name and running placement")
         rejection_code::placement_paused);
 }
 
+TEST_CASE("the directory keeps the first entry that a shard's leader reports") {
+  fixture f("abc");
+  // Only the row of a kind's group has the term of its creation, which comes before that entry.
+  if (GENERATE(true, false)) {
+    f.given(create_app{"shop", 1, {}});
+    f.given(create_group{"shop:a", {first, ids({1, 2, 3})}});
+  } else {
+    f.add_shards(ids({1, 2, 3}));
+  }
+  const auto group = first;
+  const raft::log_position entry{raft::term{1}, raft::log_index{2}};
+  CHECK(f.submit(report_started{group, {}}) == rejection_code::invalid_argument);
+  CHECK(f.submit(report_started{group_id{7}, entry}) == rejection_code::unknown_group);
+  f.given(report_started{group, entry});
+  f.given(report_started{group, {raft::term{3}, raft::log_index{9}}});
+  CHECK(f.group(group).started == entry);
+}
+
 TEST_CASE("a removed group's name is free once a majority of its voters has deleted it") {
   with_kind f;
   const create_group again{"shop:a", {second, ids({1, 2, 3})}};

@@ -225,6 +225,20 @@ TEST_CASE("shard replicas: they start without the directory, and only a current 
   CHECK(n.replicas->unaccounted().empty());
 }
 
+TEST_CASE("shard replicas: an initial member without entries starts only after a current read") {
+  shard_node n;
+  REQUIRE(n.settle().failure.ok());
+  n.use(first);
+  n.restart();
+  const auto next = n.replicas->settle(n.replicas->all(), {});
+  CHECK(n.running() == group_ids{first});
+  REQUIRE(next.to_read == group_ids{second});
+
+  n.replicas->settle({}, next.to_read);
+  CHECK(n.replicas->settle(n.replicas->all(), {}).to_read.empty());
+  CHECK(n.running() == group_ids{first, second});
+}
+
 TEST_CASE("shard replicas: nothing is deleted until the replica has stopped") {
   shard_node n;
   n.create_and_use();

@@ -1,0 +1,53 @@
+// start_report: has the cluster record that a shard has started, before the shard serves its first
+// request. Otherwise two replicas that were rolled back to before that, or had not begun, could
+// elect each other and start it again (docs/internals/placement.md). Independent of where the
+// record is kept.
+#pragma once
+
+#include "groups/group_placement.hpp"
+#include "groups/member/replica_parts.hpp"
+
+namespace troupe::groups {
+
+class start_report {
+ public:
+  /// `plan` may be null, and must outlive this object.
+  start_report(const replica_parts& replica, membership_plan* plan)
+      : replica_(replica), plan_(plan) {}
+
+  /// A replica with entries holds nothing back: its shard may be older than these records, and must
+  /// not depend on the directory's quorum.
+  void started() {
+    look_again();
+    holds_requests_ = is_awaited_ && replica_.core->status().last.is_none();
+  }
+  /// The record may have changed.
+  void look_again() {
+    is_awaited_ = plan_ != nullptr && plan_->awaits_start();
+    holds_requests_ = holds_requests_ && is_awaited_;
+  }
+  [[nodiscard]] bool holds_requests() const { return holds_requests_; }
+
+  void committed(const raft::entry& last) { committed_ = {last.term, last.index}; }
+  /// Call it after the core's output has been handled.
+  void flushed(clock::time_point now) {
+    if (now < next_deadline()) return;
+    plan_->report_start(committed_);
+    repeat_at_ = now + replica_.facts().election_timeout();
+  }
+  /// The latest time for the next flush, also in a quiesced group.
+  [[nodiscard]] clock::time_point next_deadline() const {
+    const bool reports = is_awaited_ && replica_.leads() && !committed_.index.is_none();
+    return reports ? repeat_at_ : clock::time_point::max();
+  }
+
+ private:
+  const replica_parts& replica_;
+  membership_plan* plan_;
+  bool is_awaited_ = false;
+  bool holds_requests_ = false;
+  raft::log_position committed_;
+  clock::time_point repeat_at_{};
+};
+
+}  // namespace troupe::groups
