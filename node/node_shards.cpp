@@ -245,7 +245,8 @@ void node::internals::start_replica_keeper() {
       *system_,
       groups::shard_replicas::parts{facts->self, facts->birth, log, states,
                                     std::make_shared<host>(*this)},
-      cluster, fatal);
+      cluster, fatal,
+      options.lease_reads ? facts->election_timeout() : std::chrono::milliseconds{});
 }
 
 /// Cannot fail: if the registry exits first, its successor finds the shard in `specs`.

@@ -13,8 +13,8 @@ namespace troupe::groups {
 
 replica_keeper::replica_keeper(caf::actor_system& system, shard_replicas::parts node,
                                std::shared_ptr<cluster_directory> cluster,
-                               actors::fatal_handler fatal)
-    : cluster_(std::move(cluster)), host_(node.host), fatal_(std::move(fatal)) {
+                               actors::fatal_handler fatal, std::chrono::milliseconds lease)
+    : cluster_(std::move(cluster)), host_(node.host), fatal_(std::move(fatal)), lease_(lease) {
   subscription_ = cluster_->subscribe([inbox = inbox_](const directory_change& change) {
     inbox.post([&](replica_events& events) {
       events.is_all_due = events.is_all_due || change.is_reloaded || change.has_nodes_or_apps;
@@ -61,6 +61,8 @@ replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_p
     retry_at_ = actors::loop_actor::idle;
     due.merge(std::exchange(to_retry_, {}));
   }
+  lease_ended_ = expire_leases(now);
+  due.insert(lease_ended_.begin(), lease_ended_.end());
   group_ids current;
   if (const auto has_read = events.has_read) {
     (*has_read ? current : to_retry_).merge(std::exchange(reading_, {}));
@@ -85,7 +87,9 @@ replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_p
   }
   if (!is_done || !to_retry_.empty()) retry_at_ = std::min(retry_at_, now + retry_pause);
   for (const auto& waiter : events.waiting) waiter->answer(response{});
-  return retry_at_;
+  auto next = retry_at_;
+  for (const auto& [id, until] : leased_until_) next = std::min(next, until);
+  return next;
 }
 
 bool replica_keeper::settle(shard_replicas& replicas, const group_ids& due,
@@ -119,9 +123,28 @@ void replica_keeper::read_directory() {
   reading_.swap(to_read_);
 }
 
+/// Thesis §6.4.1: a leader with a lease serves reads without its followers. A removal is complete
+/// once a majority has confirmed it, and each lease rests on one of those nodes. So none is left if
+/// each of them waits, from when its replica has stopped, until its own promise has run out.
+bool replica_keeper::awaits_lease(raft::group_id id) {
+  if (lease_.count() == 0 || lease_ended_.contains(id)) return false;
+  // Not the time of this step, which began before the replica stopped.
+  leased_until_.try_emplace(id, std::chrono::steady_clock::now() + lease_);
+  return true;
+}
+
+group_ids replica_keeper::expire_leases(time_point now) {
+  group_ids ended;
+  std::erase_if(leased_until_, [&](const auto& lease) {
+    return now >= lease.second && ended.insert(lease.first).second;
+  });
+  return ended;
+}
+
 void replica_keeper::confirm(const placement::confirm_deletion& deleted) {
   const auto id = deleted.group;
-  if (!confirming_.insert(id).second) return;
+  const bool is_removal = deleted.order == placement::generation{};
+  if ((is_removal && awaits_lease(id)) || !confirming_.insert(id).second) return;
   cluster_->propose(deleted, std::nullopt, [inbox = inbox_, id](const directory_result&) {
     inbox.post([id](replica_events& events) { events.confirmed.insert(id); });
   });

@@ -10,6 +10,8 @@
 //            disk error stops the node
 #pragma once
 
+#include <chrono>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -33,8 +35,10 @@ struct replica_events {
 
 class replica_keeper {
  public:
+  /// `lease` is how long a leader may serve reads without asking this node; zero without leases.
   replica_keeper(caf::actor_system& system, shard_replicas::parts node,
-                 std::shared_ptr<cluster_directory> cluster, actors::fatal_handler fatal);
+                 std::shared_ptr<cluster_directory> cluster, actors::fatal_handler fatal,
+                 std::chrono::milliseconds lease = {});
 
   /// The program has registered another app.
   void app_added();
@@ -53,10 +57,13 @@ class replica_keeper {
   bool settle(shard_replicas& replicas, const group_ids& due, const group_ids& current);
   void read_directory();
   void confirm(const placement::confirm_deletion& deleted);
+  [[nodiscard]] bool awaits_lease(raft::group_id id);
+  [[nodiscard]] group_ids expire_leases(time_point now);
 
   std::shared_ptr<cluster_directory> cluster_;
   std::weak_ptr<replica_host> host_;
   actors::fatal_handler fatal_;
+  const std::chrono::milliseconds lease_;
   std::shared_ptr<void> subscription_;
 
   // Only the loop uses these.
@@ -66,6 +73,9 @@ class replica_keeper {
   group_ids reading_;
   group_ids confirming_;
   group_ids to_retry_;
+  /// Of removed groups: until when a leader may rely on the replica that this node has stopped.
+  std::map<raft::group_id, time_point> leased_until_;
+  group_ids lease_ended_;  ///< in this step
   time_point retry_at_ = actors::loop_actor::idle;
 
   mutable std::mutex guard_;  ///< of the next field
