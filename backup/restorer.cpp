@@ -755,6 +755,7 @@ void restorer::give_way(const restore_plan& plan) {
 }
 
 void restorer::discard_accepted() {
+  *node_->inside().is_restoring = false;
   std::error_code ignored;
   // Atomic: a node that found only part of it at startup could neither continue nor start over.
   std::filesystem::rename(accepted(), incoming(), ignored);
@@ -785,6 +786,7 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
   if (due.empty()) {
     return;
   }
+  *node_->inside().is_restoring = true;
   if (due.front().step == restore_step::take_state) {
     if (const auto why = take_states(due); !why.empty()) {
       actors::log_warning("restoring a backup: {}; retrying", why);

@@ -63,6 +63,8 @@ enum class feature : std::uint8_t {
   kinds = 6,
   /// The directory records that a shard has started, so that empty replicas cannot start it again.
   start_records = 7,
+  /// Without placement, shards follow the members that the directory records for the cluster.
+  cluster_members = 7,
 
   // ---- durable actors ---------------------------------------------------------------------------
   /// Groups can be the shards of an app or of the key-value store.

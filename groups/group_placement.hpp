@@ -67,6 +67,8 @@ class membership_plan {
                                        time_point now) = 0;
   /// The replica takes no steps for now, so what it has seen of its followers goes out of date.
   virtual void pause() = 0;
+  /// Whether the plan for this shard only follows the cluster's members, and so moves no replica.
+  [[nodiscard]] virtual bool is_on_every_node() const { return false; }
 
   /// Whether the cluster has yet to record that the group has committed an entry. The group actor
   /// gets `due` when it has.

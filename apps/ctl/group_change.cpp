@@ -1,5 +1,6 @@
 #include "apps/ctl/group_change.hpp"
 
+#include <algorithm>
 #include <iostream>
 #include <thread>
 
@@ -39,6 +40,38 @@ bool has_applied_removal(const session& s, const std::string& endpoint, std::uin
   return is_in_another;
 }
 
+/// A node cannot watch its own removal to the end. False if no other endpoint is left.
+bool avoid_removed_endpoints(session& s, const member_changes& changes) {
+  for (const auto& endpoint : std::vector(s.client.endpoints())) {
+    const auto node = ask_for_json(s, endpoint, "/admin/v1/node");
+    const auto removes_it = [&node](const member_change& change) {
+      return change.op == member_op::remove && node.contains("id") && node.at("id") == change.id;
+    };
+    if (std::ranges::none_of(changes, removes_it)) continue;
+    if (s.client.endpoints().size() == 1) return false;
+    s.client.drop(endpoint);
+  }
+  return true;
+}
+
+/// Returns a group that has not followed in time, or "".
+raft::expected<std::string, failure> wait_for_following(session& s, const member_changes& changes) {
+  std::size_t fewest = SIZE_MAX;
+  std::string stuck;
+  for (auto progressed = clock::now(); clock::now() < progressed + s.client.timeout();
+       std::this_thread::sleep_for(pause_between_tries)) {
+    const auto shown = send_for_json(s, {"GET", "/admin/v1/members", {}, {}});
+    if (!shown) return raft::unexpected<failure>(shown.error());
+    if (!is_recorded(*shown, changes)) continue;
+    const std::size_t left = shown->at("groups_left");
+    if (left == 0) return std::string();
+    stuck = shown->at("example");
+    if (left < fewest) progressed = clock::now();
+    fewest = std::min(fewest, left);
+  }
+  return stuck;
+}
+
 }  // namespace
 
 raft::expected<meant_groups, failure> member_groups(session& s, const std::string& group) {
@@ -51,9 +84,20 @@ raft::expected<meant_groups, failure> member_groups(session& s, const std::strin
     // A group that is not founded yet will get the members of an older one.
     const bool is_not_founded =
         each.value("term", std::uint64_t{1}) == 0 && has_problem(each, "not_founded");
-    if (!is_not_founded) meant.names.push_back(each.at("name"));
+    if (is_not_founded) continue;
+    meant.names.push_back(each.at("name"));
+    if (each.contains("app")) meant.shards.insert(meant.names.back());
   }
+  meant.shards_follow =
+      answer->contains("shards_follow_members") && meant.shards.size() < meant.names.size();
+  if (!meant.shards_follow) meant.shards.clear();
   return meant;
+}
+
+std::vector<std::string> meant_groups::without_shards() const {
+  auto others = names;
+  std::erase_if(others, [this](const auto& name) { return shards.contains(name); });
+  return others;
 }
 
 raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
@@ -161,6 +205,22 @@ raft::expected<group_outcome, failure> change_group(session& s, const std::strin
     }
     std::this_thread::sleep_for(pause_between_tries);
   }
+}
+
+raft::expected<std::set<std::string>, failure> await_shards(session& s,
+                                                            const member_changes& changes) {
+  std::set<std::string> differing;
+  if (!avoid_removed_endpoints(s, changes)) return differing;
+  const auto stuck = wait_for_following(s, changes);
+  if (!stuck) return raft::unexpected<failure>(stuck.error());
+  if (!stuck->empty()) differing.insert(*stuck);  // the listing lacks those that its node lacks
+  const auto listing = groups_of_a_member(s);
+  if (!listing) return raft::unexpected<failure>(listing.error());
+  for (const auto& each : listing->at("groups")) {
+    if (!each.contains("app") || is_recorded(each, changes)) continue;
+    differing.insert(each.at("name").get<std::string>());
+  }
+  return differing;
 }
 
 std::string address_known_at(const session& s, const std::string& endpoint, std::uint64_t id) {

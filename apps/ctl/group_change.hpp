@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,12 @@ enum class group_outcome { done, already };
 
 struct meant_groups {
   std::vector<std::string> names;
-  bool is_placed = false;  ///< all groups are meant, and placement decides their members
+  bool is_placed = false;          ///< all groups are meant, and placement decides their members
+  bool shards_follow = false;      ///< by themselves, after the other groups have changed
+  std::set<std::string> shards{};  ///< then those among `names`, with the groups of kinds
+
+  /// The groups that a command has to change.
+  [[nodiscard]] std::vector<std::string> without_shards() const;
 };
 
 /// The given group, or all groups that are on every node if none is given.
@@ -50,6 +56,12 @@ std::optional<failure> rejection_of(const session& s, std::uint64_t id);
 raft::expected<group_outcome, failure> change_group(session& s, const std::string& group,
                                                     const member_changes& changes,
                                                     const std::string& transition);
+
+/// Once the other groups have these changes: waits until the shards have followed, including those
+/// that were created meanwhile. The timeout starts again whenever fewer are left. Returns those
+/// that the caller must change itself: they are stuck, or an operator has changed them alone.
+raft::expected<std::set<std::string>, failure> await_shards(session& s,
+                                                            const member_changes& changes);
 
 /// The address that `endpoint` has for node `id`; empty if it has none or does not respond.
 std::string address_known_at(const session& s, const std::string& endpoint, std::uint64_t id);

@@ -131,6 +131,16 @@ bool is_done(const json& shown, const member_changes& changes, const std::string
                      [&](const auto& change) { return is_done(shown, change); });
 }
 
+bool is_recorded(const json& shown, const member_changes& changes) {
+  return std::ranges::all_of(changes, [&](const member_change& change) {
+    const auto* member = find_member(shown, change.id);
+    if (member == nullptr || change.op == member_op::remove) {
+      return member == nullptr && change.op == member_op::remove;
+    }
+    return change.op == member_op::add || member->at("voter") == (change.op == member_op::promote);
+  });
+}
+
 bool is_settled(const json& shown) {
   return shown.at("committed").get<bool>() && !shown.at("joint").get<bool>();
 }

@@ -46,6 +46,10 @@ nlohmann::json body_of(const member_changes& changes, const std::string& transit
 bool is_done(const nlohmann::json& shown, const member_changes& changes,
              const std::string& transition);
 
+/// Whether `shown` has these changes: the response to GET /admin/v1/members, or a listed group.
+/// A node that is added may have any role, because its promotion follows by itself.
+bool is_recorded(const nlohmann::json& shown, const member_changes& changes);
+
 /// Whether the configuration is final. A node shows one as soon as it is in its log, where a new
 /// leader may still replace it.
 bool is_settled(const nlohmann::json& shown);

@@ -5,6 +5,7 @@
 
 #include "actors/gather.hpp"
 #include "cluster/directory/following_rules.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "groups/peers/next_book.hpp"
 #include "raft/rescue.hpp"
@@ -113,6 +114,7 @@ directory_follower::directory_follower(const cluster_parts& node,
     : facts_(node.facts),
       groups_(node.groups),
       cluster_(node.cluster),
+      is_restoring_(node.is_restoring),
       backend_(std::move(backend)),
       others_(std::move(others)) {}
 
@@ -139,13 +141,22 @@ raft::configuration directory_follower::wanted_members(
                           nodes.voters_after(followed_voters(of_reference), clock::now()));
 }
 
+std::optional<raft::configuration> directory_follower::unrecorded_members(
+    raft::group_id reference, const raft::configuration& peers) const {
+  std::optional<raft::configuration> members;
+  if (*is_restoring_ || !directory_supports(*groups_, codec::feature::cluster_members)) return {};
+  cluster_->read([&](const auto& state) { members = members_to_record(state, reference, peers); });
+  return members;
+}
+
 bool directory_follower::is_behind() const {
   const auto& nodes = *facts_->nodes;
   if (!nodes.founding_of(placement::directory_group).is_founded || !can_follow()) return false;
   const auto group = reference();
   const auto peers = group ? nodes.configuration_of(group->id()) : raft::configuration{};
   return !peers.voters.empty() &&
-         wanted_members(peers) != nodes.configuration_of(placement::directory_group);
+         (wanted_members(peers) != nodes.configuration_of(placement::directory_group) ||
+          unrecorded_members(group->id(), peers));
 }
 
 bool directory_follower::can_follow() const {
@@ -197,8 +208,13 @@ void directory_follower::send_wanted(completion done) const {
     const auto wanted = self->wanted_members(peers);
     auto book = self->facts_->nodes->book_of(wanted.members());
     mark_to_vote(book, wanted.voters);
-    self->ask_all(codec::encode_book(book),
-                  [reply](std::string_view progress) { respond_with(reply, progress); });
+    const auto follow = [self, reply, request = codec::encode_book(book)] {
+      self->ask_all(request, [reply](std::string_view progress) { respond_with(reply, progress); });
+    };
+    const auto members = self->unrecorded_members(status.id, peers);
+    if (!members) return follow();
+    self->cluster_->propose(placement::set_members{*members}, std::nullopt,
+                            [follow](const directory_result& /*asked again*/) { follow(); });
   };
   as_leader_of(reference(), std::move(done), std::move(send));
 }

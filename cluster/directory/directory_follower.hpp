@@ -1,5 +1,5 @@
 // directory_follower: while placement is disabled, gives the directory the members of the ordinary
-// groups (following_rules.hpp). Independent of the directory's records.
+// groups, and has it record them for the shards (following_rules.hpp).
 //
 // Only leaders are sure to know a current configuration. So any node asks the reference group's
 // leader to send the wanted members to the directory's leader, which takes one step (part
@@ -8,8 +8,10 @@
 // Thread-safe and non-blocking; each call has at most two requests per node in flight.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -48,13 +50,16 @@ class directory_follower : public std::enable_shared_from_this<directory_followe
 
   [[nodiscard]] group_entry_ptr reference() const;
   [[nodiscard]] raft::configuration wanted_members(const raft::configuration& of_reference) const;
+  [[nodiscard]] std::optional<raft::configuration> unrecorded_members(
+      raft::group_id reference, const raft::configuration& peers) const;
   void ask_all(const std::string& request, responded done) const;
   void send_wanted(completion done) const;
   void take_step(const codec::address_book& book, completion done) const;
 
   std::shared_ptr<const node_facts> facts_;
   std::shared_ptr<const local_groups> groups_;
-  std::shared_ptr<const cluster_directory> cluster_;
+  std::shared_ptr<cluster_directory> cluster_;
+  std::shared_ptr<const std::atomic<bool>> is_restoring_;
   std::shared_ptr<local_backend> backend_;
   std::shared_ptr<neighbours> others_;
 };

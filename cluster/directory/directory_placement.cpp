@@ -20,7 +20,7 @@ void wake_replicas(const local_groups& local, link_events& events, const directo
   if (change.is_reloaded || change.has_nodes_or_apps) {
     // The replica watch decides on versions.
     for (const auto& entry : local.all()) entry->monitor()->mark_changed();
-    events.look_again();
+    return events.look_again();  // in turn, because thousands of groups may have changed
   }
   for (const auto id : change.groups) {
     const auto entry = local.find(id);

@@ -50,6 +50,7 @@ std::optional<codec::feature> feature_needed_by(const placement::command& asked)
   if (std::holds_alternative<placement::report_started>(asked)) {
     return codec::feature::start_records;
   }
+  if (std::holds_alternative<placement::set_members>(asked)) return codec::feature::cluster_members;
   return std::nullopt;
 }
 

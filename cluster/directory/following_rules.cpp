@@ -48,6 +48,35 @@ bool may_change_voters(const placement::node_list& from, const placement::node_l
          std::ranges::none_of(from, awaits_demotion);
 }
 
+std::optional<raft::configuration> members_to_record(const placement::directory& state,
+                                                     raft::group_id reference,
+                                                     const raft::configuration& peers) {
+  // A shard cannot follow itself, so a cluster without another group has no members to record.
+  const auto* record = placement::lookup(state.groups, reference);
+  if (record == nullptr || record->is_shard()) {
+    const auto is_plain = [](const auto& group) {
+      return !group.second.is_shard() && group.first != placement::directory_group;
+    };
+    if (!state.has_members() || std::ranges::any_of(state.groups, is_plain)) return std::nullopt;
+    return raft::configuration{};
+  }
+  // A restore leaves one voter for a while. The groups that it does not replace must keep theirs.
+  // An operator who demotes voters one by one passes through two.
+  const auto is_member = [&](raft::node_id id) { return peers.contains(id); };
+  if (peers.voters.size() == 1 && state.members.voters.size() > 2 &&
+      std::ranges::all_of(state.members.voters, is_member)) {
+    return std::nullopt;
+  }
+  const auto is_unknown = [&](raft::node_id id) { return !state.nodes.contains(id); };
+  auto wanted = followed_members(peers, {});
+  std::erase_if(wanted.learners, is_unknown);
+  if (state.mode != placement::placement_mode::disabled || wanted.voters.empty() ||
+      std::ranges::any_of(wanted.voters, is_unknown) || wanted == state.members) {
+    return std::nullopt;
+  }
+  return wanted;
+}
+
 following_step next_following_step(const raft::configuration& wanted,
                                    const raft::core_status& leader,
                                    const placement::node_list& connected, std::uint64_t lag_max) {

@@ -4,10 +4,12 @@
 // The directory has the voters of one ordinary group, the *reference*, so it has a quorum whenever
 // that group has. The other members of any group are its learners. Voters change in the directory
 // first: tools watch only the ordinary groups, and an operator may destroy the next node as soon as
-// those show the change.
+// those show the change. From feature level 7, the shards follow the reference too, through the
+// members that the directory records.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "cluster/placement/directory/records.hpp"
 #include "codec/membership.hpp"
@@ -28,6 +30,13 @@ raft::configuration followed_members(const raft::configuration& reference,
 bool may_change_voters(const placement::node_list& from, const placement::node_list& to,
                        const raft::configuration& of_directory,
                        const placement::node_list& unreachable);
+
+/// The members that the directory should record for the shards, given the `peers` of the group
+/// `reference`. None if it has them, has to wait for a voter to register, or `peers` may be
+/// those of a restore.
+std::optional<raft::configuration> members_to_record(const placement::directory& state,
+                                                     raft::group_id reference,
+                                                     const raft::configuration& peers);
 
 struct following_step {
   bool is_done = false;  ///< the rest, if any, has to wait for a node that is down

@@ -11,7 +11,7 @@ namespace {
 /// Restore and rescue pause placement and then change configurations themselves. A pause lets only
 /// the moves in progress finish.
 bool is_reconciled(const placement::directory& state, const placement::group_record& group) {
-  return state.mode == placement::placement_mode::running ||
+  return state.mode == placement::placement_mode::running || state.is_following(group) ||
          (state.mode == placement::placement_mode::paused && !group.is_converged);
 }
 
@@ -33,6 +33,12 @@ std::optional<placement::group_record> reconciler::desired() const {
     if (group != nullptr && is_reconciled(state, *group)) found = *group;
   });
   return found;
+}
+
+bool reconciler::is_on_every_node() const {
+  bool has_members = false;
+  cluster_->read([&](const placement::directory& state) { has_members = state.has_members(); });
+  return has_members;
 }
 
 bool reconciler::awaits_start() const {

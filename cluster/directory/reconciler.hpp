@@ -28,6 +28,7 @@ class reconciler final : public membership_plan {
   [[nodiscard]] step next_step(raft::core& core, codec::generation recorded,
                                clock::time_point now) override;
   void pause() override { round_.reset(); }
+  [[nodiscard]] bool is_on_every_node() const override;
   [[nodiscard]] bool awaits_start() const override;
   void report_start(raft::log_position entry) override;
 

@@ -63,12 +63,16 @@ void correct_voters(const placement::directory& state, const actual_groups& actu
            std::ranges::all_of(nodes, [&](raft::node_id id) { return members.contains(id); });
   };
   for (const auto& [id, group] : state.groups) {
+    // Its leader reports its voters, unless it has none and the record keeps a former node.
+    const bool follows_members = state.is_following(group);
+    const bool is_stuck = !are_members(group.possible_voters) && are_members(state.members.voters);
+    if (follows_members && !is_stuck) continue;
     auto voters = actual.configuration_of(id).voters;
     // A group that does not run here must not keep a former node in the records.
     if (!are_members(voters)) {
       voters = are_members(group.desired.voters) ? group.desired.voters : members.voters;
     }
-    if (voters != group.desired.voters && are_recorded(state, voters)) {
+    if ((follows_members || voters != group.desired.voters) && are_recorded(state, voters)) {
       commands.emplace_back(adoption(id, group.name, std::move(voters)));
     }
   }

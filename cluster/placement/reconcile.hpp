@@ -41,7 +41,7 @@ struct reconcile_step {
   raft::configuration_change change;
 };
 
-/// `group` may come from a stale replica of the directory. Not for use while placement is disabled.
+/// `group` may come from a stale replica of the directory.
 reconcile_step reconcile(const group_record& group, const leader_view& leader);
 
 }  // namespace troupe::placement

@@ -24,7 +24,8 @@ replica_action with_replica(node_id self, const group_view& view, const stored_r
                                                : replica_action::keep;
   }
   if (stored.would_start_empty && !view.is_linearizable) return replica_action::read_directory;
-  const bool is_expected = view.record != nullptr && view.record->counts_on(self);
+  const bool is_expected =
+      view.record != nullptr && (view.is_on_every_node || view.record->counts_on(self));
   return is_expected ? replica_action::keep : replica_action::keep_and_report;
 }
 
@@ -37,9 +38,8 @@ replica_action without_replica(node_id self, const group_view& view, const store
     if (deleted < order->generation) return replica_action::write_tombstone;
     return deleted == order->generation ? replica_action::confirm_deletion : replica_action::none;
   }
-  if (!view.record->desired.contains(self) || view.record->generation <= deleted) {
-    return replica_action::none;
-  }
+  const bool is_wanted = view.is_on_every_node || view.record->desired.contains(self);
+  if (!is_wanted || view.record->generation <= deleted) return replica_action::none;
   return view.is_linearizable ? replica_action::create : replica_action::read_directory;
 }
 
@@ -56,6 +56,7 @@ group_view view_of(const directory& state, group_id group, node_id self, std::ui
   view.is_awaited = closing != nullptr && has(closing->awaited, self);
   const auto* node = lookup(state.nodes, self);
   view.is_admitted = node != nullptr && node->description.storage_id == storage_id;
+  view.is_on_every_node = node != nullptr && state.has_members();
   return view;
 }
 

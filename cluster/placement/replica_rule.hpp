@@ -35,6 +35,8 @@ struct group_view {
   bool is_admitted = false;      ///< the directory knows this node with its current storage ID
   bool is_linearizable = false;  ///< read after a read index, for this decision
   bool is_awaited = false;       ///< the group is closing, and waits for this node
+  /// Without placement a tool may add any node to the group, so each has a replica that waits.
+  bool is_on_every_node = false;
 };
 
 /// `stored` is needed to recognize that a kind's group was removed.

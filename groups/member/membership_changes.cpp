@@ -115,6 +115,15 @@ void membership_changes::change(change_request&& r) {
       why.code != error_code::ok) {
     return r.done->fail(std::move(why));
   }
+  // A tool that changes each group itself races with the plan, which may have promoted the node.
+  const auto adds_voter_again = [this, &core](const codec::wanted_change& c) {
+    return c.kind == raft::change_kind::add_learner && core.peers().is_voter(c.id) &&
+           !c.address.empty() && c.address == replica_.facts().address_of(c.id);
+  };
+  if (is_on_every_node_ && replica_.leads() && r.wanted.changes.size() == 1 &&
+      adds_voter_again(r.wanted.changes.front())) {
+    return r.done->answer(response{});
+  }
   const auto stage = staged(r.wanted, core.peers(), to_vote_);
   raft::configuration_change wanted{
       .transition = stage.first.transition, .changes = {}, .context = {}};
@@ -164,6 +173,11 @@ void membership_changes::decline(change_request&& r, const raft::refusal& why) c
 }
 
 // ---- the leader's own steps --------------------------------------------------------------------
+
+void membership_changes::look_soon() {
+  next_plan_step_ = {};
+  is_on_every_node_ = plan_ && replica_.spec.is_shard() && plan_->is_on_every_node();
+}
 
 void membership_changes::update(clock::time_point now) {
   gate_.resume(*replica_.core, replica_.spec.name, now,

@@ -37,7 +37,7 @@ class membership_changes {
   /// Call it in every flush.
   void update(clock::time_point now);
   /// The plan may have changed, or this replica has become the leader.
-  void look_soon() { next_plan_step_ = {}; }
+  void look_soon();
   /// The latest time for the next update(), also in a quiesced group.
   [[nodiscard]] clock::time_point next_deadline(clock::time_point next_tick) const;
 
@@ -54,7 +54,7 @@ class membership_changes {
   [[nodiscard]] codec::generation generation() const { return generation_; }
   /// Whether the plan may move this replica to another node, while this one stays in the cluster.
   [[nodiscard]] bool may_move() const {
-    return replica_.spec.is_shard() && generation_ != codec::generation{};
+    return replica_.spec.is_shard() && generation_ != codec::generation{} && !is_on_every_node_;
   }
   /// What an entry that leaves exactly `peers` carries besides them.
   [[nodiscard]] raft::bytes context_of_survivors(const raft::configuration& peers);
@@ -87,6 +87,7 @@ class membership_changes {
   std::unique_ptr<membership_plan> plan_;  ///< null on a node without a group_placement
   clock::time_point next_plan_step_ = clock::time_point::max();
   codec::generation generation_;
+  bool is_on_every_node_ = false;  ///< see membership_plan
 };
 
 }  // namespace troupe::groups

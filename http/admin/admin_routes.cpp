@@ -55,6 +55,11 @@ response describe_groups(const node_status& node, const kind_sums& kinds,
   }
   const auto mode = directory ? directory->mode() : placement::placement_mode::disabled;
   if (mode != placement::placement_mode::disabled) all["placement"] = name_of(mode);
+  if (directory) {
+    directory->read([&](const placement::directory& state) {
+      if (state.has_members()) all["shards_follow_members"] = true;
+    });
+  }
   return json_answer(all);
 }
 

@@ -255,4 +255,23 @@ node_description_result describe_drain(const cluster_survey& survey, raft::node_
               {"obstacles", describe_waits(state, status->obstacles)}};
 }
 
+nlohmann::ordered_json describe_cluster_members(const placement::directory& state) {
+  nlohmann::ordered_json shown{
+      {"members", nlohmann::ordered_json::array()}, {"groups_left", 0}, {"example", nullptr}};
+  for (const auto id : state.members.members()) {
+    shown["members"].push_back({{"id", id.value()}, {"voter", state.members.is_voter(id)}});
+  }
+  std::size_t left = 0;
+  for (const auto& [id, group] : state.groups) {
+    // A group that no program has cannot change, and does so when its processor returns.
+    const auto runs_it = [&state, &app = group.app](const auto& node) {
+      return state.members.contains(node.first) && node.second.has_app(state.apps.at(app));
+    };
+    if (!state.is_following(group) || std::ranges::none_of(state.nodes, runs_it)) continue;
+    if (left++ == 0) shown["example"] = group.name;
+  }
+  shown["groups_left"] = left;
+  return shown;
+}
+
 }  // namespace troupe::http

@@ -25,6 +25,8 @@ struct cluster_survey {
 
 nlohmann::ordered_json describe_placement(const cluster_survey& survey);
 nlohmann::ordered_json describe_plan(const cluster_survey& survey);
+/// The members that the shards follow without placement, and the shards that have yet to.
+nlohmann::ordered_json describe_cluster_members(const placement::directory& state);
 
 using node_description_result = raft::expected<nlohmann::ordered_json, placement::rejection>;
 node_description_result describe_drain(const cluster_survey& survey, raft::node_id node);

@@ -257,7 +257,22 @@ handler membership_change(const source_ptr& from, const placement_source::node_c
   };
 }
 
+void show_cluster_members(const source_ptr& from, const exchange_ptr& call) {
+  if (!require_directory(*from, call)) return;
+  from->directory->catch_up([from, call](const error& why) {
+    if (why.code != error_code::ok) return call->respond(answer_of(why));
+    post_aside(call, [from, call] {
+      nlohmann::ordered_json shown;
+      from->directory->read([&](const auto& state) { shown = describe_cluster_members(state); });
+      call->respond(json_answer(shown));
+    });
+  });
+}
+
 void add_placement_routes(router& routes, const source_ptr& from) {
+  routes.add("GET", "/admin/v1/members", [from](const exchange_ptr& call, const std::string&) {
+    show_cluster_members(from, call);
+  });
   routes.add("GET", "/admin/v1/placement",
              [from](const exchange_ptr& call, const std::string&) { show_placement(from, call); });
   routes.add("GET", "/admin/v1/placement/plan", [from](const exchange_ptr& call, const auto&) {

@@ -61,6 +61,20 @@ outcome change_placed_members(session& s, const wanted_members& wanted) {
        "or group move"});
 }
 
+void report_group(const session& s, const std::string& group,
+                  const raft::expected<group_outcome, failure>& done, const wanted_members& wanted,
+                  json& report) {
+  std::string state = "failed";
+  if (done) state = *done == group_outcome::done ? "done" : "already";
+  report.push_back({{"group", group},
+                    {"result", state},
+                    {"error", done ? json(nullptr) : json(done.error().message)}});
+  if (s.output == output_format::json) return;
+  std::cout << group << ": ";
+  if (done) std::cout << (state == "done" ? wanted.done : "nothing to do") << std::endl;
+  if (!done) std::cout << "failed: " << done.error().message << std::endl;
+}
+
 /// Checks all groups first. Goes on with the other groups when one fails, unless a new node is
 /// rejected, and ends with the first failure's code.
 outcome change_members(session& s, const wanted_members& wanted) {
@@ -80,21 +94,29 @@ outcome change_members(session& s, const wanted_members& wanted) {
   auto report = json::array();
   std::optional<failure> rejection;
   std::optional<failure> first_failure;
-  for (const auto& group : groups->names) {
-    if (rejection) break;
+  auto so_far = group_outcome::already;
+  const auto change_one = [&](const std::string& group, bool is_shard) {
+    if (rejection) return;
     auto done = take_steps(s, group, wanted);
+    if (!done && is_shard && done.error().code == "unknown_group") return;  // removed meanwhile
     if (!done) rejection = rejection_behind(s, done.error(), wanted);
     if (rejection) done = raft::unexpected<failure>(*rejection);
-    std::string result = "failed";
-    if (done) result = *done == group_outcome::done ? "done" : "already";
-    report.push_back({{"group", group},
-                      {"result", result},
-                      {"error", done ? json(nullptr) : json(done.error().message)}});
     if (!done && !first_failure) first_failure = done.error();
-    if (s.output == output_format::json) continue;
-    std::cout << group << ": ";
-    if (done) std::cout << (result == "done" ? wanted.done : "nothing to do") << std::endl;
-    if (!done) std::cout << "failed: " << done.error().message << std::endl;
+    if (done && *done == group_outcome::done) so_far = *done;
+    report_group(s, group, done, wanted, report);
+  };
+  // Shards do not follow into a joint configuration, so a command changes each as well.
+  const bool is_joint = wanted.transition == "explicit" || wanted.steps.back().empty();
+  for (const auto& group : is_joint ? groups->names : groups->without_shards()) {
+    change_one(group, groups->shards.contains(group));
+  }
+  if (groups->shards_follow && !is_joint && !first_failure) {
+    const auto differing = await_shards(s, wanted.steps.back());
+    if (!differing) return raft::unexpected<failure>(differing.error());
+    for (const auto& shard : groups->shards) {
+      if (!differing->contains(shard)) report_group(s, shard, so_far, wanted, report);
+    }
+    for (const auto& shard : *differing) change_one(shard, true);
   }
   if (s.output == output_format::json) std::cout << json{{"groups", report}} << '\n';
   if (!first_failure) {

@@ -42,9 +42,10 @@ class replacement {
     const auto groups = member_groups(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
     if (groups->is_placed) return replace_placed_node(session_, given_.id, given_.address);
-    auto found = ask_all(groups->names);
+    groups_ = *groups;
+    auto found = ask_all(groups->without_shards());
     if (!found) return raft::unexpected<failure>(found.error());
-    if (is_complete(*found)) return report(*found, "nothing to do: " + node_name_ + " is a voter");
+    if (is_complete(*found)) return finish(*found, "nothing to do: " + node_name_ + " is a voter");
     if (given_.address.empty()) {
       return fail(exit_usage,
                   node_name_ + " is no longer in any group: pass its address as HOST:PORT");
@@ -59,10 +60,11 @@ class replacement {
       const member_changes removal{{member_op::remove, given_.id, {}, false}};
       if (auto checked = check_all_groups(session_, removal, {}); !checked) return checked;
       if (auto done = remove_from_each(*found); !done) return done;
+      if (auto done = follow(removal.front(), {removal.front()}); !done) return done;
       await_removal(session_, given_.id);
     }
     if (auto done = add_to_each(*found); !done) return done;
-    return wait(groups->names);
+    return wait(groups->without_shards());
   }
 
  private:
@@ -204,7 +206,7 @@ class replacement {
         const auto [before, is_first] = printed.try_emplace(group, has);
         if (is_first || std::exchange(before->second, has) != has) print_progress(group, has);
       }
-      if (!found.empty() && is_complete(found)) return report(found, {});
+      if (!found.empty() && is_complete(found)) return finish(found, {});
       std::this_thread::sleep_for(poll_interval);
     }
     static_cast<void>(report(found, {}));
@@ -212,6 +214,43 @@ class replacement {
                 node_name_ +
                     " is not yet a voter in every group. It is promoted "
                     "automatically once it has caught up; see \"troupectl member list\"");
+  }
+
+  /// Waits until the shards have `goal`, and takes `steps` in each that does not follow.
+  outcome follow(const member_change& goal, const member_changes& steps) {
+    if (!groups_.shards_follow) return {};
+    const auto differing = await_shards(session_, {goal});
+    if (!differing) return raft::unexpected<failure>(differing.error());
+    for (const auto& shard : *differing) {
+      for (const auto& step : steps) {
+        const auto done = change_group(session_, shard, {step}, {});
+        if (done || done.error().code == "unknown_group") continue;
+        return fail(done.error().exit_code, shard + ": " + done.error().message);
+      }
+    }
+    return {};
+  }
+
+  /// The node votes in the groups that were `found`, so only the shards are left.
+  outcome finish(presences found, const std::string& text) {
+    if (!groups_.shards_follow) return report(found, text);
+    const member_change promotion{member_op::promote, given_.id, {}, false};
+    auto followed = follow(promotion, {{member_op::add, given_.id, address(), false}, promotion});
+    for (const auto& shard : groups_.shards) {
+      found[shard] = followed ? presence::voting : presence::receiving;
+      if (followed && text.empty()) print_progress(shard, presence::voting);
+    }
+    static_cast<void>(report(found, followed ? text : ""));
+    return followed;
+  }
+
+  /// As the node advertises it, because a leader that knows that address rejects any other.
+  [[nodiscard]] std::string address() const {
+    for (const auto& endpoint : session_.client.endpoints()) {
+      auto known = address_known_at(session_, endpoint, given_.id);
+      if (!known.empty()) return known;
+    }
+    return given_.address;
   }
 
   void print_progress(const std::string& group, presence has) const {
@@ -250,6 +289,7 @@ class replacement {
   session& session_;
   replace_arguments given_;
   std::string node_name_;
+  meant_groups groups_;
   std::map<std::uint64_t, std::string> others_;  ///< the peer addresses of the other members
 };
 

@@ -22,6 +22,7 @@ outcome apply(directory& state, const entry_stamp& entry, const register_node& a
 outcome apply(directory& state, const entry_stamp& entry, const remove_node& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_down& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_draining& asked);
+outcome apply(directory& state, const entry_stamp& entry, const set_members& asked);
 
 outcome apply(directory& state, const entry_stamp& entry, const create_app& asked);
 outcome apply(directory& state, const entry_stamp& entry, const create_group& asked);

@@ -86,6 +86,10 @@ void found_group(directory& state, group_record& group, const node_list& voters,
   for (const node_id id : group.desired.learners) {
     group.initial_learners[id] = state.nodes.at(id).description.storage_id;
   }
+  if (!group.is_shard() || !state.has_members()) return;
+  // The members may have changed since the voters were chosen.
+  group.is_converged = group.desired == state.members;
+  if (!group.is_converged) set_desired(group, state.members, now);
 }
 
 outcome check_unregistered(const directory& state, const std::string& name) {
@@ -161,7 +165,13 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
   } else if (state.mode == placement_mode::running) {
     return reject(rejection_code::placement_running, {}, asked.id);
   }
+  const bool was_following = state.is_following(*group);
   reset_placement(state, *group, peers, entry.position);
+  if (was_following) {
+    set_desired(*group, state.members, entry.position);
+  } else if (state.is_following(*group)) {
+    group->is_converged = true;  // `peers` may be out of date, so no leader is to act on them
+  }
   return {};
 }
 

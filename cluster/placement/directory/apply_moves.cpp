@@ -105,6 +105,7 @@ outcome apply(directory& state, const entry_stamp& entry, const enable_placement
   if (state.mode == placement_mode::disabled) {
     state.mode = placement_mode::running;
     state.grown_at_ms = entry.time_ms;
+    state.members = {};
   }
   state.replicas = asked.replicas;
   state.repair_after_ms = asked.repair_after_ms;
@@ -153,6 +154,8 @@ outcome apply(directory& state, const entry_stamp& entry, const report_converged
   end_move(state, group);
   group.is_converged = true;
   group.settled_voters = group.possible_voters = group.desired.voters;
+  // Without placement, a node keeps its replicas, and may be added again with them at any time.
+  if (state.has_members()) group.leaving.clear();
   for (const node_id id : std::exchange(group.leaving, {})) {
     group.retiring[id] = {group.generation, asked.entry};
   }

@@ -1,5 +1,6 @@
 // The commands that add, change and remove nodes.
 #include <algorithm>
+#include <utility>
 
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/directory/group_changes.hpp"
@@ -27,9 +28,16 @@ outcome check_unused(const directory& state, node_id node) {
 /// Makes the learners of the groups that are on every node follow the list of nodes.
 void update_learners(directory& state, generation now) {
   for (auto& [id, group] : state.groups) {
-    if (is_on_every_node(state, group)) {
+    if (is_on_every_node(state, group) && !(group.is_shard() && state.has_members())) {
       set_desired(group, state.placement_of(group, group.desired.voters), now);
     }
+  }
+}
+
+void change_members(directory& state, raft::configuration members, generation now) {
+  state.members = std::move(members);
+  for (auto& [id, group] : state.groups) {
+    if (group.is_shard() && state.has_members()) set_desired(group, state.members, now);
   }
 }
 
@@ -99,6 +107,12 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_node& ask
   if (!state.nodes.contains(asked.node)) return reject(rejection_code::unknown_node, asked.node);
   if (auto unused = check_unused(state, asked.node); !unused) return unused;
   state.nodes.erase(asked.node);
+  if (state.members.contains(asked.node)) {
+    const auto voters = without(state.members.voters, asked.node);
+    const auto learners = without(state.members.learners, asked.node);
+    change_members(state, raft::make_configuration(voters, voters.empty() ? voters : learners),
+                   entry.position);
+  }
   update_learners(state, entry.position);
   forget_replicas(state, asked.node);
   return {};
@@ -120,6 +134,21 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const set_draining
   if (node == nullptr) return reject(rejection_code::unknown_node, asked.node);
   if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
   node->is_draining = asked.is_draining;
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const set_members& asked) {
+  const auto& wanted = asked.members;
+  if (state.mode != placement_mode::disabled) return reject(rejection_code::placement_running);
+  if (wanted != raft::make_configuration(wanted.voters, wanted.learners) ||
+      wanted.members().size() != wanted.voters.size() + wanted.learners.size()) {
+    return reject(rejection_code::invalid_argument);
+  }
+  if (!wanted.members().empty()) {
+    if (auto valid = check_node_list(state, wanted.voters); !valid) return valid;
+    if (auto valid = check_node_list(state, wanted.members()); !valid) return valid;
+  }
+  if (wanted != state.members) change_members(state, wanted, entry.position);
   return {};
 }
 

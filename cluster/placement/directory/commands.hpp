@@ -188,12 +188,19 @@ struct report_started {
   raft::log_position entry;
 };
 
+/// While placement is disabled: gives every shard these members as its desired ones. A shard that
+/// has converged is left alone until they change again, so a restore can still demote its voters.
+/// Without members, the shards follow none from now on.
+struct set_members {
+  raft::configuration members;
+};
+
 /// The position of each alternative is its number in the log: only append.
 using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
                              create_group, adopt_group, activate_version, remove_app, remove_group,
                              enable_placement, set_paused, move_group, cancel_move,
                              report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
                              begin_resharding, report_built, cancel_resharding, report_thawed,
-                             report_started>;
+                             report_started, set_members>;
 
 }  // namespace troupe::placement

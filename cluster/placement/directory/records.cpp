@@ -57,7 +57,10 @@ std::size_t directory::down_count() const {
 
 raft::configuration directory::placement_of(const group_record& group, node_list voters) const {
   node_list learners;
-  if (!group.is_shard() || mode == placement_mode::disabled) {
+  if (group.is_shard() && has_members()) {
+    learners = members.members();
+    std::erase_if(learners, [&](node_id id) { return has(voters, id); });
+  } else if (!group.is_shard() || mode == placement_mode::disabled) {
     for (const auto& [id, node] : nodes) {
       if (!has(voters, id)) learners.push_back(id);
     }

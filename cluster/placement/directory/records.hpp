@@ -197,7 +197,7 @@ struct resharding_record {
 };
 
 enum class placement_mode : std::uint8_t {
-  disabled,  ///< every group is on every node, and leaders do not reconcile
+  disabled,  ///< every group is on every node; see directory::members
   running,
   paused,  ///< moves in progress finish, and only an operator starts new ones
 };
@@ -222,7 +222,15 @@ struct directory {
   /// The latest removal of a kind's group in each era; see era_of(). These take the place of
   /// tombstones, which would grow with every group that ever existed.
   std::map<std::uint64_t, generation> last_removals{};
+  /// While placement is disabled, from feature level 7: the members that every shard follows after
+  /// each change of them. Otherwise empty.
+  raft::configuration members{};
 
+  [[nodiscard]] bool has_members() const { return !members.voters.empty(); }
+  /// Whether the group's leader has yet to report that it has reached `members`.
+  [[nodiscard]] bool is_following(const group_record& group) const {
+    return has_members() && group.is_shard() && !group.is_converged;
+  }
   [[nodiscard]] bool is_kind(const std::string& name) const;
   /// When the group was removed, or a later time. None if it exists, or if this directory is too
   /// old to tell. Of a kind's group, `seen` is any generation in which it existed.

@@ -146,6 +146,10 @@ void fields(auto& f, codec::is<report_started> auto& m) {
   f("entry", m.entry, position_rule{});
 }
 
+void fields(auto& f, codec::is<set_members> auto& m) {
+  f("members", m.members, configuration_rule{});
+}
+
 void fields(auto& f, codec::is<rejection> auto& m) {
   f("code", m.code, up_to(rejection_code::stale_resharding));
   f("node", m.node);

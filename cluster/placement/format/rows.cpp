@@ -146,6 +146,7 @@ class row_scope {
   }
   void operator()(const remove_node& asked) {
     add_node(asked.node);
+    add(row_kind::members);
     add_all_groups();
   }
   void operator()(const set_down& asked) { add_node(asked.node); }
@@ -167,7 +168,10 @@ class row_scope {
     add_closing(asked.group);
     add(row_kind::last_removals);
   }
-  void operator()(const enable_placement& /*asked*/) { add(row_kind::settings); }
+  void operator()(const enable_placement& /*asked*/) {
+    add(row_kind::settings);
+    add(row_kind::members);
+  }
   void operator()(const set_paused& /*asked*/) { add(row_kind::settings); }
   void operator()(const move_group& asked) { add_group(asked.group); }
   void operator()(const cancel_move& asked) { add_group(asked.group); }
@@ -199,6 +203,10 @@ class row_scope {
   void operator()(const cancel_resharding& asked) { add(row_kind::resharding, asked.app); }
   void operator()(const report_thawed& asked) { add(row_kind::resharding, asked.app); }
   void operator()(const report_started& asked) { add_group(asked.group); }
+  void operator()(const set_members& /*asked*/) {
+    add(row_kind::members);
+    add_all_groups();
+  }
 
   std::vector<std::string> keys;
 
@@ -313,6 +321,12 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       removal_fields(w, state);
       return std::move(w).take();
     }
+    case row_kind::members: {
+      if (!state.has_members()) break;
+      codec::field_writer w;
+      configuration_rule::write(w, state.members);
+      return std::move(w).take();
+    }
     case row_kind::load_moved:
       return encode_record(state.load_moved_at_ms ? &*state.load_moved_at_ms : nullptr);
     case row_kind::settings: {
@@ -348,6 +362,12 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
       removal_fields(r, state);
       return r.finish(true).has_value();
     }
+    case row_kind::members: {
+      codec::field_reader r(value);
+      state.members = {};
+      configuration_rule::read(r, "members", state.members);
+      return r.finish(true).has_value();
+    }
     case row_kind::load_moved: {
       auto r = array_reader(value);
       state.load_moved_at_ms = r.integer("load_moved_at_ms");
@@ -368,6 +388,7 @@ void unload_row(directory& state, std::string_view key) {
   const auto kind = kind_of(key);
   if (kind == row_kind::app) state.apps.erase(std::string(key.substr(1)));
   if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
+  if (kind == row_kind::members) state.members = {};
   if (kind == row_kind::node) state.nodes.erase(node_id{id_in(key)});
   if (kind == row_kind::group) unload_group(state, group_of(key));
   if (kind == row_kind::closing) end_closing(state, group_of(key));

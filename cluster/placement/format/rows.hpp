@@ -19,6 +19,7 @@ enum class row_kind : char {
   clock = 'c',
   resharding = 'h',
   load_moved = 'l',
+  members = 'm',
   node = 'n',
   group = 'p',
   removed = 'r',

@@ -112,6 +112,7 @@ std::size_t hosts_needed(const directory& state) {
 }
 
 node_list default_voters(const directory& state) {
+  if (state.has_members()) return state.members.voters;
   const auto* own = lookup(state.groups, directory_group);
   return own != nullptr ? own->desired.voters : node_list{};
 }

@@ -297,4 +297,27 @@ TEST_CASE("a group that is ahead of the directory does not drop its new members"
   CHECK(table.contains(node_id{4}));
 }
 
+TEST_CASE("the shards get the members of a plain reference group, but not those of a restore") {
+  placement::directory state;
+  for (const auto id : ids({1, 2, 3})) state.nodes[id].id = id;
+  state.groups[orders].id = orders;
+  state.groups[shard].app = "shop";
+  const auto recorded = [&](group_id reference, const raft::configuration& of_reference) {
+    return groups::members_to_record(state, reference, of_reference);
+  };
+  CHECK(recorded(orders, peers({1, 2}, {3, 4})) == peers({1, 2}, {3}));
+  CHECK_FALSE(recorded(orders, peers({1, 2, 4})));  // node 4 has not registered
+  CHECK_FALSE(recorded(shard, peers({1, 2})));
+
+  state.members = peers({1, 2, 3});
+  CHECK_FALSE(recorded(orders, peers({1, 2, 3})));
+  CHECK_FALSE(recorded(orders, peers({1}, {2, 3})));
+  CHECK(recorded(orders, peers({1})) == peers({1}));  // as after a rescue
+  state.members = peers({1, 2}, {3});
+  CHECK(recorded(orders, peers({1}, {2, 3})) == peers({1}, {2, 3}));
+  CHECK_FALSE(recorded(shard, peers({1, 2})));
+  state.groups.erase(orders);
+  CHECK(recorded(shard, peers({1, 2})) == raft::configuration{});
+}
+
 }  // namespace directory_rules_test

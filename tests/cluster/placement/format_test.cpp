@@ -50,7 +50,8 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       {report_built{"s", 7, node_3, {1}}, "960513a17307039101"},
       {cancel_resharding{"s", 7, "r"}, "950514a17307c40172"},
       {report_thawed{"s", 7}, "940515a17307"},
-      {report_started{group_9, {raft::term{6}, raft::log_index{7}}}, "94051609920607"}};
+      {report_started{group_9, {raft::term{6}, raft::log_index{7}}}, "94051609920607"},
+      {set_members{raft::make_configuration(ids({1}), ids({2}))}, "93051795910191029090c2"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
