@@ -71,11 +71,16 @@ class node_change : public std::enable_shared_from_this<node_change> {
 
   void replace() {
     if (address_.empty()) address_ = nodes().address_of(id_);
-    if (!record_ || !record_->has_registered() || !split_address(address_)) return add();
+    if (!record_ || !split_address(address_)) return add();
     const bool is_running =
         id_ == facts_->self || (nodes().is_connected(id_) &&
                                 nodes().remembered()[id_].birth == record_->description.storage_id);
-    if (is_running) return add();
+    // A node that has not registered may have connected all the same, and then some peers expect
+    // that disk. Only one that the directory's group has yet to add is known to have none.
+    const bool is_being_added =
+        !record_->has_registered() &&
+        !nodes().configuration_of(placement::directory_group).contains(id_);
+    if (is_running || is_being_added) return add();
     if (!rejects_address()) remove_record();
   }
 

@@ -134,6 +134,24 @@ TEST_CASE("a program replaces a node that has lost its disk") {
   CHECK(eventually([&] { return cluster::group_of(c.at(1)).core.peers.is_voter(node_id{3}); }));
 }
 
+TEST_CASE("a program replaces a node that has connected, but lost its disk before it registered") {
+  cluster c(3);
+  REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);
+  add_to_sum(c, "7");
+  const auto added = c.start_another();
+  c.stop(added);
+  c.wipe(added);
+  REQUIRE(c.at(1).add_node(added, c.members().at(added)).get().code == error_code::ok);
+  // Only node 2 has seen the first disk, and the request goes through node 1.
+  auto& peers = *c.at(2).inside().facts->nodes;
+  REQUIRE(eventually([&] { return !peers.meet(added, 12345, {}); }));
+
+  REQUIRE(c.at(1).replace_node(added).get().code == error_code::ok);
+  c.start(added);
+  CHECK(has_sum(c.at(4), "7"));
+  CHECK(eventually([&] { return peers.is_connected(added); }));
+}
+
 TEST_CASE("a change of nodes in progress ends when its node stops") {
   cluster c(3);
   REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);
