@@ -390,10 +390,10 @@ void after_hop(self_pointer self, const hop_ended& ended) {
   const auto& [p, why, is_repeated] = ended;
   auto& state = self->state;
   const auto asked = p->last;
-  raft::node_id hint;
+  // Also for a local replica's request: an idle one that missed an election names a former leader.
+  const auto hint = is_repeated ? other_node_at(*state.options.facts, why.leader) : raft::node_id{};
   if (p->from == request_source::program && !asked.is_relay) {
     auto& leader = known_of(state, p->group).leader;
-    if (is_repeated) hint = other_node_at(*state.options.facts, why.leader);
     if (!is_repeated && why.code != error_code::outcome_unknown) {
       leader = asked.to;
     } else if (leader == asked.to || !hint.is_none()) {

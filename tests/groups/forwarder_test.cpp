@@ -379,6 +379,19 @@ TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {
   CHECK(*r.heard == answers{"ok", "outcome_unknown", "ok", "ok"});
 }
 
+TEST_CASE("a write that a replica has sent to a former leader follows its hint, also by a relay") {
+  shard_rig r;
+  actors::send(*r.node.router->get(),
+               groups::forward_proposal{
+                   "g",
+                   raft::node_id{2},
+                   {raft::bytes("a"), {}, r.t.now() + 1s, true, make_promise(r.heard, "a")}});
+  CHECK(r.respond(error_code::not_leader, 3) == "2");
+  CHECK(r.respond(error_code::unreachable) == "3");
+  CHECK(r.respond(error_code::refused).starts_with("via"));
+  CHECK(*r.heard == answers{"a refused"});
+}
+
 TEST_CASE("a name that may be new is unknown only after the node has caught up") {
   shard_rig r;
   const bool exists = GENERATE(true, false);
