@@ -1,6 +1,7 @@
 #include "groups/member/member.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -125,8 +126,10 @@ void member::install(const raft::install_snapshot& snapshot) {
   replica_.release(processor_);
   stop_replicators();
   replica_.core.reset();
+  if (replica_.entry) replica_.entry->set_serves(group_entry::service::none);
   postpone_collected();
   postpone(reads_.take_all());
+  postpone(lag_.clear());
   snapshots_.install(snapshot);
 }
 
@@ -282,6 +285,10 @@ void member::flush(clock::time_point now) {
 
   changes_.update(now);
   reads_.check_catch_up(core());
+  // A read without queries, which shows how far behind the replica is.
+  if (replica_.entry && replica_.entry->take_snapshot_part() && !lag_.is_waiting()) {
+    postpone(reads_.start(core(), {}));
+  }
   snapshots_.send_repair();
   status_.log_delays(now);
 
@@ -292,6 +299,7 @@ void member::flush(clock::time_point now) {
     if (!handle_output(now)) return;
   } while (!writes_.wait(core(), !traced_.empty()));
 
+  follow_read_lag(now);
   agreement_.flushed();
   start_.flushed(now);
   snapshots_.flushed();
@@ -309,7 +317,7 @@ void member::publish_service() {
   const auto leader = core().soft().leader;
   const bool counts = leader == self || std::ranges::count(core().peers().voters, self) > 0;
   if (!counts || replica_.spec.is_stand_in) return replica_.entry->set_serves(service::none);
-  const bool is_current = !leader.is_none() && !start_.holds_requests();
+  const bool is_current = !leader.is_none() && !start_.holds_requests() && !lag_.is_behind();
   replica_.entry->set_serves(is_current ? service::all : service::local_reads);
 }
 
@@ -484,7 +492,7 @@ bool member::handle_output(clock::time_point now) {
       const auto count = out.committed.size();
       send_entries(replica_.fsm_caller, actors::committed{std::move(out.committed)}, count);
     }
-    serve_reads(out.reads);
+    serve_reads(out.reads, now);
     for (const auto id : out.reads_failed) postpone(reads_.failed(id));
     if (out.makes_way_to) {
       candidacy_.make_way();
@@ -509,6 +517,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     proposal_times_.forget();
   }
   if (!soft.leader.is_none()) leader_found(soft.leader);
+  postpone(lag_.clear());  // after a rescue, the group may never reach those indexes
 
   actors::leadership changed;
   changed.state.group = replica_.spec.name;
@@ -588,18 +597,33 @@ void member::fetch(const std::vector<raft::fetch>& wanted) {
 
 /// Thesis §6.4: a majority has confirmed the read index, so each query may be served as soon as
 /// that index is applied.
-void member::serve_reads(const std::vector<raft::read_ready>& ready) {
+void member::serve_reads(const std::vector<raft::read_ready>& ready, clock::time_point now) {
   for (const auto& read : ready) {
-    actors::serve_queries job{read.index, {}};
-    for (auto& q : reads_.ready(read)) {
-      if (q.is_barrier) {
-        q.done->answer(response{{}, read.index, {}});
-        continue;
-      }
-      job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
-    }
-    if (!job.queries.empty()) send_direct(replica_.fsm_caller, std::move(job));
+    auto queries = reads_.ready(read);
+    std::erase_if(queries, [&read](const query_request& q) {
+      if (q.is_barrier) q.done->answer(response{{}, read.index, {}});
+      return q.is_barrier;
+    });
+    // Callers use the queries of other groups than shards to bring this replica up to date.
+    if (read.index > core().commit()) lag_.add(read.index, queries, replica_.spec.is_shard(), now);
+    serve_queries(read.index, std::move(queries));
   }
+}
+
+void member::serve_queries(raft::log_index index, std::vector<query_request> queries) {
+  if (queries.empty()) return;
+  actors::serve_queries job{index, {}};
+  for (auto& q : queries) {
+    job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
+  }
+  send_direct(replica_.fsm_caller, std::move(job));
+}
+
+void member::follow_read_lag(clock::time_point now) {
+  if (!lag_.is_waiting()) return;
+  auto moved = lag_.update(core().commit(), now, std::bind_front(&member::serve_queries, this));
+  publish_service();  // first, so that the forwarder does not bring them back
+  postpone(std::move(moved));
 }
 
 const actors::replicator_actor& member::replicator_for(raft::node_id follower) {
@@ -631,7 +655,7 @@ void member::set_timer(clock::time_point now) {
   const auto core_due = is_dormant_ ? clock::time_point::max() : ticks_->after(ticks);
   wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now), start_.next_deadline(),
                     membership_.joining_until().value_or(clock::time_point::max()),
-                    changes_.next_deadline(ticks_->after(1))}));
+                    lag_.next_deadline(), changes_.next_deadline(ticks_->after(1))}));
 }
 
 /// Only an earlier deadline is sent to the timer. Each heartbeat moves the election deadline back,

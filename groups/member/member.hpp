@@ -21,6 +21,7 @@
 #include "groups/member/pending_writes.hpp"
 #include "groups/member/processor_control.hpp"
 #include "groups/member/proposal_times.hpp"
+#include "groups/member/read_lag.hpp"
 #include "groups/member/replica_parts.hpp"
 #include "groups/member/replica_rescue.hpp"
 #include "groups/member/replica_status.hpp"
@@ -118,7 +119,9 @@ class member {
   void send_messages(std::vector<raft::message>&& messages);
   void write(raft::write&& w, clock::time_point now);
   void fetch(const std::vector<raft::fetch>& wanted);
-  void serve_reads(const std::vector<raft::read_ready>& ready);
+  void serve_reads(const std::vector<raft::read_ready>& ready, clock::time_point now);
+  void serve_queries(raft::log_index index, std::vector<query_request> queries);
+  void follow_read_lag(clock::time_point now);
   const actors::replicator_actor& replicator_for(raft::node_id follower);
   void stop_replicators();
 
@@ -132,6 +135,7 @@ class member {
   std::vector<propose_request> proposals_;  ///< collected for the next flush
   std::vector<query_request> queries_;      ///< likewise
   pending_reads reads_;
+  read_lag lag_{replica_.facts().election_timeout()};
   pending_writes writes_;
   persistence::leader_clock session_clock_;
   proposal_times proposal_times_{replica_.node.figures->stages};
@@ -149,7 +153,7 @@ class member {
   // Each part may use those above it.
   cluster_agreement agreement_{replica_};
   membership_watch membership_{replica_};
-  replica_status status_{replica_, agreement_, membership_, reads_};
+  replica_status status_{replica_, agreement_, membership_, reads_, lag_};
   membership_changes changes_{replica_, agreement_, membership_, status_};
   start_report start_{replica_, changes_.plan()};
   replica_rescue rescue_{replica_, agreement_, membership_, changes_};

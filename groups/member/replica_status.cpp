@@ -106,7 +106,11 @@ std::string replica_status::not_ready() const {
   }
   const auto& monitor = *replica_.monitor;
   if (monitor.state() > codec::replica_state::loading) return readiness_reason(monitor);
-  if (!reads_.has_caught_up(replica_.applied) || core.is_copy()) return spec.name + ": catching up";
+  // Other nodes serve the queries of a shard that falls behind later.
+  const bool is_behind = read_lag_.is_behind() && !spec.is_shard();
+  if (!reads_.has_caught_up(replica_.applied) || core.is_copy() || is_behind) {
+    return spec.name + ": catching up";
+  }
   const auto why = spec.gate ? spec.gate->not_ready() : std::string{};
   return why.empty() ? why : spec.name + ": " + why;
 }

@@ -11,6 +11,7 @@
 #include "groups/member/leadership_story.hpp"
 #include "groups/member/membership_watch.hpp"
 #include "groups/member/pending_reads.hpp"
+#include "groups/member/read_lag.hpp"
 #include "groups/member/recent_longest.hpp"
 #include "groups/member/replica_parts.hpp"
 
@@ -19,8 +20,13 @@ namespace troupe::groups {
 class replica_status {
  public:
   replica_status(const replica_parts& replica, const cluster_agreement& agreement,
-                 const membership_watch& membership, const pending_reads& reads)
-      : replica_(replica), agreement_(agreement), membership_(membership), reads_(reads) {}
+                 const membership_watch& membership, const pending_reads& reads,
+                 const read_lag& lag)
+      : replica_(replica),
+        agreement_(agreement),
+        membership_(membership),
+        reads_(reads),
+        read_lag_(lag) {}
 
   /// These two also work while the replica is not loaded.
   [[nodiscard]] group_status describe(clock::time_point now) const;
@@ -57,6 +63,7 @@ class replica_status {
   const cluster_agreement& agreement_;
   const membership_watch& membership_;
   const pending_reads& reads_;
+  const read_lag& read_lag_;
 
   leadership_story leadership_{replica_.facts().self, replica_.facts().election_timeout()};
   leader_pause_timer pause_{replica_.facts().self};

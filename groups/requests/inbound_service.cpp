@@ -257,6 +257,7 @@ void inbound_service::take_snapshot_part(const codec::request& r, completion don
                               : std::string("the node is stopping");
     return done(raft::unexpected(error{error_code::invalid_argument, why, {}}));
   }
+  entry->note_snapshot_part();
   const error dropped{error_code::unreachable, "the node was restarting", {}};
   actors::send(*intake,
                actors::received_part{entry->id(), std::move(*part),

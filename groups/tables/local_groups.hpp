@@ -97,6 +97,10 @@ class group_entry {
     copied_at_ = at.value();
   }
   [[nodiscard]] raft::log_index copied_at() const { return raft::log_index{copied_at_}; }
+  /// A part of a snapshot has arrived, so the replica may be far behind.
+  void note_snapshot_part() { has_snapshot_part_ = true; }
+  /// Whether one has arrived since the last call.
+  bool take_snapshot_part() { return has_snapshot_part_ && has_snapshot_part_.exchange(false); }
   /// Its data were lost or damaged, and its log does not go back far enough to make them again.
   void set_lacks_data(bool does) { lacks_data_ = does; }
   [[nodiscard]] bool lacks_data() const { return lacks_data_; }
@@ -152,6 +156,7 @@ class group_entry {
   std::atomic<bool> is_stand_in_{false};
   std::atomic<bool> takes_part_{true};
   std::atomic<bool> lacks_data_{false};
+  std::atomic<bool> has_snapshot_part_{false};
   std::atomic<bool> is_copy_known_{false};
   std::atomic<std::uint64_t> copied_at_{0};
   std::atomic<codec::group_level> level_{codec::group_level::first};
