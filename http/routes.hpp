@@ -20,7 +20,7 @@ struct metrics_sources;
 
 void add_key_value_routes(router& routes, const view_ptr& view, const guard& door);
 void add_admin_routes(router& routes, const view_ptr& view,
-                      const std::shared_ptr<const groups::cluster_directory>& directory);
+                      const std::shared_ptr<groups::cluster_directory>& directory);
 void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sources& from);
 void add_settings_routes(router& routes, const view_ptr& view, const access_services& access,
                          const server_options& options, const std::vector<extension>& extensions);

@@ -54,7 +54,7 @@ struct server_parts {
   /// The same as `conflicts`, for programs; empty: not reported.
   std::function<std::vector<groups::rejection>()> rejections = {};
   /// Null: every group is on every node.
-  std::shared_ptr<const groups::cluster_directory> directory{};
+  std::shared_ptr<groups::cluster_directory> directory{};
 };
 
 class server {

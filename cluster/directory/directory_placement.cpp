@@ -191,9 +191,13 @@ class directory_placement final : public group_placement {
       auto why = check_level(*facts_, codec::feature::kinds, "kind '" + kind + "'");
       const bool has_no_kinds = why.code == error_code::refused;
       if (is_kind && has_no_kinds) return rejected_name(why.code, std::move(why.message));
-      // These may name an app that this node does not know yet.
-      const bool may_be_app = app_named_by(group) != group || (is_remote && apps_->is_adding());
+      // This may name an app that this node does not know yet.
+      const bool may_be_app = app_named_by(group) != group;
       if (!is_kind && (has_no_kinds || may_be_app)) return std::nullopt;
+      if (!is_kind && is_remote && apps_->is_adding()) {
+        return rejected_name(error_code::no_leader,
+                             "this node is starting, and has no kind '" + kind + "' yet");
+      }
     }
     // After a restart, the view may still show an earlier group of that name.
     if (!id.is_none() && (wanted.id.is_none() ? has_read_->load() : wanted.id == id)) {

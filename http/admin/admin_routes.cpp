@@ -9,6 +9,7 @@
 #include "http/admin/group_description.hpp"
 #include "http/admin/kind_sums.hpp"
 #include "http/admin/membership_body.hpp"
+#include "http/admin/missing_group.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
@@ -19,7 +20,7 @@ namespace troupe::http {
 namespace {
 
 using json = nlohmann::ordered_json;
-using directory_ptr = std::shared_ptr<const groups::cluster_directory>;
+using directory_ptr = std::shared_ptr<groups::cluster_directory>;
 
 response describe_node(const node_status& node) {
   json members = json::array();
@@ -57,41 +58,51 @@ response describe_groups(const node_status& node, const kind_sums& kinds,
   if (mode != placement::placement_mode::disabled) all["placement"] = name_of(mode);
   if (directory) {
     directory->read([&](const placement::directory& state) {
-      if (state.has_members()) all["shards_follow_members"] = true;
+      if (state.has_members() && !state.apps.empty()) all["shards_follow_members"] = true;
     });
   }
   return json_answer(all);
 }
 
-response no_local_group(const std::string& name, const directory_ptr& directory) {
-  const auto route = directory ? directory->route(name) : std::nullopt;
-  if (!route) return answer_of({error_code::unknown_group, "there is no group " + name, {}});
-  std::string nodes;
-  for (const auto id : route->nodes) nodes.append(nodes.empty() ? "" : ", ").append(to_string(id));
-  return answer_of(404, "no_replica",
-                   "this node has no replica of group " + name + "; ask one of the nodes " + nodes);
-}
+/// None if the node has no replica of the group.
+using group_finder = std::function<std::optional<json>(const node_status&)>;
 
 /// Finds the group among those of the node, and shows it as `shape` does.
-auto one_group(std::string name, json (*shape)(const node_status&, const group_status&),
-               const directory_ptr& directory) {
-  return [name = std::move(name), shape, directory](const node_status& node) {
+group_finder one_group(std::string name, json (*shape)(const node_status&, const group_status&)) {
+  return [name = std::move(name), shape](const node_status& node) -> std::optional<json> {
     for (const auto& g : node.groups) {
-      if (g.name == name) return json_answer(shape(node, g));
+      if (g.name == name) return shape(node, g);
     }
-    return no_local_group(name, directory);
+    return std::nullopt;
   };
 }
 
 /// Like one_group, but also finds an unregistered group, by its name or its placeholder.
-auto any_group(const std::string& name, const directory_ptr& directory) {
-  return [name, id = codec::stored_id_of(name),
-          registered = one_group(name, describe_group, directory)](const node_status& node) {
+group_finder any_group(const std::string& name) {
+  return [name, id = codec::stored_id_of(name), registered = one_group(name, describe_group)](
+             const node_status& node) -> std::optional<json> {
     for (const auto& g : node.unregistered) {
-      if (g.id == id || g.stored.name == name) return json_answer(describe_unregistered(node, g));
+      if (g.id == id || g.stored.name == name) return describe_unregistered(node, g);
     }
     return registered(node);
   };
+}
+
+void show_group(const exchange_ptr& call, cluster_view& view, const directory_ptr& directory,
+                const std::string& name, group_finder find) {
+  const auto elsewhere = [name](const groups::group_route& route) {
+    std::string nodes;
+    for (const auto id : route.nodes) nodes.append(nodes.empty() ? "" : ", ").append(to_string(id));
+    return answer_of(
+        404, "no_replica",
+        "this node has no replica of group " + name + "; ask one of the nodes " + nodes);
+  };
+  view.status_of(name, [=, find = std::move(find)](node_status node) {
+    call->post([=, node = std::move(node)] {
+      if (const auto shown = find(node)) return call->respond(json_answer(*shown));
+      respond_for_missing_group(call, directory, name, elsewhere);
+    });
+  });
 }
 
 auto respond_with(const exchange_ptr& call, std::function<response(const node_status&)> shape) {
@@ -182,7 +193,7 @@ void add_admin_routes(router& routes, const view_ptr& view, const directory_ptr&
   });
   routes.add("GET", "/admin/v1/groups/{group}",
              [view, directory](const exchange_ptr& call, const std::string& group) {
-               view->status_of(group, respond_with(call, any_group(group, directory)));
+               show_group(call, *view, directory, group, any_group(group));
              });
   routes.add("GET", "/admin/v1/groups/{group}/content",
              [view](const exchange_ptr& call, const std::string& group) {
@@ -190,8 +201,7 @@ void add_admin_routes(router& routes, const view_ptr& view, const directory_ptr&
              });
   routes.add("GET", "/admin/v1/groups/{group}/members",
              [view, directory](const exchange_ptr& call, const std::string& group) {
-               view->status_of(group,
-                               respond_with(call, one_group(group, describe_members, directory)));
+               show_group(call, *view, directory, group, one_group(group, describe_members));
              });
   routes.add("POST", "/admin/v1/groups/{group}/members",
              [view](const exchange_ptr& call, const std::string& group) {

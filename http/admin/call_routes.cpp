@@ -1,6 +1,7 @@
 #include "http/admin/call_routes.hpp"
 
 #include "codec/group_name.hpp"
+#include "http/admin/missing_group.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
 
@@ -65,6 +66,25 @@ void call_query(const exchange_ptr& call, const group& to, const text_form& form
   to.query(std::move(*bytes), *options, answer_as_text(call, form.show_query_answer));
 }
 
+/// Another node may have a kind that this one's program does not add, as during a rollout.
+void respond_without_form(const exchange_ptr& call,
+                          const std::shared_ptr<groups::cluster_directory>& directory,
+                          const std::string& name) {
+  const auto why = "there is no group " + name + " that accepts commands as text";
+  const auto final_error = answer_of({error_code::unknown_group, why, {}});
+  const std::string kind(codec::kind_named_by(name));
+  if (kind.empty()) return call->respond(final_error);
+  respond_for_missing_group(call, directory, name, [=](const groups::group_route&) -> response {
+    bool is_kind = false;
+    directory->read([&](const placement::directory& state) { is_kind = state.is_kind(kind); });
+    if (!is_kind) return final_error;
+    return answer_of({error_code::no_leader,
+                      "this node does not add kind '" + kind +
+                          "' with a text_form; use another node, or add one to the program",
+                      {}});
+  });
+}
+
 response describe_forms(const std::map<std::string, text_form>& forms) {
   auto all = nlohmann::ordered_json::array();
   for (const auto& [name, form] : forms) {
@@ -76,20 +96,19 @@ response describe_forms(const std::map<std::string, text_form>& forms) {
 
 }  // namespace
 
-void add_call_routes(router& routes, const view_ptr& view, std::map<std::string, text_form> forms) {
+void add_call_routes(router& routes, const view_ptr& view, std::map<std::string, text_form> forms,
+                     const std::shared_ptr<groups::cluster_directory>& directory) {
   routes.add("GET", "/admin/v1/calls",
              [told = describe_forms(forms)](const exchange_ptr& call, const std::string&) {
                call->respond(told);
              });
   const auto known = std::make_shared<const decltype(forms)>(std::move(forms));
-  const auto with_form = [view, known](decltype(&call_query) go) {
-    return [view, known, go](const exchange_ptr& call, const std::string& name) {
+  const auto with_form = [view, known, directory](decltype(&call_query) go) {
+    return [view, known, directory, go](const exchange_ptr& call, const std::string& name) {
       const auto kind = codec::kind_named_by(name);
       const auto found = known->find(kind.empty() ? name : std::string(kind));
       if (found != known->end()) return go(call, view->group(name), found->second);
-      call->respond(answer_of({error_code::unknown_group,
-                               "there is no group " + name + " that accepts commands as text",
-                               {}}));
+      respond_without_form(call, directory, name);
     };
   };
   routes.add("POST", "/admin/v1/groups/{group}/command", with_form(call_command));

@@ -1,0 +1,32 @@
+#include "http/admin/missing_group.hpp"
+
+#include <utility>
+
+#include "codec/group_name.hpp"
+#include "http/wire/error_answer.hpp"
+
+namespace troupe::http {
+
+void respond_for_missing_group(const exchange_ptr& call,
+                               const std::shared_ptr<groups::cluster_directory>& directory,
+                               const std::string& name,
+                               std::function<response(const groups::group_route&)> elsewhere) {
+  auto respond = [call, directory, name, elsewhere = std::move(elsewhere)](const error& of_read) {
+    const auto route = directory ? directory->route(name) : std::nullopt;
+    error why{error_code::unknown_group, "there is no group " + name, {}};
+    // Below feature level 2, the directory itself is unknown.
+    if (of_read.code != error_code::ok && of_read.code != error_code::unknown_group) {
+      why = {error_code::no_leader,
+             "this node knows no group " + name +
+                 ", and cannot read the directory: " + of_read.message,
+             {}};
+    }
+    const auto shown = route ? elsewhere(*route) : answer_of(why);
+    call->post([call, shown] { call->respond(shown); });
+  };
+  const bool may_be_new =
+      directory && !codec::kind_named_by(name).empty() && !directory->route(name);
+  may_be_new ? directory->catch_up(std::move(respond)) : respond({});
+}
+
+}  // namespace troupe::http
