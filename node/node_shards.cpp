@@ -218,6 +218,7 @@ void node::internals::start_replica_keeper() {
       node_.start_shard(*std::move(spec));
       return true;
     }
+    groups::group_ids take_awaited() override { return node_.groups->awaited().take(); }
     bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
     void erased(raft::group_id id) override {
       node_.nodes_->forget(id);

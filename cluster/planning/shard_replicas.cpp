@@ -70,7 +70,8 @@ group_ids shard_replicas::all() const {
   }
   node_.host->read_directory([&](const placement::directory& state) {
     for (const auto& [id, group] : state.groups) {
-      const bool is_ours = group.counts_on(node_.self) || group.retiring.contains(node_.self);
+      const bool is_ours = state.has_members() || group.counts_on(node_.self) ||
+                           group.retiring.contains(node_.self);
       if (group.is_shard() && is_ours) ids.insert(id);
     }
     for (const auto& [id, closing] : state.closing) ids.insert(id);
@@ -119,8 +120,10 @@ shard_replicas::shards shard_replicas::look_up(const group_ids& due,
   shards all;
   for (const auto id : ids) {
     const auto stored = node_.log->replica(id);
+    // One that is blocked has had its read.
     const bool would_start_empty = stored && !stored->initial.voters.empty() &&
-                                   !running_.contains(id) && !node_.log->has_history(id);
+                                   !running_.contains(id) && !blocked_.contains(id) &&
+                                   !node_.log->has_history(id);
     node_.host->read_directory([&](const placement::directory& state) {
       auto record = stored ? std::optional(*stored)
                            : first_record_of(state, placement::lookup(state.groups, id));
@@ -246,9 +249,14 @@ persistence::status shard_replicas::run(const shards& all) {
   }
   if (auto stopped = stop(unwanted); !stopped.ok()) return stopped;
   blocked_.clear();
-  for (const auto id : wanted) {
-    if (running_.contains(id)) continue;
+  const auto start = [&](raft::group_id id) {
+    if (wanted.erase(id) == 0 || running_.contains(id)) return;
     (node_.host->start(id, all.at(id).stored) ? running_ : blocked_).insert(id);
+  };
+  // Thousands of factories may take minutes, so requests decide the order.
+  while (!wanted.empty()) {
+    for (const auto id : node_.host->take_awaited()) start(id);
+    if (!wanted.empty()) start(*wanted.begin());
   }
   return {};
 }

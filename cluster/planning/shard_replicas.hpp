@@ -52,6 +52,8 @@ class replica_host {
   virtual persistence::status raise_level() = 0;
   /// False if another group has the name, or the factory of a kind has failed.
   virtual bool start(raft::group_id id, const persistence::replica_record& shard) = 0;
+  /// The groups that a request has waited for since the last call.
+  [[nodiscard]] virtual group_ids take_awaited() { return {}; }
   /// True once these replicas can write no more. False: call it again later.
   virtual bool stop(const group_ids& ids) = 0;
   /// The node has no state of the replica any more.

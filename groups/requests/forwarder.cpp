@@ -171,6 +171,8 @@ hop choose(forwarder_state& state, const std::string& group, known_way way) {
     }
     if (auto placed = o.placement ? o.placement->route(group) : std::nullopt) {
       way.holders = std::move(placed->nodes);
+      const bool is_holder = std::ranges::count(way.holders, o.facts->self) > 0;
+      if (is_holder && !entry) o.groups->awaited().add(placed->id);
     }
     way.turn = known_of(state, group).turn++;
   }
@@ -368,18 +370,16 @@ known_way remembered_way(self_pointer self, const routed_request& p) {
 void attempt(self_pointer self, const routed_ptr& p) {
   auto& state = self->state;
   if (p->from == request_source::relayed) return ask(self, p, {p->last.to});
-  if (p->from != request_source::redirected) {
-    const auto entry = state.options.groups->find(p->group);
-    if (p->needs == group_entry::service::none ? entry != nullptr : is_served(entry, p->needs)) {
-      const std::chrono::milliseconds left{milliseconds_left(self->clock().now(), p->deadline)};
-      if (!p->serve_here(*entry, left)) wait(self, p);
-      return;
-    }
-    // A shard's replica that is still waiting for its turn to load is needed now.
-    if (entry && entry->is_dormant() && entry->serves() == group_entry::service::none) {
-      wake_now(*entry);
-    }
+  const auto entry = state.options.groups->find(p->group);
+  const bool stays =
+      p->needs == group_entry::service::none ? entry != nullptr : is_served(entry, p->needs);
+  if (stays && p->from != request_source::redirected) {
+    const std::chrono::milliseconds left{milliseconds_left(self->clock().now(), p->deadline)};
+    if (!p->serve_here(*entry, left)) wait(self, p);
+    return;
   }
+  // A replica that waits for its turn to load, or to notice that a link is back, is needed now.
+  if (entry && entry->is_dormant()) wake_now(*entry);
   // It may be another node's, and must not go on. The backend routes those of this program.
   if (p->from == request_source::replica) return give_up(*p);
   if (remembered_way(self, *p).leader.is_none() && !check_name(self, p)) return;

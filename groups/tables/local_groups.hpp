@@ -17,6 +17,7 @@
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
 #include "groups/messages.hpp"
+#include "groups/tables/awaited_groups.hpp"
 #include "groups/tables/open_batch.hpp"
 
 namespace troupe::groups {
@@ -273,8 +274,10 @@ class local_groups {
     by_name_.set(codec::group_id_of(entry->name()), id, nullptr);
     by_id_.set(id, id, nullptr);
   }
+  [[nodiscard]] awaited_groups& awaited() { return awaited_; }
 
  private:
+  awaited_groups awaited_;
   std::mutex writing_;
   entry_index by_id_;
   entry_index by_name_;  ///< by the hash of the name, which is not the id of a shard

@@ -33,6 +33,8 @@ struct fake_host : replica_host {
   std::map<std::string, group_id> running;
   std::size_t writes = 0;
   group_ids copies;
+  group_ids awaited;
+  std::vector<group_id> starts;
 
   void read_directory(const std::function<void(const placement::directory&)>& reader) override {
     reader(state);
@@ -43,8 +45,10 @@ struct fake_host : replica_host {
     return {};
   }
   bool start(group_id id, const persistence::replica_record& shard) override {
+    starts.push_back(id);
     return running.emplace(shard.name(), id).second;
   }
+  group_ids take_awaited() override { return std::exchange(awaited, {}); }
   bool stop(const group_ids& ids) override {
     if (can_stop) std::erase_if(running, [&](const auto& r) { return ids.contains(r.second); });
     return can_stop;
@@ -237,6 +241,13 @@ TEST_CASE("shard replicas: an initial member without entries starts only after a
   n.replicas->settle({}, next.to_read);
   CHECK(n.replicas->settle(n.replicas->all(), {}).to_read.empty());
   CHECK(n.running() == group_ids{first, second});
+}
+
+TEST_CASE("shard replicas: one that a request is waiting for starts first") {
+  shard_node n;
+  n.host->awaited = {second, group_id{99}};
+  REQUIRE(n.settle().failure.ok());
+  CHECK(n.host->starts == std::vector{second, first});
 }
 
 TEST_CASE("shard replicas: nothing is deleted until the replica has stopped") {
