@@ -24,6 +24,7 @@
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/planner_actor.hpp"
 #include "cluster/planning/replica_keeper.hpp"
+#include "cluster/planning/standby.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "groups/address.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -144,6 +145,7 @@ std::optional<start_failure> node::internals::start() {
   changer->start(*system_, replicas);
   start_disk_keeper();
   groups::start_planner(planner_, *system_, *this, others);
+  groups::start_standby(standby_, *system_, *this, others);
   return std::nullopt;
 }
 
@@ -428,6 +430,7 @@ void node::internals::stop() {
   if (backend) backend->stop();
   if (checker_) checker_->stop();
   planner_.stop_and_wait();
+  standby_.stop_and_wait();
   replica_waker_.stop();
   watchers.stop();
   disk.stop();

@@ -158,6 +158,7 @@ class node::internals : public groups::cluster_parts,
   std::vector<std::thread> io_threads_;
   groups::replica_waker replica_waker_;
   actors::loop_actor planner_{"planner", actors::loop_actor::runs::detached};
+  actors::loop_actor standby_{"standby", actors::loop_actor::runs::on_io_threads};
 
   std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor
   std::mutex updating_apps_;

@@ -35,8 +35,12 @@ bool is_preferred(raft::group_id group, const raft::core_status& replica,
   const auto own = priority_of(replica.self);
   // A node with a lowered priority takes no share from its equals.
   if (own < priority_of_leaders && own <= priority_of(replica.soft.leader)) return false;
+  // A node that is down keeps its share, but not at the price of a leader with a lower priority.
+  const bool ignores_absent = priority_of(replica.soft.leader) < own;
   auto peers = replica.peers;
-  std::erase_if(peers.voters, [&](raft::node_id voter) { return priority_of(voter) < own; });
+  std::erase_if(peers.voters, [&](raft::node_id voter) {
+    return priority_of(voter) < own || (ignores_absent && !priorities.contains(voter));
+  });
   return std::ranges::all_of(peers.voters, [&](auto voter) { return priority_of(voter) == own; }) &&
          leading_rank(group, peers, replica.self) == 0;
 }

@@ -21,7 +21,7 @@
 
 namespace troupe::groups {
 
-/// A node that is not listed counts as having the default, which is the highest.
+/// A node that is not listed has not responded. It counts as having the default, the highest.
 using election_priorities = std::map<raft::node_id, std::uint8_t>;
 
 struct balancer_options {

@@ -45,6 +45,11 @@ placement::node_report report_of_node(const report_sources& sources) {
   node.election_priority = facts.election_priority;
   sources.cluster->read([&](const placement::directory& state) {
     for (const auto& [id, record] : state.nodes) node.unreachable.push_back(id);
+    // Its leader may still count a replica as caught up that the program no longer runs.
+    for (const auto& [id, group] : state.groups) {
+      const bool is_missing = group.desired.is_voter(facts.self) && !sources.groups->find(id);
+      if (is_missing) node.unfit_to_lead.push_back(id);
+    }
   });
   std::erase_if(node.unreachable, [&](raft::node_id id) {
     return id == facts.self || facts.nodes->is_connected(id);

@@ -172,6 +172,7 @@ void member::receive(actors::peer_messages& arrived, clock::time_point now) {
   if (membership_.is_fenced()) return;
   for (auto& message : arrived.messages) {
     status_.received(message, now);
+    if (std::holds_alternative<raft::timeout_now>(message.body)) handed_over_in_ = message.term;
     // Raft tolerates lost messages, so dropping one is always safe. The sender repeats it.
     if (lacks_space_for(replica_, message) || agreement_.ignores(message)) continue;
     switch (snapshots_.examine(message)) {
@@ -506,7 +507,8 @@ bool member::handle_output(clock::time_point now) {
 void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   const bool leads = soft.role == raft::role::leader;
   status_.role_changed(soft, is_last_leader_gone_, now);
-  if (replica_.entry) replica_.entry->set_leads(leads);
+  const bool was_handed_over = !handed_over_in_.is_none() && soft.term == next(handed_over_in_);
+  if (replica_.entry) replica_.entry->set_leads(leads, was_handed_over);
   if (leads) {
     agreement_.look_soon();
     changes_.look_soon();

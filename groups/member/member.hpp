@@ -146,6 +146,8 @@ class member {
   clock::time_point wakes_at_ = clock::time_point::max();  ///< the timer's pending deadline
   candidacy candidacy_{replica_.facts(), replica_.spec.id};
   std::uint64_t link_event_ = 0;      ///< the latest that the core knows of
+  raft::node_id handed_over_by_;      ///< the last leader that has named this replica
+  raft::term handed_over_for_;        ///< the term of the election that it has asked for
   raft::node_id last_leader_;         ///< kept while the group has none
   bool is_last_leader_gone_ = false;  ///< the connection to its node has closed since
   bool is_dormant_ = false;           ///< the core had no timer after the last flush

@@ -72,7 +72,12 @@ class group_entry {
   [[nodiscard]] bool is_dormant() const { return is_dormant_.load(); }
   void set_dormant(bool is) { is_dormant_.store(is); }
   [[nodiscard]] bool leads() const { return leads_.load(); }
-  void set_leads(bool does) { leads_.store(does); }
+  /// It leads, and no other leader has handed over to it.
+  [[nodiscard]] bool leads_by_election() const { return leads_ && !was_handed_over_; }
+  void set_leads(bool does, bool was_handed_over = false) {
+    was_handed_over_.store(was_handed_over);
+    leads_.store(does);
+  }
   [[nodiscard]] newest_batch& proposals() { return proposals_; }
   /// What its members have agreed on; applied here.
   void agreed(codec::group_level level) { level_.store(level); }
@@ -149,6 +154,7 @@ class group_entry {
   std::atomic<service> serves_{service::none};
   std::atomic<bool> is_dormant_{true};
   std::atomic<bool> leads_{false};
+  std::atomic<bool> was_handed_over_{false};
   actors::shared_error not_taken_;
   std::atomic<std::uint32_t> waiting_{0};
   std::atomic<std::uint64_t> waiting_bytes_{0};

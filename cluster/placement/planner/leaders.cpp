@@ -85,7 +85,7 @@ void move_leaders_off_draining_nodes(load_table& table, plan& out) {
   }
 }
 
-void balance_leaders(load_table& table, plan& out) {
+void balance_leaders(load_table& table, plan& out, bool compares_counts) {
   leader_counts leaders(table, out);
   for (const auto& group : table.groups()) {
     if (group.report == nullptr || group.is_planned || !group.record->is_converged) continue;
@@ -96,7 +96,8 @@ void balance_leaders(load_table& table, plan& out) {
     // At equal priority, the successor must lead at least 2 groups fewer, and over 5% fewer.
     const auto led = leaders.led_by(from);
     const int gain = leaders.priority_of(to) - leaders.priority_of(from);
-    if (gain > 0 || (gain == 0 && leaders.led_by(to) < led - std::max(led / 20, 1U))) {
+    const bool leads_fewer = leaders.led_by(to) < led - std::max(led / 20, 1U);
+    if (gain > 0 || (gain == 0 && compares_counts && leads_fewer)) {
       leaders.transfer(group, to, transfer_reason::leader_count);
     }
   }

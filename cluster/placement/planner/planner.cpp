@@ -62,11 +62,12 @@ plan make_plan(const directory& state, const cluster_reports& reports, std::uint
   cancel_stuck_moves(table, out);
   plan_repairs(table, out);
   move_leaders_off_draining_nodes(table, out);
-  if (may_balance(table, out)) {
+  const bool balances = may_balance(table, out);
+  if (balances) {
     plan_layout(table, out);
     plan_load(table, out);
-    balance_leaders(table, out);
   }
+  balance_leaders(table, out, balances);
   out.targets_examined = table.targets_examined;
   return out;
 }

@@ -28,6 +28,7 @@ void plan_load(load_table& table, plan& out);
 // leaders.cpp
 
 void move_leaders_off_draining_nodes(load_table& table, plan& out);
-void balance_leaders(load_table& table, plan& out);
+/// Unless it `compares_counts`, a group only goes to a voter with a higher election priority.
+void balance_leaders(load_table& table, plan& out, bool compares_counts);
 
 }  // namespace troupe::placement

@@ -259,10 +259,21 @@ TEST_CASE("nodes with the same lowered priority take nothing from each other") {
   CHECK(r.transfers() == 0);
 }
 
+TEST_CASE("a node takes every group from a standby while the other preferred node is down") {
+  balancer_rig r;
+  r.options.ask_priorities = [](const auto& done) { done({{raft::node_id{2}, 1}}); };
+  r.add(5, false);
+  r.start();
+  r.t.pass(10'500ms);
+  CHECK(r.transfers() == 5);
+}
+
 TEST_CASE("voters with the same highest priority share the groups") {
   balancer_rig r;
   r.options.groups_at_once = 40;
-  r.options.ask_priorities = [](const auto& done) { done({{raft::node_id{2}, 1}}); };
+  r.options.ask_priorities = [](const auto& done) {
+    done({{raft::node_id{2}, 1}, {raft::node_id{3}, 4}});
+  };
   r.add(40, false);
   r.start();
   r.t.pass(10'500ms);
