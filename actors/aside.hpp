@@ -1,5 +1,6 @@
 // aside: runs one long task in the background, on its own thread, for an actor that must not block
-// others. Independent of the task.
+// others. At the process's limit on threads, it runs on those of the processors instead.
+// Independent of the task.
 //
 //   accepts  flush  runs the task, replies, and exits
 //   blocks   yes

@@ -4,6 +4,7 @@
 
 #include <caf/all.hpp>
 #include <chrono>
+#include <system_error>
 #include <type_traits>
 #include <utility>
 
@@ -11,6 +12,7 @@ static_assert(CAF_VERSION / 100 == 17,
               "troupe: use CAF 0.17; the include path has another version of CAF");
 
 #include "actors/envelope.hpp"
+#include "actors/thread_limit.hpp"
 
 namespace troupe::actors {
 
@@ -69,11 +71,16 @@ void kill(const Handle& who) {
 
 /// An actor that may block has a thread of its own, so that it holds up no other. Where tests step
 /// the scheduler by hand everything runs on their thread, this too: a thread would bring chance.
+/// Throws out_of_threads.
 template <class... Args>
 auto spawn_blocking(caf::actor_system& system, Args&&... args) {
   const auto policy = caf::get_or(system.config(), "scheduler.policy", caf::atom("sharing"));
   if (policy == caf::atom("testing")) return system.spawn(std::forward<Args>(args)...);
-  return system.spawn<caf::detached>(std::forward<Args>(args)...);
+  try {
+    return system.spawn<caf::detached>(std::forward<Args>(args)...);
+  } catch (const std::system_error&) {
+    abandon_detached_actor(system);
+  }
 }
 
 /// What init_system needs: 'sharing', because the default policy starves actors, and a bound on how

@@ -375,7 +375,8 @@ class group_changer::changes {
   }
 
   static constexpr const char* no_leader_yet =
-      "it has no leader. Its nodes may be down, or their logs may show that the factory fails";
+      "it has no leader. Its nodes may be down, or their logs may show that the factory fails or "
+      "that they have run out of threads";
 
   const cluster_parts node_;
   const std::shared_ptr<local_backend> backend_;

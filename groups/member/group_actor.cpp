@@ -1,6 +1,8 @@
 #include "groups/member/group_actor.hpp"
 
+#include <exception>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "actors/direct.hpp"
@@ -171,9 +173,21 @@ void take_rescue(self_pointer self, const rescue_request& r) {
   if (member.rescue(r, self->clock().now())) restart(self);
 }
 
+/// The registry logs it. CAF's own handler prints the message to standard output instead.
+caf::error exit_reason_of(caf::scheduled_actor* /*self*/, std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const std::exception& e) {
+    return caf::make_error(caf::sec::runtime_error, std::string(e.what()));
+  } catch (...) {
+    return caf::sec::runtime_error;
+  }
+}
+
 group_actor::behavior_type make_group(self_pointer self, const services& node,
                                       const group_spec& spec) {
   actors::allow_direct_turns(*self);
+  self->set_exception_handler(exit_reason_of);
   auto* const replica = &self->state.member.emplace(
       node, spec,
       role_host{&self->system(), group_actor(self),

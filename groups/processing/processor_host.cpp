@@ -422,10 +422,13 @@ processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_p
     const auto served = *current;
     const actors::spawns_as kind(served->is_quick ? actors::actor_kind::internal
                                                   : actors::actor_kind::processor_host);
-    return served->object->may_block()
-               ? actors::processor_actor(
-                     actors::spawn_blocking(system, make_host, served, pool, data))
-               : actors::processor_actor(system.spawn(make_host, served, pool, data));
+    if (!served->object->may_block()) {
+      return actors::processor_actor(system.spawn(make_host, served, pool, data));
+    }
+    actors::processor_actor host;
+    actors::keeping_spare_threads(
+        [&] { host = actors::spawn_blocking(system, make_host, served, pool, data); });
+    return host;
   };
 }
 

@@ -26,6 +26,8 @@ namespace {
 constexpr std::uint32_t restarts_without_pause = 5;
 constexpr std::chrono::milliseconds restart_pause{500};
 constexpr std::chrono::seconds failures_forgotten_after{10};
+/// Then it is logged about once a minute, because thousands of groups may fail for one reason.
+constexpr std::uint32_t failures_per_warning = 120;
 
 struct registered_group {
   group_spec spec;
@@ -331,8 +333,10 @@ void group_exited(registry_self self, raft::group_id id, const caf::error& why) 
     start_group(self, group);
     return wake_now(*group.entry);  // it has had its turn
   }
-  actors::log_warning("group {} exited ({}); restarting it", group.spec.name,
-                      self->system().render(why));
+  if (group.failures <= restarts_without_pause || group.failures % failures_per_warning == 0) {
+    actors::log_warning("group {} exited ({}); restarting it", group.spec.name,
+                        self->system().render(why));
+  }
   if (++group.failures <= restarts_without_pause) return start_group(self, group);
   self->delayed_send(registry_actor(self), restart_pause, restart_group{id});
 }
