@@ -63,6 +63,18 @@ name_and_id split_exact_name(std::string_view text) {
   return {name, raft::group_id{id}};
 }
 
+std::string quoted_group(std::string_view exact_name) {
+  return '\'' + std::string(exact_name) + '\'';
+}
+
+std::string_view exact_name_quoted_in(std::string_view message, std::string_view name) {
+  const auto quote = message.find('\'' + std::string(name) + '@');
+  if (quote == std::string_view::npos) return {};
+  message.remove_prefix(quote + 1);
+  const auto quoted = message.substr(0, message.find('\''));
+  return split_exact_name(quoted).id.is_none() ? std::string_view{} : quoted;
+}
+
 raft::group_id group_id_of(std::string_view name) {
   if (name == directory_group_name) return raft::group_id{1};
   const std::uint64_t hash = XXH64(name.data(), name.size(), 0);

@@ -45,6 +45,12 @@ struct name_and_id {
 };
 name_and_id split_exact_name(std::string_view text);
 
+/// How the message of a retriable error names the group of a command that was not applied. Clients
+/// depend on it: see docs/specification/wire-format.md.
+std::string quoted_group(std::string_view exact_name);
+/// The exact name of the group `name` that `message` quotes; empty if there is none.
+std::string_view exact_name_quoted_in(std::string_view message, std::string_view name);
+
 /// A part of a server, which only other nodes may ask. Names of groups cannot begin so.
 inline bool names_a_part(std::string_view group) {
   return !group.empty() && group.front() == '#';

@@ -172,7 +172,10 @@ void member::receive(actors::peer_messages& arrived, clock::time_point now) {
   if (membership_.is_fenced()) return;
   for (auto& message : arrived.messages) {
     status_.received(message, now);
-    if (std::holds_alternative<raft::timeout_now>(message.body)) handed_over_in_ = message.term;
+    if (std::holds_alternative<raft::timeout_now>(message.body)) {
+      handed_over_by_ = message.from;
+      handed_over_for_ = next(message.term);
+    }
     // Raft tolerates lost messages, so dropping one is always safe. The sender repeats it.
     if (lacks_space_for(replica_, message) || agreement_.ignores(message)) continue;
     switch (snapshots_.examine(message)) {
@@ -223,6 +226,11 @@ void member::link_changed(raft::node_id peer, bool is_connected, clock::time_poi
 /// A process that exits closes its connections. That tells of a dead leader far sooner than the
 /// election timeout, and pre-vote (thesis §9.6) makes a false alarm harmless.
 void member::peer_gone(raft::node_id peer, clock::time_point now) {
+  // It has handed over because it was stopping, and not because an operator wants this leader.
+  if (peer == handed_over_by_) {
+    handed_over_for_ = {};
+    if (replica_.entry) replica_.entry->set_leads(replica_.entry->leads());
+  }
   const bool was_leader = core().soft().leader == peer;
   if (was_leader) core().forget_leader();
   if (core().soft().leader.is_none() && peer == last_leader_) is_last_leader_gone_ = true;
@@ -429,10 +437,11 @@ void member::decline(propose_request&& r, const raft::refusal& why) const {
   }
   // It has been forwarded once already. Its sender tries again, so that requests cannot circle.
   const auto address = replica_.facts().address_of(why.leader);
+  const auto quoted = codec::quoted_group(group);
   if (address.empty() || why.leader == replica_.facts().self) {
-    return r.done->fail(error_code::no_leader, "group '" + group + "' has no leader");
+    return r.done->fail(error_code::no_leader, "group " + quoted + " has no leader");
   }
-  r.done->fail(error_code::not_leader, "this node is not the leader of '" + group + "'", address);
+  r.done->fail(error_code::not_leader, "this node is not the leader of " + quoted, address);
 }
 
 void member::postpone(propose_request&& r) {
@@ -507,8 +516,7 @@ bool member::handle_output(clock::time_point now) {
 void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   const bool leads = soft.role == raft::role::leader;
   status_.role_changed(soft, is_last_leader_gone_, now);
-  const bool was_handed_over = !handed_over_in_.is_none() && soft.term == next(handed_over_in_);
-  if (replica_.entry) replica_.entry->set_leads(leads, was_handed_over);
+  if (replica_.entry) replica_.entry->set_leads(leads, soft.term == handed_over_for_);
   if (leads) {
     agreement_.look_soon();
     changes_.look_soon();

@@ -62,11 +62,8 @@ void adopt_exact_name(codec::request& r, std::string_view message) {
   if (r.kind != codec::request_kind::propose && r.kind != codec::request_kind::propose_session) {
     return;
   }
-  const auto quote = message.find('\'' + r.group + '@');
-  if (quote == std::string_view::npos) return;
-  message.remove_prefix(quote + 1);
-  const auto name = message.substr(0, message.find('\''));
-  if (!codec::split_exact_name(name).id.is_none()) r.group = name;
+  const auto exact = codec::exact_name_quoted_in(message, r.group);
+  if (!exact.empty()) r.group = exact;
 }
 
 std::size_t node_at(router_state& state, const std::string& address) {

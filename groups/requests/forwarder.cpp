@@ -124,8 +124,8 @@ void wake_by(self_pointer self, clock::time_point when) {
 
 void give_up(const routed_request& p, const std::string& why = {}) {
   const bool has_cause = p.from != request_source::replica && !why.empty();
-  p.done->fail(error_code::no_leader,
-               "group '" + shown_name(p) + "' has no leader" + (has_cause ? ": " + why : ""));
+  p.done->fail(error_code::no_leader, "group " + codec::quoted_group(shown_name(p)) +
+                                          " has no leader" + (has_cause ? ": " + why : ""));
 }
 
 /// Puts the request aside. After a pause, the local replica or the directory knows more.
@@ -204,7 +204,8 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
   const auto& facts = *state.options.facts;
   if (p->from == request_source::redirected) {
     return p->done->fail(error_code::not_leader,
-                         "this node does not serve group '" + p->group + "'", facts.address_of(to));
+                         "this node does not serve group " + codec::quoted_group(p->group),
+                         facts.address_of(to));
   }
   std::shared_ptr<void> place;
   if (p->may_wait) {

@@ -41,7 +41,8 @@ class group_entry {
         exact_name_(is_of_kind ? codec::exact_group_name(name_, id) : std::string{}),
         not_taken_(std::make_shared<const error>(
             error{error_code::no_leader,
-                  "group '" + exact_name() + "' was restarted before it accepted the request",
+                  "group " + codec::quoted_group(exact_name()) +
+                      " was restarted before it accepted the request",
                   {}})) {}
 
   [[nodiscard]] const std::string& name() const { return name_; }
@@ -72,7 +73,7 @@ class group_entry {
   [[nodiscard]] bool is_dormant() const { return is_dormant_.load(); }
   void set_dormant(bool is) { is_dormant_.store(is); }
   [[nodiscard]] bool leads() const { return leads_.load(); }
-  /// It leads, and no other leader has handed over to it.
+  /// It leads, and no node that is still running has handed over to it.
   [[nodiscard]] bool leads_by_election() const { return leads_ && !was_handed_over_; }
   void set_leads(bool does, bool was_handed_over = false) {
     was_handed_over_.store(was_handed_over);

@@ -69,4 +69,12 @@ TEST_CASE("only a backup with a kind has format 4, and only it may have such gro
   CHECK_FALSE(read(head));
 }
 
+TEST_CASE("a client finds the exact name of its group only where a message quotes it") {
+  CHECK(quoted_group("t:a@42") == "'t:a@42'");
+  CHECK(exact_name_quoted_in("group 't:a@42' has no leader", "t:a") == "t:a@42");
+  for (const auto* message : {"group 't:a' has no leader", "'t:ab@42'", "'t:a@x'", "t:a@42", ""}) {
+    CHECK(exact_name_quoted_in(message, "t:a").empty());
+  }
+}
+
 }  // namespace troupe::codec::kind_names_test
