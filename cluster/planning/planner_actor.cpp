@@ -92,6 +92,7 @@ class planner {
     clock::time_point planned_at;
     std::optional<placement::cluster_reports> reports;
     bool are_reports_new = false;
+    bool has_work = true;  ///< the last plan has begun, or was waiting for, something
     std::map<std::string, waiting_app> waiting;
     std::set<std::string> logged;  ///< the problems that still exist
   };
@@ -110,7 +111,10 @@ class planner {
     if (events.has_failed.value_or(false)) {
       lead_->apps_due = std::min(lead_->apps_due, now_ + timeouts(between_plans));
     }
-    if (events.has_changes) lead_->plan_due = lead_->planned_at + timeouts(between_plans);
+    // A plan takes time in proportion to all groups, and a new or removed one calls for no move.
+    if (events.has_app_changes || (events.has_changes && lead_->has_work)) {
+      lead_->plan_due = lead_->planned_at + timeouts(between_plans);
+    }
     if (events.reports) {
       lead_->reports = std::move(events.reports);
       lead_->are_reports_new = true;
@@ -236,6 +240,10 @@ class planner {
     lead_->planned_at = now_;
     const auto state = node_.cluster->snapshot();
     const auto plan = placement::make_plan(*state, *lead_->reports, node_.cluster->now_ms());
+    lead_->has_work = !plan.health.empty() || !plan.cancellations.empty() || !plan.moves.empty() ||
+                      !plan.waits.empty() || std::ranges::any_of(state->groups, [](const auto& g) {
+                        return g.second.move.has_value();
+                      });
     for (const auto& health : plan.health) {
       propose(health, "node " + to_string(health.node) + (health.is_down ? " is down" : " is up"));
     }

@@ -11,7 +11,7 @@ bool replica_table::set_founding(raft::group_id group, founding_status status) {
   auto& known = foundings_[group];
   if (known == status) return false;
   known = std::move(status);
-  ++groups_version_;
+  if (!known.is_shard) ++groups_version_;
   return true;
 }
 
@@ -39,8 +39,13 @@ std::vector<raft::node_id> replica_table::set_configuration(raft::group_id group
       if (--group_counts_[id] == 0) group_counts_.erase(id);
     }
   }
+  // The directory has decided that a shard begins or ends here, so no record needs a correction.
+  const auto founding = foundings_.find(group);
+  const bool is_shard = founding != foundings_.end() && founding->second.is_shard;
+  const bool begins = is_shard && before.empty() && founding->second.start &&
+                      founding->second.start->initial == peers;
+  if (!begins && !(is_shard && peers.voters.empty())) ++groups_version_;
   known = std::move(peers);
-  ++groups_version_;
   return before;
 }
 
@@ -60,9 +65,9 @@ void replica_table::forget_replica(raft::group_id group) {
   set_configuration(group, {});
   const std::lock_guard lock(replicas_guard_);
   configurations_.erase(group);
-  foundings_.erase(group);
+  const auto founding = foundings_.extract(group);
   copied_.groups.erase(group);
-  ++groups_version_;
+  if (!founding || !founding.mapped().is_shard) ++groups_version_;
 }
 
 bool replica_table::is_in_groups(raft::node_id n, bool counts_only_directory) const {
