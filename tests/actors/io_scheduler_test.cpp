@@ -1,6 +1,7 @@
 // Actors on the threads of an io_context.
 #include "actors/io_scheduler.hpp"
 
+#include <pthread.h>
 #include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/spdlog.h>
 
@@ -16,8 +17,15 @@
 #include <thread>
 #include <vector>
 
+#include "actors/aside.hpp"
 #include "actors/caf.hpp"
 #include "actors/doorbell.hpp"
+
+// Null unless the leak sanitizer is linked.
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" [[gnu::weak]] void __lsan_disable();
+extern "C" [[gnu::weak]] void __lsan_enable();
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
 
 using namespace troupe::actors;
 
@@ -47,6 +55,28 @@ struct io_system {
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
   std::unique_ptr<caf::actor_system> system;
   std::vector<std::thread> threads;
+};
+
+/// No thread can be started meanwhile. CAF leaks an actor whose thread it cannot start.
+struct without_new_threads {
+  without_new_threads() {
+    pthread_getattr_default_np(&usual);
+    pthread_attr_t huge;
+    pthread_attr_init(&huge);
+    pthread_attr_setstacksize(&huge, std::size_t{1} << 60U);
+    pthread_setattr_default_np(&huge);
+    pthread_attr_destroy(&huge);
+    if (__lsan_disable != nullptr) __lsan_disable();
+  }
+  without_new_threads(const without_new_threads&) = delete;
+  without_new_threads& operator=(const without_new_threads&) = delete;
+  ~without_new_threads() {
+    if (__lsan_enable != nullptr) __lsan_enable();
+    pthread_setattr_default_np(&usual);
+    pthread_attr_destroy(&usual);
+  }
+
+  pthread_attr_t usual{};
 };
 
 /// Sends itself `rounds` messages, one after the other, then ends.
@@ -120,6 +150,22 @@ TEST_CASE("another thread can deliver a promise after the turn of its actor") {
   });
   made.get_future().get().deliver(7);
   CHECK(received.get_future().get() == 7);
+}
+
+TEST_CASE("without a further thread, a group is told why and background tasks still run") {
+  std::promise<void> has_pool;
+  std::promise<void> has_run;
+  io_system s(1);
+  {
+    const spawns_as kind(actor_kind::processor_host);
+    s.system->spawn([&] { has_pool.set_value(); });
+  }
+  has_pool.get_future().get();
+
+  const without_new_threads limit;
+  CHECK_THROWS_WITH(keeping_spare_threads([] {}), Catch::Contains("out of threads"));
+  do_aside(*s.system, [&] { has_run.set_value(); });
+  has_run.get_future().get();
 }
 
 TEST_CASE("a processor that an actor wakes runs elsewhere, whether or not that actor goes on") {

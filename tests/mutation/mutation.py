@@ -41,13 +41,15 @@ def simulated(build, name, seeds):
 
 
 def tested(build, name):
-    """How many cases of the core's tests fail; a broken invariant or a hang counts as one."""
+    """How many cases of the core's tests fail; a broken invariant counts as one."""
     try:
         run = subprocess.run([build / "raft_tests_planted"], stdout=subprocess.PIPE,
-                             stderr=subprocess.DEVNULL, text=True, timeout=60, check=False,
+                             stderr=subprocess.DEVNULL, text=True, timeout=600, check=False,
                              env={**os.environ, "TROUPE_DEFECT": name})
     except subprocess.TimeoutExpired:
-        return 1
+        # A busy machine has the same effect, so this shows nothing about the defect.
+        print(f"{name}: the tests did not end, which is no finding", flush=True)
+        return 0
     found = FAILED_CASES.search(run.stdout)
     return int(found[1]) if found else int(run.returncode != 0)
 

@@ -26,6 +26,28 @@ bool grants(host& voter, std::uint64_t election, log_position end) {
   return !sent.empty() && sent.back().granted;
 }
 
+TEST_CASE("an empty replica of a group that has started asks its peers, and never campaigns") {
+  disk held;
+  held.snapshot.peers = make_configuration({node_id{1}, node_id{2}, node_id{3}});
+  held.votes_only_from = {term{1}, log_index{1}};
+  core_options options;
+  options.self = node_id{2};
+  options.asks_what_is_committed = true;
+  options.check_quorum = false;
+  host replica(options, held);
+  replica.run();
+  CHECK(replica.take_sent<commit_request>().size() == 2);
+
+  replica.receive(3, 0, commit_response{});
+  replica.receive(1, 1, commit_response{log_index{5}, term{1}});
+  replica->campaign();
+  replica.run();
+  CHECK(replica.take_sent<vote_request>().empty());
+  CHECK_FALSE(grants(replica, 2, {}));
+  CHECK_FALSE(grants(replica, 3, {term{1}, log_index{4}}));
+  CHECK(grants(replica, 4, {term{1}, log_index{5}}));
+}
+
 TEST_CASE("tombstone: a stale voter gets no vote, even after a partial catch-up and a restart") {
   auto replica = created_again();
   CHECK_FALSE(grants(replica, 5, {term{3}, log_index{9}}));

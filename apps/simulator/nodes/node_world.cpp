@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <vector>
 
 #include "actors/direct.hpp"
 #include "apps/simulator/nodes/log_disk.hpp"
@@ -78,6 +79,26 @@ class node_world::host final : public node_simulator {
   }
   [[nodiscard]] std::string states() const { return path_ + "/state"; }
   void lose_states() const { erase_states(states()); }
+
+  disk_image image() {
+    const auto folder = path_ + "/log";
+    std::vector<std::string> names;
+    log_files_.GetChildren(folder, &names).PermitUncheckedError();
+    disk_image files;
+    for (const auto& name : names) {
+      if (name == "LOCK") continue;  // it cannot be opened
+      const auto path = (folder + '/').append(name);
+      if (!rocksdb::ReadFileToString(&log_files_, path, &files[path]).ok()) fail("has no " + path);
+    }
+    return files;
+  }
+  void roll_back(const disk_image& files) {
+    for (const auto& [path, bytes] : image()) log_files_.DeleteFile(path).PermitUncheckedError();
+    for (const auto& [path, bytes] : files) {
+      if (!rocksdb::WriteStringToFile(&log_files_, bytes, path).ok()) fail("cannot write " + path);
+    }
+    lose_states();
+  }
 
   void set_disk(disk_state state) {
     machine_.is_disk_full = state == disk_state::full;
@@ -237,6 +258,7 @@ void node_world::start(node_id id, const node_setup& setup, node_set listed, boo
   listed.insert(id);
   for (const auto each : listed) options.members[each] = address_of(each);
   options.join = joins;
+  options.lease_reads = has_lease_reads;
   options.election_timeout = election_timeout_;
   options.heartbeat = election_timeout_ / 4;
   options.quiesce_after = election_timeout_ / 2;
@@ -266,6 +288,15 @@ void node_world::set_disk(node_id id, disk_state state) {
   constexpr std::array texts{" works", " is full", " is over its quota", " hangs"};
   note("the disk of node " + to_string(id) + texts.at(static_cast<std::size_t>(state)));
   hosts_.at(id)->set_disk(state);
+}
+
+node_world::disk_image node_world::image_of(node_id id) const {
+  return hosts_.at(id)->image();
+}
+
+void node_world::roll_back(node_id id, const disk_image& image) {
+  note("node " + to_string(id) + " returns to a snapshot");
+  hosts_.at(id)->roll_back(image);
 }
 
 node_set node_world::running() const {

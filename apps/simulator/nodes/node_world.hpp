@@ -69,6 +69,8 @@ class node_world {
 
   /// How far the wall clocks of the nodes that start from now on may differ.
   duration clock_spread = std::chrono::hours{10};
+  /// For the nodes that start from now on.
+  bool has_lease_reads = false;
 
   static std::string address_of(node_id id) { return "node" + to_string(id) + ":7000"; }
   /// `listed` and `joins` are --members and --join.
@@ -78,6 +80,11 @@ class node_world {
   /// The node must not be running.
   void erase_disk(node_id id);
   void set_disk(node_id id, disk_state state);
+  /// The files of the node's log, by path, as in a snapshot of its machine.
+  using disk_image = std::map<std::string, std::string>;
+  [[nodiscard]] disk_image image_of(node_id id) const;
+  /// The node must not be running, and cannot detect this.
+  void roll_back(node_id id, const disk_image& image);
   [[nodiscard]] node_set running() const;
   /// Null unless it is running. Call its functions inside enter().
   [[nodiscard]] node* find(node_id id) const;

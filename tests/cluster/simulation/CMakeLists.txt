@@ -13,9 +13,10 @@ troupe_seeds_tests("simulation_cluster: SEEDS lose no write and recover by follo
                    troupe_simulate_cluster 1 200 25)
 add_test(NAME "simulation_cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
-foreach(incident broken_link churning_tenants forgotten_pause full_disk hanging_disk idle_directory
-                 lost_machine lost_workers never_started racing_workers removed_processor
-                 removed_tenant removed_worker_app stops_during_a_fault)
+foreach(incident broken_link changing_members churning_tenants forgotten_pause full_disk
+                 hanging_disk idle_directory leased_tenant lost_machine lost_workers never_started
+                 racing_workers removed_processor removed_tenant removed_worker_app rolled_back_node
+                 stops_during_a_fault)
   add_test(NAME "simulation_cluster: recovers from ${incident}"
            COMMAND troupe_simulate_cluster --seeds 1..8 --only ${incident})
 endforeach()

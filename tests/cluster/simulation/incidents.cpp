@@ -311,6 +311,82 @@ void churning_tenants(cluster& c) {
   }
 }
 
+/// A name that no earlier incident has used.
+std::string new_tenant(cluster& c) {
+  return "tenant:at-" + std::to_string(c.w.now().count());
+}
+
+/// The largest minority misses a group's creation, and another node is then rolled back to before
+/// it. Together they may be a majority of empty replicas.
+void rolled_back_node(cluster& c) {
+  require(can_stop(c, {}, patience), "can-stop rejects a node without cause");
+  for (auto down = (c.members.size() - 1) / 2; down > 0; --down) c.w.crash(other_than(c, {}));
+  const auto victim = other_than(c, {});
+  const auto image = c.w.image_of(victim);
+  const auto group = new_tenant(c);
+  create_tenant(c, group, c.w.running());
+  require(c.unavailable({group}, c.w.running(), patience).empty(), group + " accepts no write");
+  c.w.crash(victim);
+  c.w.roll_back(victim, image);
+  // Until the others give up their dead connections, their replies to the check after a restart are
+  // lost, and a late reply protects nothing (docs/specification/copies.md).
+  c.w.pass(4 * timeout + c.w.up_to(6 * timeout));
+  for (const auto id : c.members) {
+    if (!c.w.running().contains(id)) c.start(id);
+  }
+}
+
+void leased_tenant(cluster& c) {
+  const auto group = new_tenant(c);
+  create_tenant(c, group, c.members);
+  remove_leased_tenant(c, group);
+}
+
+/// As troupectl does: only the plain groups are changed, and a tenant signs up meanwhile.
+void change_members(cluster& c, const codec::wanted_change& change) {
+  for (const auto& group : c.wanted.processors) {
+    const auto send = [&](const node_access& n, const auto& done) {
+      codec::membership_request wanted;
+      wanted.changes.push_back(change);
+      n.self.change_members(group, wanted, [done](const error& why) {
+        done(why.code == error_code::unknown_peer ? error{} : why);  // an earlier attempt has won
+      });
+    };
+    c.insist("changing node " + to_string(change.id) + " in " + group, send, change.id);
+    create_tenant(c, new_tenant(c), {other_than(c, {change.id})});
+  }
+}
+
+void await_voters(cluster& c) {
+  const auto wanted = raft::make_configuration({c.members.begin(), c.members.end()});
+  for (const auto& group : c.groups()) {
+    const auto has_them = [&](node_id id) { return c.w.members_on(id, group) == wanted; };
+    require(c.w.pass_until([&] { return std::ranges::all_of(c.members, has_them); }, patience),
+            group + " does not get the cluster's members");
+  }
+}
+
+/// Without placement, a new node takes the place of an old one.
+void changing_members(cluster& c) {
+  const auto added = c.unused_id();
+  change_members(c, {raft::change_kind::add_voter, added, world::address_of(added)});
+  c.members.insert(added);
+  c.joiners.insert(added);
+  c.restart(added, c.wanted);
+  if (c.w.below(2) == 0) {
+    c.w.pass(c.w.up_to(4 * timeout));
+    c.restart(c.w.one_of(c.members), c.wanted);
+  }
+  await_voters(c);
+
+  const auto removed = c.w.one_of(c.members);
+  if (c.w.below(2) == 0) c.w.crash(removed);
+  change_members(c, {raft::change_kind::remove, removed, {}});
+  c.members.erase(removed);
+  await_voters(c);
+  if (c.w.running().contains(removed)) c.w.crash(removed);
+}
+
 constexpr auto all_incidents = std::to_array<incident>({
     {"crashes", crashes},
     {"partition", partition},
@@ -331,6 +407,9 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"lost_workers", lost_workers, false, fleet_need::with},
     {"removed_tenant", removed_tenant, false, fleet_need::any, true},
     {"churning_tenants", churning_tenants, false, fleet_need::any, true},
+    {"rolled_back_node", rolled_back_node, false, fleet_need::any, true, true},
+    {"leased_tenant", leased_tenant, false, fleet_need::any, true, false, true},
+    {"changing_members", changing_members, false, fleet_need::any, true, true},
 });
 
 }  // namespace

@@ -17,6 +17,8 @@ struct incident {
   bool needs_placement = false;
   fleet_need fleet = fleet_need::any;
   bool needs_tenants = false;
+  bool excludes_placement = false;  ///< the cluster then also has a plain processor
+  bool needs_leases = false;
 };
 
 std::span<const incident> incidents();

@@ -70,11 +70,15 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
   const bool has_fleet =
       first.fleet == fleet_need::any ? c.w.below(4) == 0 : first.fleet == fleet_need::with;
   const bool has_second = wanted.only == nullptr && c.w.below(4) == 0 &&
-                          second.fleet != (has_fleet ? fleet_need::without : fleet_need::with);
-  c.wanted.has_tenants =
-      first.needs_tenants || (has_second && second.needs_tenants) || c.w.below(3) == 0;
-  c.found(first.needs_placement || (has_second && second.needs_placement) || c.w.below(4) != 0,
-          has_fleet);
+                          second.fleet != (has_fleet ? fleet_need::without : fleet_need::with) &&
+                          !(first.excludes_placement && second.needs_placement) &&
+                          !(first.needs_placement && second.excludes_placement);
+  const auto either = [&](auto need) { return first.*need || (has_second && second.*need); };
+  c.wanted.has_tenants = either(&incident::needs_tenants) || c.w.below(3) == 0;
+  c.w.has_lease_reads = either(&incident::needs_leases);
+  const bool may_place = !either(&incident::excludes_placement);
+  if (!may_place) c.wanted.processors.insert("orders");
+  c.found(either(&incident::needs_placement) || (may_place && c.w.below(4) != 0), has_fleet);
   if (!has_fleet && c.w.below(4) == 0) register_workers(c, "jobs", c.members);
   if (c.wanted.has_tenants) create_tenant(c, "tenant:c", c.members);
   // The first incident may strike while the shards are still moving to their places.

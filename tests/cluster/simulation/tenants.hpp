@@ -13,6 +13,8 @@ void create_tenant(cluster& c, const std::string& group, const node_set& via);
 
 /// Afterwards, each of `via` must reject a write to it.
 void remove_tenant(cluster& c, const std::string& group, const node_set& via);
+/// Cuts off the group's leader first, which must not serve a read afterwards.
+void remove_leased_tenant(cluster& c, const std::string& group);
 
 /// In a healthy cluster: no node keeps anything of a removed group, and nor does the directory.
 void verify_removals(cluster& c);

@@ -98,6 +98,17 @@ std::set<raft::group_id> world::tenants_on(node_id id) const {
   return found;
 }
 
+bool world::leads(node_id id, const std::string& group) const {
+  const auto entry = find(id)->inside().groups->find(group);
+  return entry && entry->leads();
+}
+
+raft::configuration world::members_on(node_id id, const std::string& group) const {
+  const auto& inside = find(id)->inside();
+  const auto entry = inside.groups->find(group);
+  return entry ? inside.facts->nodes->configuration_of(entry->id()) : raft::configuration{};
+}
+
 registrations world::worker_apps_on(node_id id) const {
   const auto& inside = find(id)->inside();
   registrations found;

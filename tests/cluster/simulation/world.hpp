@@ -60,6 +60,10 @@ class world : public node_world {
   [[nodiscard]] registrations worker_apps_on(node_id id) const;
   /// The groups of kinds that the running node has any record of.
   [[nodiscard]] std::set<raft::group_id> tenants_on(node_id id) const;
+  /// Whether the running node leads the group, in its own opinion.
+  [[nodiscard]] bool leads(node_id id, const std::string& group) const;
+  /// As the running node has applied them; empty without a replica.
+  [[nodiscard]] raft::configuration members_on(node_id id, const std::string& group) const;
 
  private:
   void add(node& to, const program& runs);
