@@ -86,6 +86,8 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
   void enqueue(caf::resumable* actor) override {
+    // CAF gives a woken actor to its sender's scheduler. Others must not hold up these threads.
+    if (auto& home = home_of(*actor); &home != &system()) return home.scheduler().enqueue(actor);
     if (is_processor(*actor)) {
       return is_serving() ? woken_processors.push_back(actor) : processors_.add(actor);
     }
@@ -121,19 +123,20 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   class unit final : public caf::execution_unit {
    public:
     explicit unit(io_scheduler& to) : execution_unit(&to.system()), to_(to) {}
-    /// CAF also passes the actors of other systems, which must not hold up this one's threads.
-    void exec_later(caf::resumable* job) override {
-      const bool is_actor = job->subtype() == caf::resumable::scheduled_actor ||
-                            job->subtype() == caf::resumable::io_actor;
-      auto& home = is_actor ? static_cast<caf::scheduled_actor*>(job)->home_system() : system();
-      &home == &system() ? to_.enqueue(job) : home.scheduler().enqueue(job);
-    }
+    void exec_later(caf::resumable* actor) override { to_.enqueue(actor); }
 
    private:
     io_scheduler& to_;
   };
 
   [[nodiscard]] bool is_serving() const { return serving_now == this; }
+
+  caf::actor_system& home_of(caf::resumable& job) {
+    const auto kind = job.subtype();
+    const bool is_actor =
+        kind == caf::resumable::scheduled_actor || kind == caf::resumable::io_actor;
+    return is_actor ? static_cast<caf::scheduled_actor&>(job).home_system() : system();
+  }
 
   bool is_processor(caf::resumable& job) {
     if (job.subtype() != caf::resumable::scheduled_actor) return false;

@@ -128,7 +128,8 @@ TEST_CASE("an actor of another system runs on its own scheduler when one of ours
   const auto foreign = other.system->spawn<caf::lazy_init>([&](counting_actor::pointer) {
     return counting_actor::behavior_type{[&](int) { ran.set_value(std::this_thread::get_id()); }};
   });
-  s.system->spawn([foreign](caf::event_based_actor* self) { self->send(foreign, 0); });
+  const auto wake = [foreign](caf::event_based_actor* self) { self->send(foreign, 0); };
+  GENERATE(false, true) ? s.system->spawn<caf::detached>(wake) : s.system->spawn(wake);
   CHECK(ran.get_future().get() == other.threads.front().get_id());
 }
 
