@@ -9,10 +9,10 @@ namespace {
 
 aside_actor::behavior_type make_aside(aside_actor::pointer self,
                                       const std::shared_ptr<std::function<void()>>& work) {
-  return {[=](flush) {
+  return {[=](woken) {
     std::exchange(*work, nullptr)();
     self->quit();
-    return flush{};
+    return woken{};
   }};
 }
 

@@ -46,7 +46,7 @@ struct caller_state {
   clock::time_point handed_over;          ///< when `applying` was
   std::deque<waiting_at> proposals;       ///< ascending by index
   std::multimap<raft::log_index, waiting_query> queries;
-  /// The queries that the processor has, if an operator may abandon it; see resume().
+  /// The queries that the processor has, if an operator may abandon it; see end_pause().
   std::vector<std::weak_ptr<promise>> asked;
   alarm next_sweep;  ///< also for entries that are applied late
   late_apply late;
@@ -163,7 +163,7 @@ void try_again_after(self_pointer self, std::chrono::milliseconds pause) {
   state.queued.insert(state.queued.begin(), state.applying.begin(), state.applying.end());
   state.applying.clear();
   state.is_resting = true;
-  self->delayed_send(fsm_caller_actor(self), pause, flush{});
+  self->delayed_send(fsm_caller_actor(self), pause, resume{});
 }
 
 std::string lacked(const persistence::status& why) {
@@ -328,7 +328,7 @@ void apply_next(self_pointer self) {
 
 /// After a handler was abandoned, the batch in progress never returns. A replica that is suspended
 /// by this must read on to find the operator's decision; any other starts again.
-void resume(self_pointer self) {
+void end_pause(self_pointer self) {
   auto& state = self->state;
   state.is_resting = false;
   if (state.gate->has_lost_processor()) {
@@ -389,7 +389,6 @@ void take_committed(self_pointer self, raft::entries& entries) {
 }
 
 void take_queries(self_pointer self, serve_queries& ready) {
-  if (ready.queries.empty()) return apply_next(self);
   auto& state = self->state;
   const auto now = self->clock().now();
   state.late.queried(now);
@@ -428,7 +427,8 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
         apply_next(self);
       },
       [=](woken) { expire(self); },
-      [=](flush) { resume(self); },
+      [=](resume) { end_pause(self); },
+      [=](apply_now) { apply_next(self); },
   };
 }
 

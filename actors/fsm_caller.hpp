@@ -4,12 +4,12 @@
 //
 //   accepts  expect_applied   proposals that this node appended
 //            committed        entries to apply, consecutive
-//            serve_queries    queries to pass on once an index is applied. Even without any, the
-//                             entries that were left for later are applied
+//            serve_queries    queries to pass on once an index is applied
+//            apply_now        the entries that were left for later are applied
 //            leadership       passed on to the processor; an election only once an entry of its
 //                             term is applied
 //            woken            from the ticker
-//            flush            from itself after a pause; from the member after a handler was
+//            resume           from itself after a pause; from the member after a handler was
 //                             abandoned
 //   sends    apply_batch (one at a time), query_job, leadership to the processor
 //            applied to the member

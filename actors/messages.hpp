@@ -173,6 +173,10 @@ struct loaded_member {
 
 /// Sent to oneself behind whatever the mailbox holds: act on the batch that came before.
 struct flush {};
+/// Ends a pause: the receiver tries again what it could not do.
+struct resume {};
+/// A follower that applies late applies what it has collected.
+struct apply_now {};
 
 using log_writer_actor =
     caf::typed_actor<caf::reacts_to<append_job>, caf::replies_to<load_job>::with<loaded_member>,
@@ -337,7 +341,8 @@ using processor_actor = caf::typed_actor<caf::replies_to<apply_batch>::with<appl
 
 using fsm_caller_actor = caf::typed_actor<caf::reacts_to<expect_applied>, caf::reacts_to<committed>,
                                           caf::reacts_to<serve_queries>, caf::reacts_to<leadership>,
-                                          caf::reacts_to<woken>, caf::reacts_to<flush>>;
+                                          caf::reacts_to<woken>, caf::reacts_to<resume>,
+                                          caf::reacts_to<apply_now>>;
 
 /// Before a system begins in which these messages are sent.
 void register_messages(caf::actor_system_config& config);
@@ -386,7 +391,9 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::actors::apply_batch)      \
   X(troupe::actors::apply_done)       \
   X(troupe::actors::query_job)        \
-  X(troupe::actors::leadership)
+  X(troupe::actors::leadership)       \
+  X(troupe::actors::resume)           \
+  X(troupe::actors::apply_now)
 
 // Ids are for CAF's tables inside one process; nothing here is ever serialised. They start far
 // from caf::first_custom_type_id and from round numbers, where programs start their own.

@@ -103,7 +103,7 @@ using group_actor =
                                  caf::reacts_to<change_request>, caf::reacts_to<snapshot_request>,
                                  caf::reacts_to<status_request>, caf::reacts_to<rescue_request>,
                                  caf::reacts_to<found_groups>, caf::reacts_to<control_request>,
-                                 caf::reacts_to<actors::flush>>;
+                                 caf::reacts_to<actors::apply_now>, caf::reacts_to<actors::flush>>;
 
 // ---- forwarder ---------------------------------------------------------------------------------
 

@@ -252,6 +252,9 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
         auto not_ready = replica->not_ready();
         (*r.done)(replica->status(self->clock().now()), std::move(not_ready));
       },
+      [=](actors::apply_now) {
+        if (replica->serving()) replica->apply_now();
+      },
       [=](transfer_request& r) {
         if (!serves_or_loads(self)) return replica->changes().postpone(std::move(r));
         advance_and_step(self, [&](member& m, auto) { m.changes().transfer(std::move(r)); });
@@ -281,10 +284,7 @@ group_actor spawn_group(caf::actor_system& system, services node, group_spec spe
 }
 
 void apply_collected(const group_entry& entry) {
-  const auto replica = entry.actor();
-  if (!replica) return;
-  using callback = decltype(status_request::done)::element_type;
-  actors::send(*replica, status_request{std::make_shared<callback>([](auto&&...) {})});
+  if (const auto replica = entry.actor()) actors::send(*replica, actors::apply_now{});
 }
 
 }  // namespace troupe::groups

@@ -6,7 +6,7 @@
 //            initial members and gets `due`, a request or a message of another node
 //   accepts  from callers        request_batch, propose_request, query_request, transfer_request,
 //                                change_request, snapshot_request, status_request, rescue_request,
-//                                control_request
+//                                control_request, apply_now
 //            from other nodes    peer_messages, peer_lost
 //            from the log        log_stable, fetched
 //            from the FSM caller applied, reconfigured, level_agreed

@@ -262,9 +262,13 @@ group_status member::status(clock::time_point now) {
   if (serving()) {
     writes_.poll(core());
     // A caller that polls for an applied index must not wait for a follower that applies late.
-    if (replica_.applied < core().commit()) send(replica_.fsm_caller, actors::serve_queries{});
+    apply_now();
   }
   return status_.describe(now);
+}
+
+void member::apply_now() {
+  if (replica_.applied < core().commit()) send(replica_.fsm_caller, actors::apply_now{});
 }
 
 // ---- flush -------------------------------------------------------------------------------------

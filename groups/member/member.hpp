@@ -58,6 +58,8 @@ class member {
   void fetched(actors::fetched& f) { core().fetched(f.request, std::move(f.found)); }
   /// Needs a flush() only if has_output().
   void applied(const actors::applied& batch, clock::time_point now);
+  /// Needs no flush().
+  void apply_now();
   /// The link to `peer` has dropped messages of this group.
   void peer_lost(raft::node_id peer, clock::time_point now);
   /// The election timer has fired, or something that the replica watches has changed.

@@ -111,7 +111,7 @@ codec::halt_reply processor_control::halt(const codec::control& at) {
   const auto abandoned = replica_.monitor->abandoned_calls();
   auto reply = halt_replica(*replica_.monitor, at);
   if (replica_.monitor->abandoned_calls() != abandoned) {
-    actors::send(replica_.fsm_caller, actors::flush{});
+    actors::send(replica_.fsm_caller, actors::resume{});
   }
   return reply;
 }

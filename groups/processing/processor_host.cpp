@@ -20,7 +20,8 @@ namespace {
 constexpr std::chrono::milliseconds turn{5};
 constexpr std::chrono::milliseconds stall_pause{5};
 
-using host_actor = actors::processor_actor::extend<caf::reacts_to<actors::flush>>;
+using host_actor =
+    actors::processor_actor::extend<caf::reacts_to<actors::flush>, caf::reacts_to<actors::resume>>;
 
 /// A batch that the store did not take yet.
 struct stalled_batch {
@@ -28,7 +29,6 @@ struct stalled_batch {
   persistence::applied_change change;
   actors::apply_done done;
   caf::typed_response_promise<actors::apply_done> answer;
-  clock::time_point next_attempt;
 };
 
 /// What hosts of one processor share: a host may be started again while its predecessor is still
@@ -186,9 +186,8 @@ void commit(self_pointer self, stalled_batch batch) {
   if (batch.done.status.code() == persistence::status_code::stalled) {
     // The store is behind: this group waits, the scheduler's thread does not.
     self->state.data->monitor().note_step();
-    batch.next_attempt = self->clock().now() + stall_pause;
     self->state.stalled = std::move(batch);
-    self->delayed_send(host_actor(self), stall_pause, actors::flush{});
+    self->delayed_send(host_actor(self), stall_pause, actors::resume{});
     return;
   }
   self->state.has_strayed = !batch.done.status.ok();
@@ -253,7 +252,7 @@ void apply_some(self_pointer self, const actors::apply_batch& job, stalled_batch
 }
 
 void apply(self_pointer self, const actors::apply_batch& job, const apply_answer& answer) {
-  stalled_batch batch{job.data->begin(), {}, {}, answer, {}};
+  stalled_batch batch{job.data->begin(), {}, {}, answer};
   batch.done.takes_it_again = true;
   apply_some(self, job, batch);
   if (batch.done.status.ok()) return commit(self, std::move(batch));
@@ -344,9 +343,9 @@ void begin_aside(self_pointer self, load_function how) {
   const auto loader = actors::spawn_aside(
       self->system(),
       [served = s.served, host = s.number, how, data = s.data] { how(*served, host, *data); });
-  self->request(loader, caf::infinite, actors::flush{})
+  self->request(loader, caf::infinite, actors::woken{})
       .then(
-          [=](actors::flush) {
+          [=](actors::woken) {
             self->state.loading = false;
             for (const auto& work : std::exchange(self->state.after_loading, {})) work();
           },
@@ -399,10 +398,9 @@ host_actor::behavior_type make_host(self_pointer self, std::shared_ptr<served_pr
       [=](const actors::leadership& l) {
         when_loaded(self, [=] { tell_leadership(self->state, l.state); });
       },
-      [=](actors::flush) {
-        self->state.viewed = {};
-        const auto& stalled = self->state.stalled;
-        if (!stalled || self->clock().now() < stalled->next_attempt) return;
+      [=](actors::flush) { self->state.viewed = {}; },
+      [=](actors::resume) {
+        if (!self->state.stalled) return;
         auto again = std::move(*self->state.stalled);
         self->state.stalled.reset();
         commit(self, std::move(again));

@@ -6,8 +6,8 @@
 //            query_job     each query answered through its promise, here or in the query pool
 //            leadership    turned into the processor's hooks
 //                          (for 5 ms at most, then the rest of them comes from itself)
-//            flush         from itself: lets go of the view that queries share, and tries again
-//                          after the store asked writers to wait
+//            flush         from itself: lets go of the view that a batch of queries has shared
+//            resume        from itself: commits again after the store asked writers to wait
 //   sends    pooled_query to a worker of the query pool
 //   blocks   if the processor does. It runs on the threads for processors; detached if the
 //            processor says may_block(), and on the sockets' threads if it is never_blocks

@@ -39,7 +39,7 @@ void run_set_aside(halt_round round, std::shared_ptr<group_entry> entry,
                    std::shared_ptr<actors::peer_links> links, completion done);
 
 /// Abandons the handler that the replica runs for this entry, or for a query that is stuck if the
-/// index is 0. Call it from the group actor, which must then send its FSM caller a flush.
+/// index is 0. Call it from the group actor, which must then send its FSM caller `resume`.
 codec::halt_reply halt_replica(actors::apply_monitor& monitor, const codec::control& at);
 
 /// Carries out a control of kind rebuild or reject_queries. Thread-safe.

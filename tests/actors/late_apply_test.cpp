@@ -102,7 +102,7 @@ TEST_CASE("late apply: whatever needs the entries gets them at once") {
     CHECK(*r.heard == answers{"q"});
   }
   SECTION("a caller that polls the status") {
-    actors::send(*r.caller, actors::serve_queries{});
+    actors::send(*r.caller, actors::apply_now{});
   }
   SECTION("a waiting poll") {
     r.may_apply_late = false;

@@ -49,6 +49,7 @@ groups::group_actor spawn_told_group(test_system& t, std::shared_ptr<told_group>
                 [=](groups::change_request& r) { hear->changes.push_back(std::move(r)); },
                 [](const groups::snapshot_request&) {},
                 [](const groups::status_request&) {},
+                [](actors::apply_now) {},
                 [](actors::flush) {}};
       },
       std::move(told)));

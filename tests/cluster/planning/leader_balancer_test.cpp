@@ -58,6 +58,7 @@ groups::group_actor spawn_told_group(test_system& t, std::shared_ptr<told_group>
                   ++hear->looks;
                   (*r.done)(hear->status, {});
                 },
+                [](actors::apply_now) {},
                 [](actors::flush) {}};
       },
       std::move(told)));
