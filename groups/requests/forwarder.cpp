@@ -21,10 +21,6 @@ using actors::send;
 namespace {
 
 using routed_ptr = std::shared_ptr<routed_request>;
-using request_source = routed_request::source;
-
-/// Between two pauses, because stale hints may lead in a circle.
-constexpr std::uint32_t hops_max = 4;
 
 /// Groups come and go, so what is known of them is dropped when it reaches this many.
 constexpr std::size_t known_groups_max = 32'768;
@@ -244,6 +240,31 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
                  p->deadline, std::move(replied));
 }
 
+bool check_name(self_pointer self, const routed_ptr& p);
+known_way remembered_way(self_pointer self, const routed_request& p);
+
+/// `entry` is needed only to serve the request here. `why` is the cause of a wait.
+void take_step(self_pointer self, const routed_ptr& p, const route_step& step,
+               const group_entry_ptr& entry = nullptr, const std::string& why = {}) {
+  switch (step.action) {
+    case route_action::serve_here: {
+      const std::chrono::milliseconds left{milliseconds_left(self->clock().now(), p->deadline)};
+      if (!p->serve_here(*entry, left)) wait(self, p);
+      return;
+    }
+    case route_action::send:
+      return ask(self, p, {step.leader, step.is_cut_off});
+    case route_action::check_name:
+      // The way may be known under the exact name that the request gets.
+      if (check_name(self, p)) ask(self, p, remembered_way(self, *p));
+      return;
+    case route_action::wait:
+      return wait(self, p, why);
+    case route_action::fail:
+      return give_up(*p);
+  }
+}
+
 // ---- requests of local replicas ----------------------------------------------------------------
 
 template <class Request>
@@ -277,13 +298,15 @@ bool seems_cut_off(self_pointer self, const std::string& group) {
          });
 }
 
-void forward(self_pointer self, routed_ptr p, raft::node_id leader) {
+void forward(self_pointer self, const routed_ptr& p, raft::node_id leader) {
   auto& state = self->state;
-  if (leader.is_none() && seems_cut_off(self, p->group)) return ask(self, p, {.is_cut_off = true});
-  if (leader.is_none() || leader == state.options.facts->self) return wait(self, std::move(p));
-  const auto known = state.known.find(p->group);
-  if (known != state.known.end()) known->second.leaderless_since.reset();
-  ask(self, p, {leader});
+  known_way way{.is_cut_off = leader.is_none() && seems_cut_off(self, p->group)};
+  if (!leader.is_none() && leader != state.options.facts->self) {
+    way.leader = leader;
+    const auto known = state.known.find(p->group);
+    if (known != state.known.end()) known->second.leaderless_since.reset();
+  }
+  take_step(self, p, next_route_step({p->from, request_stage::declined}, false, way));
 }
 
 void forward(self_pointer self, forward_proposal& f) {
@@ -294,7 +317,7 @@ void forward(self_pointer self, forward_proposal& f) {
   p->request.expected_term = p->original.expected_term;
   p->request.data = p->original.command;
   p->trace = std::move(p->original.trace);
-  forward(self, std::move(p), f.leader);
+  forward(self, p, f.leader);
 }
 
 template <class Forward>
@@ -304,7 +327,7 @@ void forward(self_pointer self, Forward& f, codec::request_kind kind, std::strin
   p->request.kind = kind;
   p->request.data = raft::bytes(std::move(data));
   p->needs = group_entry::service::none;
-  forward(self, std::move(p), f.leader);
+  forward(self, p, f.leader);
 }
 
 /// Never sent to another node: callers use a query to make sure that this replica is up to date.
@@ -369,22 +392,13 @@ known_way remembered_way(self_pointer self, const routed_request& p) {
 
 /// For a new request, and after each pause.
 void attempt(self_pointer self, const routed_ptr& p) {
-  auto& state = self->state;
-  if (p->from == request_source::relayed) return ask(self, p, {p->last.to});
-  const auto entry = state.options.groups->find(p->group);
-  const bool stays =
+  const auto entry = self->state.options.groups->find(p->group);
+  const bool is_here =
       p->needs == group_entry::service::none ? entry != nullptr : is_served(entry, p->needs);
-  if (stays && p->from != request_source::redirected) {
-    const std::chrono::milliseconds left{milliseconds_left(self->clock().now(), p->deadline)};
-    if (!p->serve_here(*entry, left)) wait(self, p);
-    return;
-  }
   // A replica that waits for its turn to load, or to notice that a link is back, is needed now.
-  if (entry && entry->is_dormant()) wake_now(*entry);
-  // It may be another node's, and must not go on. The backend routes those of this program.
-  if (p->from == request_source::replica) return give_up(*p);
-  if (remembered_way(self, *p).leader.is_none() && !check_name(self, p)) return;
-  ask(self, p, remembered_way(self, *p));
+  if (!is_here && entry && entry->is_dormant()) wake_now(*entry);
+  const request_facts request{p->from, request_stage::due, p->last};
+  take_step(self, p, next_route_step(request, is_here, remembered_way(self, *p)), entry);
 }
 
 void after_hop(self_pointer self, const hop_ended& ended) {
@@ -415,12 +429,10 @@ void after_hop(self_pointer self, const hop_ended& ended) {
     std::exchange(p->trace, nullptr)->reached("forwarded again without the trace");
     if (!asked.is_relay) return ask(self, p, {asked.to});
   }
-  if (p->hops < hops_max && !asked.is_relay) {
-    if (why.code == error_code::unreachable) return ask(self, p, {asked.to, true});
-    if (!hint.is_none()) return ask(self, p, {hint});
-  }
+  const request_facts request{p->from, request_stage::failed, asked, p->hops, why.code};
   // The text of not_leader speaks of the other node as "this node".
-  wait(self, p, why.code == error_code::not_leader ? std::string() : why.message);
+  take_step(self, p, next_route_step(request, false, {hint}), nullptr,
+            why.code == error_code::not_leader ? std::string() : why.message);
 }
 
 void wake(self_pointer self) {

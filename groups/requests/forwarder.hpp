@@ -1,7 +1,7 @@
 // forwarder: the router of a node. It takes what a local replica cannot handle, and the requests to
 // shards that this node does not serve. It finds the leader and asks its node, through a third node
 // if the link is down, and waits a little where there is none. Repeats only what was not applied.
-// Independent of what requests mean. See docs/internals/write-path.md.
+// route_rules.hpp decides each step. Independent of what requests mean.
 //
 //   accepts  forward_proposal, retry_query, forward_transfer, forward_change   from local members
 //            leader_changed   from local members
@@ -26,7 +26,7 @@
 
 #include "actors/links/peer_links.hpp"
 #include "groups/messages.hpp"
-#include "groups/requests/next_hop.hpp"
+#include "groups/requests/route_rules.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
@@ -34,12 +34,7 @@ namespace troupe::groups {
 
 /// A request on its way to another node. One thread at a time has it.
 struct routed_request {
-  enum class source : std::uint8_t {
-    replica,    ///< which names the leader, and gets the request back after each pause
-    program,    ///< for a shard that this node does not serve, or a replica that restarts
-    relayed,    ///< by this node for another: it goes to `last`, once
-    redirected  ///< of a client or another node: it fails with the address of a holder
-  };
+  using source = request_source;
 
   routed_request() = default;
   routed_request(const routed_request&) = delete;
