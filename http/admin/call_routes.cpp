@@ -74,10 +74,13 @@ void respond_without_form(const exchange_ptr& call,
   const auto final_error = answer_of({error_code::unknown_group, why, {}});
   const std::string kind(codec::kind_named_by(name));
   if (kind.empty()) return call->respond(final_error);
-  respond_for_missing_group(call, directory, name, [=](const groups::group_route&) -> response {
+  respond_for_missing_group(call, directory, name, [=](const groups::group_route& route) {
     bool is_kind = false;
-    directory->read([&](const placement::directory& state) { is_kind = state.is_kind(kind); });
-    if (!is_kind) return final_error;
+    directory->read([&](const placement::directory& state) {
+      const auto* group = placement::lookup(state.groups, route.id);
+      is_kind = group != nullptr && state.class_of(*group) == placement::group_class::of_kind;
+    });
+    if (!is_kind) return response(final_error);
     return answer_of({error_code::no_leader,
                       "this node does not add kind '" + kind +
                           "' with a text_form; use another node, or add one to the program",

@@ -33,6 +33,13 @@ bool directory::is_kind(const std::string& name) const {
   return app != nullptr && app->is_kind();
 }
 
+group_class directory::class_of(const group_record& group) const {
+  const auto* app = lookup(apps, group.app);
+  if (app == nullptr) return group.is_shard() ? group_class::app_shard : group_class::fixed;
+  if (app->is_kind()) return group_class::of_kind;
+  return app->has_workers() ? group_class::worker_shard : group_class::app_shard;
+}
+
 std::optional<generation> directory::removal_of(group_id group,
                                                 std::optional<generation> seen) const {
   if (const auto* tombstone = lookup(removed, group)) return *tombstone;

@@ -202,6 +202,9 @@ enum class placement_mode : std::uint8_t {
   paused,  ///< moves in progress finish, and only an operator starts new ones
 };
 
+/// docs/internals/architecture.md has a table of how they differ.
+enum class group_class : std::uint8_t { fixed, app_shard, worker_shard, of_kind };
+
 struct directory {
   placement_mode mode = placement_mode::disabled;
   std::uint32_t replicas = 3;  ///< voters per shard
@@ -232,6 +235,7 @@ struct directory {
     return has_members() && group.is_shard() && !group.is_converged;
   }
   [[nodiscard]] bool is_kind(const std::string& name) const;
+  [[nodiscard]] group_class class_of(const group_record& group) const;
   /// When the group was removed, or a later time. None if it exists, or if this directory is too
   /// old to tell. Of a kind's group, `seen` is any generation in which it existed.
   [[nodiscard]] std::optional<generation> removal_of(group_id group,
