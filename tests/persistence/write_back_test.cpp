@@ -221,6 +221,41 @@ TEST_CASE("write back: overwriting a large value does not fill the limit of held
   CHECK(s.state->view()->get("key") == "999" + large);
 }
 
+TEST_CASE("write back: an urgent commit at the start of a round does not hide the next one") {
+  held_state s;
+  std::atomic<bool> commits_in_round = false;
+  const auto put_urgently = [&s](const std::string& key) {
+    auto batch = s.state->begin();
+    batch->put(key, std::string(600'000, 'v'));  // over half of the limit
+    return batch->commit({next(s.state->applied()), raft::term{1}, {}}).ok();
+  };
+  std::atomic<int> commits = 0;
+  s.options.held_bytes_max = 1U << 20U;
+  // The round has taken its groups, but they still count as waiting. So it writes this commit too,
+  // and the thread goes to sleep with the request for an early round still set.
+  s.options.writing = [&](bool has_begun) {
+    if (!has_begun || !commits_in_round) return;
+    commits += put_urgently("during") ? 1 : 0;
+    commits_in_round = false;
+  };
+  s.reopen();
+  const auto is_written_soon = [&s] {
+    for (int polls = 0; polls < 10'000 && s.store->held_bytes() > 0; ++polls) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    return s.store->held_bytes() == 0;
+  };
+  constexpr int attempts = 5;  // the thread may not be asleep yet when the next commit comes
+  for (int attempt = 0; attempt < attempts; ++attempt) {
+    s.put("before", "");
+    commits_in_round = true;
+    REQUIRE(s.store->flush().ok());
+    REQUIRE(put_urgently("after"));
+    REQUIRE(is_written_soon());
+  }
+  CHECK(commits == attempts);
+}
+
 TEST_CASE("write back: readers on other threads see whole batches while rounds go on") {
   held_state s(std::chrono::milliseconds(0), GENERATE(batches, tables));
   const std::string large(GENERATE(0U, 100'000U), 'v');  // so that overwritten changes are freed

@@ -1,6 +1,8 @@
 // A pause that is in force survives a restore, and a stopped app can be paused.
 #include <catch2/catch.hpp>
 
+#include "durable/shard/storage/rows.hpp"
+#include "durable/shard/storage/schema_conflict.hpp"
 #include "durable/type_pauses.hpp"
 #include "tests/durable/shard/ticket_app.hpp"
 
@@ -68,6 +70,22 @@ TEST_CASE("a pause survives a restore, also one that takes over from an abandone
   REQUIRE(s.apply(restore_command{{6, false}}).success);  // delayed
   CHECK_FALSE(is_type_paused(s.status(), "ticket"));
   CHECK(s.status().backlogs.paused(pause_reason::by_operator).count == 0);
+}
+
+TEST_CASE("a replica with a conflicting program holds back the end of a restore with pauses") {
+  const auto wanted = GENERATE(from_range(all_pauses()));
+  const auto saved = saved_shard();
+  auto s = saved_shard();
+  REQUIRE(s.apply(wanted.pause).success);
+  REQUIRE(s.apply(restore_command{{5, true}}).success);
+  replace_state(s, saved);
+
+  // The other replicas pause again, so this one would diverge if it only ended the restore.
+  s.restart(tickets({.shard_count = 2}));
+  CHECK_THROWS_AS(s.apply(restore_command{{5, false}}), schema_conflict);
+  s.restart(tickets());
+  REQUIRE(s.apply(restore_command{{5, false}}).success);
+  check_waits_for(s, wanted.resume);
 }
 
 TEST_CASE("from level 6 a stopped app can be paused, and stays stopped") {
