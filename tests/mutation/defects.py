@@ -8,11 +8,13 @@ import collections
 Defect = collections.namedtuple("Defect", "name says changes")
 
 # The first seven need several rare events to coincide, so 2,000 seeds may or may not find them. The
-# last four cost only an election or a delay. A case in tests/raft finds each.
+# next four cost only an election or a delay, and the last needs a directory, which this simulation
+# lacks. A case in tests/raft finds each.
 RARE = {"round_waits_for_removed", "stale_candidate_not_told", "copy_waits_for_nobody",
         "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones",
         "notice_commits_any_entry", "woken_follower_is_silent", "appends_renew_leases",
-        "unanswered_appends_count", "heartbeat_after_append_is_late"}
+        "unanswered_appends_count", "heartbeat_after_append_is_late",
+        "empty_replica_asks_nobody"}
 
 DEFECTS = [
     Defect("vote_not_persisted", "a restart forgets for whom the member voted", [
@@ -211,6 +213,9 @@ DEFECTS = [
     Defect("tombstone_entry_ignored", "a re-created replica votes for a stale log", [
         ("raft/vote_guard.cpp", "committed_(state.votes_only_from)",
          "committed_(PLANTED ? log_position{} : state.votes_only_from)")]),
+    Defect("empty_replica_asks_nobody", "an empty replica of a started group counts as new", [
+        ("raft/vote_guard.cpp", "is_none() && committed_.index.is_none()) {",
+         "is_none() && (PLANTED || committed_.index.is_none())) {")]),
     Defect("tombstone_without_term", "a re-created replica has forgotten its term and vote", [
         ("cluster/placement/replica_rule.cpp", "    seed.hard = stored.tombstone->hard;",
          "    if (!PLANTED) seed.hard = stored.tombstone->hard;")]),
