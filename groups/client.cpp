@@ -236,7 +236,7 @@ void client::ask_catalog(const codec::catalog_request& request, std::chrono::mil
   r.data = raft::bytes(codec::encode_catalog_request(request));
   internals_->backend->ask(std::move(r), timeout, [done = std::move(done)](result replied) {
     const bool is_older = !replied && replied.error().code == error_code::unknown_group &&
-                          replied.error().message.ends_with(codec::catalog_name);
+                          codec::says_catalog_is_unknown(replied.error().message);
     if (!is_older) return done(std::move(replied));
     done(raft::unexpected(
         error{error_code::refused, "the node runs a release without kinds; upgrade it", {}}));

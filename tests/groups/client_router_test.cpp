@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "groups/tables/local_groups.hpp"
 #include "tests/actors/actor_fixture.hpp"
 
 namespace client_router_test {
@@ -82,6 +83,18 @@ TEST_CASE("the router follows a hint to the leader at once and goes there first 
   r.ask("x", 1s, "other");
   CHECK(r.asked("a:1") == 2);
   CHECK(*r.heard == answers{"w1 by c:1"});
+}
+
+TEST_CASE("a command that a kind's group has declined is not repeated in its successor") {
+  router_rig r({"a:1", "b:1"});
+  r.ask("w", 1s, "tenant:a");
+  const groups::group_entry declining("tenant:a", raft::group_id{42}, "tenant", true);
+  r.links["a:1"]->requests.back().done->fail(*declining.not_taken());
+  r.t.pass(50ms);
+  REQUIRE(r.asked("b:1") == 1);
+  CHECK(r.links["b:1"]->requests[0].request.group == "tenant:a@42");
+  r.fail("b:1", error_code::unknown_group);
+  CHECK(*r.heard == answers{"w unknown_group"});
 }
 
 TEST_CASE("hints that lead in a circle are followed only after a pause") {
