@@ -1,5 +1,6 @@
 """Tenants that come and go in the background of an operator's task, on examples/tenants."""
 
+import contextlib
 import itertools
 import random
 import threading
@@ -20,6 +21,7 @@ class SignUps:
         self.steps = 0
         self._stopped = threading.Event()
         self._failure = None
+        self._only_writes = False
         self._thread = threading.Thread(target=self._run)
 
     def __enter__(self):
@@ -34,6 +36,13 @@ class SignUps:
     def await_steps(self, count=6):
         wanted = self.steps + count
         wait_until(lambda: self._failure or self.steps >= wanted, "sign-ups")
+
+    @contextlib.contextmanager
+    def only_writing(self):
+        self._only_writes = True
+        self.await_steps(2)
+        yield
+        self._only_writes = False
 
     def check(self, case, voters):
         """Stops, and checks the tenants on each of the nodes. `voters(ids)` judges a group's."""
@@ -80,9 +89,11 @@ class SignUps:
 
     def _step(self, name):
         if name not in self.notes:
+            if self._only_writes:
+                return
             assert self._insist("PUT", name) == 200, f"creating {name}"
             self.notes[name] = []
-        elif random.random() < 0.4:
+        elif not self._only_writes and random.random() < 0.4:
             assert self._insist("DELETE", name) in (200, 404), f"removing {name}"
             del self.notes[name]
             return

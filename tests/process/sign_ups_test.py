@@ -6,6 +6,7 @@ import signal
 import unittest
 
 from actor_routes_test import request
+from cluster import free_port
 from ctl import ctl
 from kinds_test import GROUPS, KindsCase
 from programs import program
@@ -13,11 +14,12 @@ from sign_ups import SignUps
 from waiting import wait_until
 
 
-class WithoutPlacement(KindsCase):
+class WithSignUps(KindsCase):
     placed = False
+    flags = ()
 
     def setUp(self):
-        self.cluster = self.start(placed=self.placed)
+        self.cluster = self.start(flags=self.flags, placed=self.placed)
         self.tenants = self.enterContext(SignUps(self.cluster.nodes[:2]))
 
     def member(self, *arguments):
@@ -30,15 +32,38 @@ class WithoutPlacement(KindsCase):
         endpoints = ",".join(node.http_address for node in self.tenants.nodes)
         wait_until(lambda: ctl(endpoints, "doctor").returncode == 0, "no finding")
 
-    def test_a_new_node_takes_the_place_of_an_old_one(self):
+    def add_node(self, *flags):
         added = self.cluster.add_node()
         added.program = program("tenants")
         added.start()
-        self.member("add", added.id, added.peer_address, "--promote")
+        self.member("add", added.id, added.peer_address, *flags)
         self.tenants.await_steps()
+
+    def exchange_a_node(self):
+        self.add_node("--promote")
         self.member("remove", 3)
         self.cluster.nodes[2].kill()
         self.check(1, 2, 4)
+
+
+class WithoutPlacement(WithSignUps):
+    def test_a_new_node_takes_the_place_of_an_old_one(self):
+        self.exchange_a_node()
+
+    def test_a_node_that_is_down_is_removed(self):
+        self.add_node("--voter")
+        self.cluster.nodes[2].kill()
+        self.member("remove", 3)
+        self.check(1, 2, 4)
+
+    def test_a_node_moves_to_another_address(self):
+        moved = self.cluster.nodes[2]
+        moved.terminate()
+        self.tenants.await_steps()
+        former, moved.peer_port = moved.peer_address, free_port()
+        moved.members = moved.members.replace(former, moved.peer_address)
+        moved.start()
+        self.check(1, 2, 3)
 
     def test_a_lost_disk_is_replaced(self):
         lost = self.cluster.nodes[2]
@@ -67,6 +92,49 @@ class WithoutPlacement(KindsCase):
 
 
 class WithPlacement(WithoutPlacement):
+    placed = True
+
+    def test_a_drained_node_is_removed(self):
+        self.add_node()
+        self.ctl(self.cluster, "node", "drain", "3")
+        self.member("remove", 3)
+        self.cluster.nodes[2].kill()
+        self.check(1, 2, 4)
+
+    def test_a_node_is_stopped_while_placement_is_paused(self):
+        stopped = self.cluster.nodes[2]
+        self.ctl(self.cluster, "node", "can-stop", "3", "--wait", "1m")
+        with self.tenants.only_writing():  # no group can be created during a pause
+            self.ctl(self.cluster, "placement", "pause")
+            stopped.terminate()
+            self.tenants.await_steps()
+            stopped.start()
+            self.ctl(self.cluster, "placement", "resume")
+        self.check(1, 2, 3)
+
+
+class EnablingPlacement(WithSignUps):
+    def test_the_groups_of_a_lost_node_are_rebuilt(self):
+        self.add_node("--promote")
+        self.ctl(self.cluster, "placement", "enable", "--repair-after", "2s")
+        self.placed = True
+        self.tenants.await_steps()
+        self.cluster.nodes[2].kill()
+        wait_until(lambda: all(3 not in group["voters"] for group in self.cluster.nodes[0].get_json(
+            "/admin/v1/placement")["groups"]), "the repair")
+        self.member("remove", 3)
+        self.check(1, 2, 4)
+
+
+class UpgradeWithoutPlacement(WithSignUps):
+    flags = ("--level-max", "6")
+
+    def test_the_tenants_of_the_earlier_level_follow_the_members(self):
+        self.ctl(self.cluster, "finish-upgrade")
+        self.exchange_a_node()
+
+
+class UpgradeWithPlacement(UpgradeWithoutPlacement):
     placed = True
 
 
@@ -140,6 +208,7 @@ class Safeguards(KindsCase):
         first, second, standby = cluster.nodes
         standby.kill()
         standby.start("--election-priority", "1")
+        cluster.wait_ready()
         names = self.fill(cluster, 4)
         second.kill()
         for name in names:
