@@ -28,6 +28,9 @@ class cluster_view {
   virtual void status_of(const std::string& /*group*/, std::function<void(node_status)> done) {
     status(std::move(done));
   }
+  /// Like status(), but leaves out the groups of kinds if there are many. For periodic work, whose
+  /// cost must not grow with them.
+  virtual void brief_status(std::function<void(node_status)> done) { status(std::move(done)); }
   /// `peer` is a node id in decimal or a peer address (host:port). Possible errors: unknown_group,
   /// unparsable_peer, unknown_peer, not_leader, no_leader, read_timed_out (nothing was changed).
   virtual void transfer(const std::string& group, const std::string& peer,

@@ -270,6 +270,16 @@ void node::status(std::function<void(node_status)> done) {
   report_status(*internals_, without_directory(internals_->groups->all()), std::move(done));
 }
 
+void node::brief_status(std::function<void(node_status)> done) {
+  constexpr std::ptrdiff_t groups_of_kinds_max = 256;
+  auto asked = without_directory(internals_->groups->all());
+  const auto is_of_kind = [](const auto& entry) { return entry->is_of_kind(); };
+  if (std::ranges::count_if(asked, is_of_kind) > groups_of_kinds_max) {
+    std::erase_if(asked, is_of_kind);
+  }
+  report_status(*internals_, asked, std::move(done));
+}
+
 void node::status_of(const std::string& group, std::function<void(node_status)> done) {
   std::vector<groups::group_entry_ptr> asked;
   if (auto entry = internals_->groups->find(group)) asked.push_back(std::move(entry));

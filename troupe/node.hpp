@@ -189,6 +189,8 @@ class node : public cluster_view, public group_catalog {
   void status(std::function<void(node_status)> done) override;
   /// Like status(), but node_status::groups has only this group, or none if it is unknown.
   void status_of(const std::string& group, std::function<void(node_status)> done) override;
+  /// Like status(), but leaves out the groups of kinds if this node has over 256 of them.
+  void brief_status(std::function<void(node_status)> done) override;
   /// Transfers the group's leadership to `peer`: a node ID in decimal, or a peer address. Errors:
   /// unknown_group, unparsable_peer, unknown_peer, not_leader, no_leader, read_timed_out.
   void transfer(const std::string& group, const std::string& peer,

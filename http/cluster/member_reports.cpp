@@ -74,7 +74,7 @@ void member_reports::wait() {
 
 void member_reports::turn() {
   announce();
-  view_->status([self = shared_from_this()](node_status status) {
+  view_->brief_status([self = shared_from_this()](node_status status) {
     boost::asio::post(self->strand_, [self, status = std::move(status)] { self->report(status); });
   });
 }
@@ -101,12 +101,10 @@ void member_reports::report(const node_status& status) {
                                  [this](const known_server& s) { return last_ < s.node; });
   const auto& server = next == others.end() ? others.front() : *next;
   last_ = server.node;
-  view_->readiness([self = shared_from_this(), server, status](const auto& reasons) {
-    const auto& o = self->options_;
-    const own_view own{status, reasons.empty(), o.now_ms(), o.http_address,
-                       o.connections ? std::optional(o.connections()) : std::nullopt};
-    self->report_to(server, json_answer(self_of(own, *self->servers_).describe()).body);
-  });
+  // The receiver judges the state by itself, and readiness would ask every group.
+  const own_view own{status, true, options_.now_ms(), options_.http_address,
+                     options_.connections ? std::optional(options_.connections()) : std::nullopt};
+  report_to(server, json_answer(self_of(own, *servers_).describe()).body);
 }
 
 void member_reports::report_to(const known_server& server, std::string body) {

@@ -56,7 +56,7 @@ void config_history_trimmer::wait() {
 
 void config_history_trimmer::look() {
   if (stopped_) return;
-  view_->status([self = shared_from_this()](const node_status& node) {
+  view_->brief_status([self = shared_from_this()](const node_status& node) {
     asio::post(self->strand_, [self, is_leader = leads(node)] {
       const auto now = self->retention_.now_ms();
       const auto every = static_cast<std::uint64_t>(self->retention_.trim_every.count());

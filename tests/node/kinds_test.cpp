@@ -63,6 +63,23 @@ TEST_CASE("a malformed name, an unknown kind and a name in use are rejected") {
   CHECK(n.add_kind("other", nullptr).code == error_code::invalid_argument);
 }
 
+TEST_CASE("a brief status leaves out the groups of kinds once there are many") {
+  tenant_cluster c(1);
+  const auto tenants_shown = [&c] {
+    std::promise<node_status> shown;
+    c.at(1).brief_status([&shown](node_status s) { shown.set_value(std::move(s)); });
+    return std::ranges::count(shown.get_future().get().groups, true, &group_status::is_of_kind);
+  };
+  std::vector<std::future<error>> created(256);
+  for (std::size_t i = 0; i < created.size(); ++i) {
+    created[i] = c.at(1).create_group("tenant:" + std::to_string(i));
+  }
+  for (auto& each : created) REQUIRE(each.get().message.empty());
+  CHECK(tenants_shown() == 256);
+  c.create("tenant:last");
+  CHECK(tenants_shown() == 0);
+}
+
 TEST_CASE("below feature level 6 a node with a kind is ready, and creates no group") {
   tenant_cluster c(1, [](node_options& o) { o.level_max = codec::group_level::level_5; });
   CHECK(eventually([&] { return cluster::reasons_of(c.at(1)).empty(); }));
