@@ -44,9 +44,9 @@ class pending_calls {
   template <class Respond>
   auto add(caf::response_promise promise, Respond respond) {
     promises_.emplace(++last_, std::move(promise));
-    return [this, to = inbox_, number = last_, respond](auto result) {
-      to->put({[this, number, respond, result = std::move(result)]() mutable {
-        respond(promises_.extract(number).mapped(), std::move(result));
+    return [this, to = inbox_, number = last_, respond](auto value) {
+      to->put({[this, number, respond, value = std::move(value)]() mutable {
+        respond(promises_.extract(number).mapped(), std::move(value));
       }});
     };
   }
