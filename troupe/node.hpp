@@ -197,7 +197,8 @@ class node : public cluster_view, public group_catalog {
                 std::function<void(error)> done) override;
   /// Changes the group's members and calls `done` once the change is committed. Nothing was changed
   /// after unknown_group, invalid_argument, change_pending, not_caught_up, not_leader, no_leader or
-  /// overloaded. The only other error is outcome_unknown.
+  /// overloaded. The only other error is outcome_unknown. Shards and the groups of kinds follow the
+  /// oldest group that was given to add(), so a program with kinds should have one.
   void change_members(const std::string& group, membership_request wanted,
                       std::function<void(error)> done) override;
   /// Flushes this replica's state to disk and compacts its log. Errors: unknown_group, no_leader

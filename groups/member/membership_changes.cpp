@@ -99,6 +99,36 @@ error membership_changes::objection_to(const codec::wanted_change& change) const
   return {};
 }
 
+bool membership_changes::is_made(const codec::wanted_change& change) const {
+  const auto& peers = replica_.core->peers();
+  const bool adds_learner = change.kind == raft::change_kind::add_learner;
+  if (change.kind == raft::change_kind::remove || (adds_learner && change.address.empty())) {
+    return !peers.contains(change.id);
+  }
+  return adds_learner && peers.is_voter(change.id) &&
+         change.address == replica_.facts().address_of(change.id);
+}
+
+/// A program that changes each group itself races with the plan, which would undo its change. So
+/// the request waits, but not for long: the plan may wait for the very node that it removes.
+bool membership_changes::yield_to_plan(change_request& r) {
+  const auto now = clock::now();
+  const auto until = std::min(r.deadline, waiting_since_ + replica_.facts().election_timeout());
+  if (plan_->is_in_force() && !waiting_ && now < until) {
+    waiting_ = std::move(r);
+    return false;
+  }
+  const auto status = replica_.core->status();
+  if (!status.peers_applied || (status.peers.is_joint() && status.peers.auto_leave)) {
+    decline(std::move(r), {.code = raft::refusal_code::change_pending});
+    return false;
+  }
+  if (status.peers.is_joint()) return true;
+  std::erase_if(r.wanted.changes, [this](const auto& c) { return is_made(c); });
+  if (r.wanted.changes.empty()) r.done->answer(response{});
+  return !r.wanted.changes.empty();
+}
+
 change_gate::preparation membership_changes::preparation() const {
   return [this](const raft::configuration& target) {
     const auto& placement = replica_.node.placement;
@@ -108,6 +138,11 @@ change_gate::preparation membership_changes::preparation() const {
 }
 
 void membership_changes::change(change_request&& r) {
+  if (!waiting_) waiting_since_ = clock::now();
+  carry_out(std::move(r));
+}
+
+void membership_changes::carry_out(change_request&& r) {
   auto& core = *replica_.core;
   const auto& group = replica_.spec.name;
   if (!membership_.is_member()) return r.done->fail(membership_.rejection());
@@ -115,15 +150,7 @@ void membership_changes::change(change_request&& r) {
       why.code != error_code::ok) {
     return r.done->fail(std::move(why));
   }
-  // A tool that changes each group itself races with the plan, which may have promoted the node.
-  const auto adds_voter_again = [this, &core](const codec::wanted_change& c) {
-    return c.kind == raft::change_kind::add_learner && core.peers().is_voter(c.id) &&
-           !c.address.empty() && c.address == replica_.facts().address_of(c.id);
-  };
-  if (is_on_every_node_ && replica_.leads() && r.wanted.changes.size() == 1 &&
-      adds_voter_again(r.wanted.changes.front())) {
-    return r.done->answer(response{});
-  }
+  if (is_on_every_node_ && replica_.leads() && !yield_to_plan(r)) return;
   const auto stage = staged(r.wanted, core.peers(), to_vote_);
   raft::configuration_change wanted{
       .transition = stage.first.transition, .changes = {}, .context = {}};
@@ -181,13 +208,14 @@ void membership_changes::look_soon() {
 
 void membership_changes::update(clock::time_point now) {
   gate_.resume(*replica_.core, replica_.spec.name, now,
-               [this](change_request&& r) { change(std::move(r)); });
+               [this](change_request&& r) { carry_out(std::move(r)); });
+  if (waiting_) carry_out(*std::exchange(waiting_, std::nullopt));
   promote_learner(now);
   follow_plan(now);
 }
 
 clock::time_point membership_changes::next_deadline(clock::time_point next_tick) const {
-  auto deadline = gate_.is_holding() ? next_tick : clock::time_point::max();
+  auto deadline = gate_.is_holding() || waiting_ ? next_tick : clock::time_point::max();
   if (!replica_.leads()) return deadline;
   if (plan_) deadline = std::min(deadline, next_plan_step_);
   return to_vote_.empty() ? deadline : std::min(deadline, next_promotion_);

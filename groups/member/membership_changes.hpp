@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "codec/generation.hpp"
@@ -65,6 +66,10 @@ class membership_changes {
   template <class Forward, class Request>
   void forward(Request r, raft::node_id leader) const;
   [[nodiscard]] error objection_to(const codec::wanted_change& change) const;
+  [[nodiscard]] bool is_made(const codec::wanted_change& change) const;
+  /// False if it has taken `r`. Drops the changes that the plan has made already.
+  bool yield_to_plan(change_request& r);
+  void carry_out(change_request&& r);
   [[nodiscard]] change_gate::preparation preparation() const;
   void promote_learner(clock::time_point now);
   void follow_plan(clock::time_point now);
@@ -81,6 +86,8 @@ class membership_changes {
   replica_status& status_;
 
   change_gate gate_;
+  std::optional<change_request> waiting_;  ///< for the plan; a second one does not wait
+  clock::time_point waiting_since_{};
   std::vector<raft::node_id> to_vote_;  ///< learners that become voters once they have caught up
   clock::time_point next_promotion_{};
 

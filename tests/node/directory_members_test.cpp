@@ -273,6 +273,23 @@ TEST_CASE("a program that has only an app replaces a disk shard by shard") {
   await_sum(c.at(3), "7", "shop:1");
 }
 
+TEST_CASE("a program that changes each shard itself gets no error for what the cluster has done") {
+  cluster c(3);
+  for (auto& [id, each] : c.nodes()) add_shop(*each);
+  write_seven(c.at(1), "shop:1");
+  const codec::wanted_change removal{change_kind::remove, node_id{3}, {}};
+  change(c.at(1), {removal});
+  await_records(c.at(1), ids({1, 2}), 4);
+  const codec::wanted_change demotion{change_kind::add_learner, node_id{3}, {}};
+  using changes = std::vector<codec::wanted_change>;
+  for (const auto& wanted : {changes{demotion}, changes{removal}, changes{}}) {
+    CHECK(outcome_of([&](const auto& done) {
+            c.at(1).change_members("shop:1", {raft::joint_transition::automatic, wanted}, done);
+          }) == error_code::ok);
+  }
+  CHECK(voters_on(c.at(1), "counter") == ids({1, 2}));
+}
+
 TEST_CASE("with placement enabled nodes are added, replaced and removed as a whole") {
   placed_cluster c({.nodes = 3});
   c.command(placement::set_paused{false});
