@@ -242,7 +242,7 @@ test_simulate() {
 
 # Which planted defects are found.
 test_mutation() {
-  try_build release troupe_simulate_planted raft_tests_planted &&
+  try_build release troupe_simulate_planted troupe_simulate_cluster_planted raft_tests_planted &&
     count_runner python3 tests/mutation/mutation.py build/release/tests "$@"
 }
 

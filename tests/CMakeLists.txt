@@ -403,14 +403,17 @@ if(Python3_FOUND)
   list(TRANSFORM planted_raft PREPEND "${planted}/")
   list(APPEND planted_simulation persistence/sessions.cpp ${simulated_rules})
   list(TRANSFORM planted_simulation PREPEND "${planted}/")
+  set(cluster_rules cluster/directory/reconciler.cpp cluster/planning/replica_keeper.cpp)
+  list(TRANSFORM cluster_rules PREPEND "${planted}/" OUTPUT_VARIABLE planted_cluster)
+  list(TRANSFORM cluster_rules PREPEND "${PROJECT_SOURCE_DIR}/")
   add_custom_command(
     OUTPUT "${planted}/stamp"
-    BYPRODUCTS ${planted_raft} ${planted_simulation} ${planted_headers}
+    BYPRODUCTS ${planted_raft} ${planted_simulation} ${planted_headers} ${planted_cluster}
                "${planted}/planted_names.inc"
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mutation/plant.py"
             "${PROJECT_SOURCE_DIR}" "${planted}"
     COMMAND ${CMAKE_COMMAND} -E touch "${planted}/stamp"
-    DEPENDS ${planted_from} ${rule_sources} VERBATIM)
+    DEPENDS ${planted_from} ${rule_sources} ${cluster_rules} VERBATIM)
   add_custom_target(troupe_planted_sources DEPENDS "${planted}/stamp")
 
   add_library(troupe_raft_planted STATIC EXCLUDE_FROM_ALL ${planted_raft} mutation/planted.cpp)
@@ -429,4 +432,14 @@ if(Python3_FOUND)
   add_executable(raft_tests_planted EXCLUDE_FROM_ALL $<TARGET_OBJECTS:raft_tests>
                  $<TARGET_OBJECTS:troupe_raft_script> $<TARGET_OBJECTS:catch_main>)
   target_link_libraries(raft_tests_planted PRIVATE troupe_raft_planted Catch2::Catch2)
+
+  # The libraries define the same functions, and the linker takes the first of each. That does not
+  # affect calls within one unit of compilation, so a defect there is reported as not found.
+  if(TROUPE_APPS)
+    add_executable(troupe_simulate_cluster_planted EXCLUDE_FROM_ALL ${planted_cluster})
+    add_dependencies(troupe_simulate_cluster_planted troupe_planted_sources)
+    target_link_libraries(troupe_simulate_cluster_planted PRIVATE troupe_cluster_incidents
+                          troupe_simulated_nodes)
+    target_link_options(troupe_simulate_cluster_planted PRIVATE LINKER:--allow-multiple-definition)
+  endif()
 endif()

@@ -295,3 +295,24 @@ OPERATIONS_DEFECTS = [
         (CHOICE, "    if (!is_consulted &&", "    if (!PLANTED && !is_consulted &&")]),
 ]
 DEFECTS += OPERATIONS_DEFECTS
+
+RECONCILER = "cluster/directory/reconciler.cpp"
+
+# These need a directory: tests/cluster/simulation. They are listed by the incident that finds them.
+CLUSTER_DEFECTS = {
+    "rolled_back_node": [
+        Defect("start_not_recorded", "a group serves without a record of its start", [
+            (RECONCILER, "    awaits = group != nullptr &&",
+             "    awaits = !PLANTED && group != nullptr &&")])],
+    "leased_tenant": [
+        Defect("removal_ignores_leases", "a removal is confirmed while a lease may still run", [
+            ("cluster/planning/replica_keeper.cpp", "  if (lease_.count() == 0 ||",
+             "  if (PLANTED || lease_.count() == 0 ||")])],
+    "changing_members": [
+        Defect("members_not_followed", "a shard's leader does not act on the recorded members", [
+            (RECONCILER, "|| state.is_following(group) ||",
+             "|| (!PLANTED && state.is_following(group)) ||")])],
+}
+INCIDENT_OF = {defect.name: incident for incident, found in CLUSTER_DEFECTS.items()
+               for defect in found}
+DEFECTS += [defect for found in CLUSTER_DEFECTS.values() for defect in found]

@@ -12,10 +12,13 @@ import re
 import subprocess
 import sys
 
-from defects import DEFECTS, OPERATIONS_DEFECTS, RARE
+from defects import DEFECTS, INCIDENT_OF, OPERATIONS_DEFECTS, RARE
 
 COUNTED_SEEDS = 200
+CLUSTER_SEEDS = 150
+LAST_CLUSTER_LINE = re.compile(r"^\d+ seeds, \d+ failed$", re.M)
 LAST_LINE = re.compile(r"^(\d+) seeds, .* (\d+) failed(?:, first (\d+): (.*))?$", re.M)
+FAILED_SEED = re.compile(r"^seed (\d+),.*?: (.*)$", re.M)
 FAILED_CASES = re.compile(r"test cases:.*?(\d+) failed")
 
 
@@ -32,7 +35,20 @@ def simulate(build, name, first, last, failures):
     return int(found[2]), int(found[1]), found[3], found[4]
 
 
+def simulate_cluster(build, name, incident, seeds):
+    """Like simulate(), with real nodes and their directory."""
+    run = subprocess.run([build / "troupe_simulate_cluster_planted", "--only", incident, "--seeds",
+                          f"1..{seeds}"], stdout=subprocess.PIPE, text=True, check=False,
+                         env={**os.environ, "TROUPE_DEFECT": name})
+    if not LAST_CLUSTER_LINE.search(run.stdout):
+        sys.exit(f"{name}: the simulation said: {run.stdout}")
+    failed = FAILED_SEED.findall(run.stdout)
+    return len(failed), seeds, *(failed[0] if failed else (None, None))
+
+
 def simulated(build, name, seeds):
+    if name in INCIDENT_OF:
+        return simulate_cluster(build, name, INCIDENT_OF[name], min(seeds, CLUSTER_SEEDS))
     count, ran, first, what = simulate(build, name, 1, min(seeds, COUNTED_SEEDS), 0)
     if count == 0 and seeds > COUNTED_SEEDS:
         count, more, first, what = simulate(build, name, COUNTED_SEEDS + 1, seeds, 1)
@@ -64,13 +80,15 @@ def main():
     chosen = [d for d in DEFECTS if wanted.defect in (None, d.name)]
     if not chosen:
         sys.exit(f"no such defect: {wanted.defect}")
-    if tested(wanted.build, "") or simulate(wanted.build, "", 1, COUNTED_SEEDS, 0)[0]:
+    incidents = {INCIDENT_OF[d.name] for d in chosen if d.name in INCIDENT_OF}
+    if (tested(wanted.build, "") or simulate(wanted.build, "", 1, COUNTED_SEEDS, 0)[0]
+            or any(simulate_cluster(wanted.build, "", i, CLUSTER_SEEDS)[0] for i in incidents)):
         sys.exit("without any defect something fails: nothing can be said")
     print(f"{'defect':<34} {'seeds':>10} {'first':>6} {'tests':>6}  broken first")
     missed = found = 0
     for defect in chosen:
         count, ran, first, what = simulated(wanted.build, defect.name, wanted.seeds)
-        cases = tested(wanted.build, defect.name)
+        cases = 0 if defect.name in INCIDENT_OF else tested(wanted.build, defect.name)
         missed += not count and not (cases and defect.name in RARE)
         found += bool(count)
         print(f"{defect.name:<34} {f'{count}/{ran}':>10} {first or '-':>6} {cases or '-':>6}  "

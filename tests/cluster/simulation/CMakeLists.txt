@@ -2,12 +2,16 @@
 troupe_unit(world relay_app world)
 troupe_unit(operator COLD advice cluster incidents ledger main tenants worker_fleet workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-add_executable(troupe_simulate_cluster ${sources})
-troupe_compile_together(troupe_simulate_cluster ${sources})
-target_compile_options(troupe_simulate_cluster PRIVATE -Wall -Wextra)
-target_link_libraries(troupe_simulate_cluster PRIVATE troupe_simulated_nodes troupe::durable
+# Objects, because the mutation tests link them too.
+add_library(troupe_cluster_incidents OBJECT ${sources})
+troupe_compile_together(troupe_cluster_incidents ${sources})
+target_compile_options(troupe_cluster_incidents PRIVATE -Wall -Wextra)
+target_link_libraries(troupe_cluster_incidents PRIVATE troupe_simulated_nodes
                       nlohmann_json::nlohmann_json)
-troupe_use_precompiled(actors troupe_simulate_cluster)
+troupe_use_precompiled(actors troupe_cluster_incidents)
+add_executable(troupe_simulate_cluster)
+target_link_libraries(troupe_simulate_cluster PRIVATE troupe_cluster_incidents
+                      troupe_simulated_nodes)
 
 troupe_seeds_tests("simulation_cluster: SEEDS lose no write and recover by following the advice"
                    troupe_simulate_cluster 1 200 25)
