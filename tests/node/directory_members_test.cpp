@@ -89,7 +89,11 @@ placement::node_list voters_on(node& on, const std::string& group) {
 
 /// The directory then keeps its members until a node restarts.
 void stop_keepers(cluster& c) {
-  for (auto& [id, each] : c.nodes()) each->inside().upkeep->stop();
+  for (auto& [id, each] : c.nodes()) {
+    each->inside().upkeep->stop();
+    // A keeper's last request may still be on its way, behind its record of the members.
+    each->inside().others->serve("#directory", {});
+  }
 }
 
 void add_shop(node& on) {
