@@ -120,7 +120,7 @@ bool membership_changes::yield_to_plan(change_request& r) {
   }
   const auto status = replica_.core->status();
   if (!status.peers_applied || (status.peers.is_joint() && status.peers.auto_leave)) {
-    decline(std::move(r), {.code = raft::refusal_code::change_pending});
+    decline(std::move(r), raft::refusal{raft::refusal_code::change_pending, {}, {}, {}});
     return false;
   }
   if (status.peers.is_joint()) return true;
