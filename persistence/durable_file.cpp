@@ -79,6 +79,11 @@ status replace_file(const std::string& path, std::string_view content) {
   return sync_directory(parent_of(path));
 }
 
+status write_transient_file(const std::string& path, std::string_view content) {
+  const open_file file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640));
+  return file.valid() ? file.write(content, path) : system_failure("create", path);
+}
+
 status rename_directory(const std::string& from, const std::string& to) {
   if (auto synced = sync_directory(from); !synced.ok()) {
     return synced;

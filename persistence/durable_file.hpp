@@ -13,6 +13,8 @@ namespace troupe::persistence {
 /// Temporary file, fsync, rename, fsync of the directory: until the last step a power loss may undo
 /// the rename, so only then is the new content there for good.
 status replace_file(const std::string& path, std::string_view content);
+/// Without any sync, for a file that the next start deletes.
+status write_transient_file(const std::string& path, std::string_view content);
 /// The temporary file of replace_file(). One that exists is used.
 std::string replacement_of(const std::string& path);
 raft::expected<std::string, status> read_file(const std::string& path);

@@ -20,7 +20,7 @@ namespace {
 using raft::unexpected;
 
 constexpr std::string_view seal_key = "troupe snapshot 1";
-constexpr std::size_t block_bytes = 1U << 20U;
+constexpr std::size_t block_bytes = 64U << 10U;
 constexpr std::size_t name_bytes_max = 64;
 
 status damaged(const std::string& what) {
@@ -196,16 +196,15 @@ raft::expected<std::string, status> snapshot_reader::read(const std::string& nam
                                                           std::uint64_t offset,
                                                           std::size_t bytes_max) const {
   const std::string path = directory_ + "/" + name;
-  const bool is_listed = std::any_of(manifest_.files.begin(), manifest_.files.end(),
-                                     [&](const auto& f) { return f.name == name; });
-  if (!is_listed) {
+  const auto listed = std::ranges::find(manifest_.files, name, &snapshot_file::name);
+  if (listed == manifest_.files.end()) {
     return unexpected(damaged("file " + path + " is not in the manifest"));
   }
   const open_file file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file.valid()) {
     return unexpected(system_failure("open", path));
   }
-  std::string bytes(bytes_max, '\0');
+  std::string bytes(std::min<std::uint64_t>(bytes_max, listed->bytes), '\0');
   const auto got = ::pread(file.number(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
   if (got < 0) {
     return unexpected(system_failure("read", path));
@@ -284,7 +283,7 @@ status snapshot_receiver::finish() {
   if (auto fine = verify_sizes(directory_, manifest_); !fine.ok()) {
     return fine;
   }
-  return replace_file(manifest_path(directory_), encode_manifest(manifest_));
+  return write_transient_file(manifest_path(directory_), encode_manifest(manifest_));
 }
 
 }  // namespace troupe::persistence

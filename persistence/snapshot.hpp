@@ -43,7 +43,7 @@ std::string encode_manifest(const snapshot_manifest& manifest);
 raft::expected<snapshot_manifest, status> decode_manifest(std::string_view record);
 
 /// Where the manifest of a snapshot directory stands; written last, so a directory that has one is
-/// complete.
+/// complete. It is not synced: a snapshot's directory is never read after a crash.
 std::string manifest_path(const std::string& directory);
 raft::expected<std::uint64_t, status> checksum_of_file(const std::string& path);
 
@@ -75,7 +75,7 @@ class snapshot_receiver {
   /// corrupt when the part is not the next one, or more than the manifest promised, or the last of
   /// a file whose checksum is another one: so nothing is left to be read at the end.
   status chunk(const std::string& file, std::uint64_t offset, std::string_view bytes);
-  /// Takes no longer for a large snapshot: all files are here, checked and durable, and the
+  /// Takes no longer for a large snapshot: all files are here, checked and synced, and the
   /// manifest is written last.
   status finish();
 

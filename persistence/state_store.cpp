@@ -182,6 +182,7 @@ class state_store::impl {
                                     options.write_pause_max, options.write_table_bytes_min,
                                     options.writing})),
         table_bytes_(options.snapshot_table_bytes),
+        table_bytes_min_(options.write_table_bytes_min),
         damage_(std::make_shared<damage_watch>(options.damaged)) {
     if (options.damaged) check_.emplace(db_, damage_);
   }
@@ -236,6 +237,7 @@ class state_store::impl {
   static status check_ahead(const group_ownership& owner, const raft::snapshot_point& point);
   status abandon_held(std::span<const raft::group_id> groups);
   status switch_to(group_ownership& owner, const raft::snapshot_point& point);
+  void count_range_deletions(std::size_t count);
   [[nodiscard]] std::shared_ptr<group_ownership> find(raft::group_id group) const;
   /// The group's current generation, of which RocksDB has all that is committed by now.
   raft::expected<state_generation, status> written_generation(raft::group_id group) const;
@@ -245,6 +247,8 @@ class state_store::impl {
   std::shared_ptr<write_back> writer_;
   deleted_data deleted_{*db_};
   std::uint64_t table_bytes_;
+  std::uint64_t table_bytes_min_;
+  std::atomic<std::size_t> range_deletions_{0};  ///< since the last flush for their sake
   std::shared_ptr<damage_watch> damage_;
   std::optional<table_check> check_;
   mutable std::mutex mutex_;
@@ -362,7 +366,8 @@ status state_store::impl::install_snapshot(raft::group_id group, const std::stri
     return fits;
   }
   // Nobody sees the new generation yet: the group, and the store, go on while it is taken in.
-  if (auto taken = ingest_generation(*db_, manifest, directory, origin); !taken.ok()) {
+  if (auto taken = ingest_generation(*db_, manifest, directory, origin, table_bytes_min_);
+      !taken.ok()) {
     return taken;
   }
   if (auto done = switch_to(*owner, manifest.point); !done.ok()) {
@@ -376,6 +381,7 @@ status state_store::impl::install_snapshot(raft::group_id group, const std::stri
   // what cannot be deleted now is deleted when the group is next opened.
   static_cast<void>(writer_->write_all());
   static_cast<void>(drop_other_generations(*db_, owner->current()));
+  count_range_deletions(1);
   return {};
 }
 
@@ -412,6 +418,18 @@ void state_store::impl::reclaim(bool is_needed) {
   if (const auto taken = writer_->take_erased()) deleted_.compact(taken->first, taken->last);
 }
 
+/// The first read after a range deletion sorts all that are in the memtable, under a mutex that
+/// other readers need. RocksDB limits their number only from version 8.6.
+void state_store::impl::count_range_deletions(std::size_t count) {
+  constexpr std::size_t range_deletions_max = 1'000;
+  if ((range_deletions_ += count) < range_deletions_max || !check_room_to_flush(*db_).ok()) return;
+  range_deletions_ = 0;
+  rocksdb::FlushOptions in_background;
+  in_background.wait = false;
+  in_background.allow_write_stall = true;  // otherwise this call waits for compactions
+  db_->Flush(in_background).PermitUncheckedError();
+}
+
 status state_store::impl::erase(std::span<const raft::group_id> groups) {
   if (auto room = check_room_to_flush(*db_); !room.ok()) return room;
   const auto end_of = [](raft::group_id group) {
@@ -437,6 +455,7 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
   writes.sync = true;
   auto erased = to_status(db_->Write(writes, &ranges), "write state in", db_->GetName());
   if (!erased.ok()) return erased;
+  count_range_deletions(groups.size());
   for (const auto group : groups) {
     const std::scoped_lock guard(mutex_, groups_mutex_);
     groups_.erase(group);

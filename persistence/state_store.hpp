@@ -77,7 +77,7 @@ class state_store {
   [[nodiscard]] raft::log_index durable_applied(raft::group_id group) const;
 
   /// The state of an open group as it is now, as files in `directory`, which must not exist and
-  /// appears when it is complete and durable. Writers are not held up. absent when nothing was
+  /// appears when it is complete. Writers are not held up. absent when nothing was
   /// applied yet, mismatch when the directory exists.
   raft::expected<snapshot_manifest, status> export_snapshot(raft::group_id group,
                                                             const std::string& directory);

@@ -18,7 +18,7 @@ class DB;
 
 namespace troupe::persistence {
 
-/// RocksDB replaces a MANIFEST that is longer. Its list of tables fits up to about 100 GB of data.
+/// RocksDB replaces a MANIFEST that is longer. Its list of tables fits about 2,400 of them.
 inline constexpr std::size_t manifest_bytes_max = 256U << 10U;
 
 /// A compaction then reads at most four times the bytes that it frees.

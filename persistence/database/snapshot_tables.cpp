@@ -131,7 +131,7 @@ status snapshot_maker::finish() {
   auto done = put_point();
   if (done.ok()) done = tables_.end();
   manifest_.files = tables_.take_files();
-  if (done.ok()) done = replace_file(manifest_path(directory_), encode_manifest(manifest_));
+  if (done.ok()) done = write_transient_file(manifest_path(directory_), encode_manifest(manifest_));
   return done;
 }
 

@@ -3,7 +3,9 @@
 #include <rocksdb/db.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table_properties.h>
+#include <rocksdb/write_batch.h>
 
+#include <cstdio>
 #include <filesystem>
 #include <optional>
 #include <utility>
@@ -131,16 +133,25 @@ status delete_range(rocksdb::DB& db, const std::string& from, const std::string&
   const rocksdb::Slice end(to);
   reads.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(reads));
-  at->Seek(from);
-  if (!at->Valid()) return to_status(at->status(), "read state in", db.GetName());
+  // Each range deletion slows the reads of all groups until the next flush.
+  constexpr std::uint32_t single_deletions_max = 32;
+  rocksdb::WriteBatch singly;
+  for (at->Seek(from); at->Valid() && singly.Count() < single_deletions_max; at->Next()) {
+    singly.Delete(at->key()).PermitUncheckedError();
+  }
+  if (!at->Valid()) {
+    auto read = to_status(at->status(), "read state in", db.GetName());
+    if (!read.ok() || singly.Count() == 0) return read;
+    return to_status(db.Write({}, &singly), "write state in", db.GetName());
+  }
   return to_status(db.DeleteRange({}, db.DefaultColumnFamily(), from, to), "write state in",
                    db.GetName());
 }
 
 /// Whatever is taken over unseen must hold keys of this generation only, and delete nothing: other
 /// groups' data lie in the same database.
-status check_table(rocksdb::DB& db, const std::string& path, const std::string& prefix) {
-  rocksdb::SstFileReader table(db.GetOptions());
+status check_table(rocksdb::SstFileReader& table, const std::string& path,
+                   const std::string& prefix) {
   if (const auto opened = table.Open(path); !opened.ok()) {
     if (auto why = to_status(opened, "open", path); why.code() == status_code::lacking) return why;
     return {status_code::corrupt, path + " is not a table file: " + opened.ToString()};
@@ -157,6 +168,20 @@ status check_table(rocksdb::DB& db, const std::string& path, const std::string& 
   fits = fits && at->Valid() && at->key().starts_with(prefix) && holds->num_deletions == 0 &&
          holds->num_range_deletions == 0 && holds->num_merge_operands == 0;
   return fits ? status() : status(status_code::corrupt, path + " contains keys outside its group");
+}
+
+/// Of a table that is checked.
+status write_as_batch(rocksdb::DB& db, rocksdb::SstFileReader& table, const std::string& path) {
+  rocksdb::ReadOptions reads;
+  reads.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> at(table.NewIterator(reads));
+  rocksdb::WriteBatch batch;
+  rocksdb::Status done;
+  for (at->SeekToFirst(); done.ok() && at->Valid(); at->Next()) {
+    done = batch.Put(at->key(), at->value());
+  }
+  if (auto read = to_status(done.ok() ? at->status() : done, "read", path); !read.ok()) return read;
+  return to_status(db.Write({}, &batch), "write state in", db.GetName());
 }
 
 /// The records that every generation has, as the manifest tells them.
@@ -202,8 +227,10 @@ raft::expected<snapshot_manifest, status> export_generation(rocksdb::DB& db,
   if (done.ok()) done = write_tables(from, manifest, *peers, tables);
   if (done.ok()) done = tables.end();
   manifest.files = tables.take_files();
-  if (done.ok()) done = replace_file(manifest_path(unfinished), encode_manifest(manifest));
-  if (done.ok()) done = rename_directory(unfinished, directory);
+  if (done.ok()) done = write_transient_file(manifest_path(unfinished), encode_manifest(manifest));
+  if (done.ok() && std::rename(unfinished.c_str(), directory.c_str()) != 0) {
+    done = system_failure("rename to", directory);
+  }
   if (!done.ok()) {
     std::error_code ignored;
     std::filesystem::remove_all(unfinished, ignored);
@@ -213,7 +240,8 @@ raft::expected<snapshot_manifest, status> export_generation(rocksdb::DB& db,
 }
 
 status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
-                         const std::string& directory, table_origin origin) {
+                         const std::string& directory, table_origin origin,
+                         std::uint64_t table_bytes_min) {
   const state_generation fresh{manifest.group, manifest.point.index};
   const auto prefix = generation_prefix(fresh);
   // This also caches the blocks that RocksDB reads under its mutex when it takes the files.
@@ -222,9 +250,16 @@ status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
   }
   std::vector<std::string> paths;
   for (const auto& file : manifest.files) {
-    paths.push_back(directory + "/" + file.name);
-    if (origin == table_origin::this_node) continue;
-    if (auto fine = check_table(db, paths.back(), prefix); !fine.ok()) return fine;
+    const auto& path = paths.emplace_back(directory + "/" + file.name);
+    const bool may_be_small = manifest.files.size() == 1 && file.bytes < table_bytes_min;
+    if (origin == table_origin::this_node && !may_be_small) continue;
+    rocksdb::SstFileReader table(db.GetOptions());
+    if (auto fine = check_table(table, path, prefix); !fine.ok()) return fine;
+    const auto holds = table.GetTableProperties();  // the file may be compressed
+    if (may_be_small && holds->raw_key_size + holds->raw_value_size < table_bytes_min) {
+      const auto written = write_as_batch(db, table, path);
+      return written.ok() ? check_records(db, manifest) : written;
+    }
   }
   if (!paths.empty()) {
     rocksdb::IngestExternalFileOptions how;

@@ -19,17 +19,21 @@ class DB;
 namespace troupe::persistence {
 
 /// Writes the generation as of now into `directory`, which must not exist and appears when it is
-/// complete and durable; writers go on. absent when the group has applied nothing yet.
+/// complete; writers go on. absent when the group has applied nothing yet.
 raft::expected<snapshot_manifest, status> export_generation(rocksdb::DB& db,
                                                             const state_generation& generation,
                                                             const std::string& directory,
                                                             std::uint64_t table_bytes);
 
-/// Puts the files of a snapshot beside the group's present generation, durably, as one that is not
-/// current yet. What is left of an attempt that was cut short is removed first. Moves the files.
-/// corrupt when they hold anything but that state.
+/// Puts the files of a snapshot beside the group's present generation, as one that is not current
+/// yet. It is durable at the latest with the switch to it. What is left of an attempt that was cut
+/// short is removed first. Moves the files. corrupt when they hold anything but that state.
+///
+/// A snapshot below `table_bytes_min` is written as a batch. RocksDB never merges a table that
+/// overlaps nothing, so each small group would keep a file and a place in the MANIFEST.
 status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
-                         const std::string& directory, table_origin origin = table_origin::unknown);
+                         const std::string& directory, table_origin origin = table_origin::unknown,
+                         std::uint64_t table_bytes_min = 0);
 
 /// Makes `generation` the group's current one, durably: the point of no return.
 status switch_generation(rocksdb::DB& db, const state_generation& generation);

@@ -116,7 +116,7 @@ TEST_CASE("a snapshot can be installed again whichever open gets no descriptor")
   from.apply(5);
   int exports = 0;
   for_each_open([&](int skipped) {
-    scarce_state to;
+    scarce_state to(1);  // as tables, which needs the most descriptors
     to.apply(1);
     REQUIRE(to.store->flush().ok());
     to.env.fail(skipped, 1);

@@ -20,7 +20,12 @@ struct faulty_store {
   fault_env env;
   state_fixture s{&env};
 
-  faulty_store() {
+  /// A small snapshot is otherwise written as a batch.
+  explicit faulty_store(bool ingests_tables = false) {
+    if (ingests_tables) {
+      s.table_bytes_min = 1;
+      s.reopen();
+    }
     s.apply_up_to(old_index);
     REQUIRE(s.store->flush().ok());
     CHECK(s.store->durable_applied(s.group) == log_index{old_index});
@@ -54,11 +59,12 @@ TEST_CASE(
   const snapshot_source source;
   const auto old_hash = state_fixture::hash_at(old_index);
   const auto new_hash = state_fixture::hash_at(new_index);
+  const bool ingests_tables = GENERATE(false, true);
   int olds = 0;
   int news = 0;
   bool was_cut = true;
   for (std::uint64_t operations = 0; was_cut; ++operations) {
-    faulty_store f;
+    faulty_store f(ingests_tables);
     const auto incoming = source.copy_into(f.s, "incoming");
     f.env.freeze_after(operations);
     const auto done = f.s.store->install_snapshot(f.s.group, incoming);
@@ -82,7 +88,7 @@ TEST_CASE(
     f.s.close();
     CHECK(f.s.keys_beside(new_index) == 0);
   }
-  CHECK(olds > 5);
+  CHECK(olds > (ingests_tables ? 5 : 1));
   CHECK(news > 1);
 }
 
@@ -91,9 +97,10 @@ TEST_CASE(
   const snapshot_source source;
   const auto old_hash = state_fixture::hash_at(old_index);
   const auto new_hash = state_fixture::hash_at(new_index);
+  const bool ingests_tables = GENERATE(false, true);
   bool was_cut = true;
-  for (std::uint64_t operations = 0; was_cut; operations += 3) {
-    faulty_store f;
+  for (std::uint64_t operations = 0; was_cut; operations += ingests_tables ? 3 : 1) {
+    faulty_store f(ingests_tables);
     f.env.freeze_after(operations);
     const auto done = f.s.store->install_snapshot(f.s.group, source.copy_into(f.s, "incoming"));
     was_cut = f.env.frozen();

@@ -31,7 +31,9 @@ class state_fixture {
   }
   void reopen() {
     close();
-    auto opened = state_store::open({path(), 256U << 10U, 1U << 20U, env_, 64U << 10U});
+    state_store_options options{path(), 256U << 10U, 1U << 20U, env_, 64U << 10U};
+    options.write_table_bytes_min = table_bytes_min;
+    auto opened = state_store::open(options);
     INFO((opened ? std::string() : opened.error().message()));
     REQUIRE(opened);
     store = *std::move(opened);
@@ -119,6 +121,7 @@ class state_fixture {
     return count;
   }
 
+  std::uint64_t table_bytes_min = state_store_options().write_table_bytes_min;  ///< for reopen()
   scratch_directory scratch;
   std::unique_ptr<state_store> store;
   std::shared_ptr<group_state> state;

@@ -2,12 +2,14 @@
 #include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <functional>
 #include <random>
+#include <set>
 #include <thread>
 
 #include "persistence/database/rocks_pointer.hpp"
@@ -20,6 +22,14 @@ namespace {
 
 using raft::log_index;
 using raft::term;
+
+std::set<std::string> tables_in(const state_fixture& s) {
+  std::set<std::string> names;
+  for (const auto& file : std::filesystem::directory_iterator(s.path())) {
+    if (file.path().extension() == ".sst") names.insert(file.path().filename());
+  }
+  return names;
+}
 
 TEST_CASE("install: a snapshot carries data, records, point and configuration to another store") {
   state_fixture from;
@@ -153,6 +163,36 @@ TEST_CASE("install: one snapshot after the other, each in the place of the last"
   CHECK(third.hash() == state_fixture::hash_at(36));
   to.close();
   CHECK(to.keys_beside(35) == 0);
+}
+
+TEST_CASE("install: a small snapshot leaves no table of its own") {
+  const bool is_small = GENERATE(true, false);
+  state_fixture from;
+  from.apply_up_to(30);
+  const auto where = from.fresh_path();
+  from.export_to(where);
+  state_fixture to;
+  if (!is_small) to.table_bytes_min = 100;
+  to.reopen();
+  REQUIRE(to.store->install_snapshot(state_fixture::group, where).ok());
+  // RocksDB moves a table that it takes over.
+  CHECK(std::filesystem::exists(where + "/1.sst") == is_small);
+  to.reopen();
+  CHECK(to.hash() == from.hash());
+}
+
+TEST_CASE("erasing a thousand groups one at a time flushes their range deletions") {
+  state_fixture s;
+  const auto before = tables_in(s);
+  for (std::uint64_t id = 100; id < 1'100; ++id) {
+    const std::array groups{raft::group_id{id}};
+    if (id == 1'099) CHECK(tables_in(s) == before);
+    REQUIRE(s.store->erase_all(groups).ok());
+  }
+  const auto end = std::chrono::steady_clock::now() + std::chrono::minutes{1};
+  while (tables_in(s) == before && std::chrono::steady_clock::now() < end)
+    std::this_thread::yield();
+  CHECK(tables_in(s) != before);
 }
 
 TEST_CASE("install: a snapshot that is not ahead of the state is refused") {
