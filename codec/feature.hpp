@@ -65,6 +65,14 @@ enum class feature : std::uint8_t {
   start_records = 7,
   /// Without placement, shards follow the members that the directory records for the cluster.
   cluster_members = 7,
+  /// A restore holds its groups in the directory, instead of pausing placement.
+  group_holds = 7,
+  /// Many small groups of kinds may be moved at once.
+  small_moves = 7,
+  /// Nodes fetch the states of many groups from each other with one request.
+  group_batches = 7,
+  /// The directory takes more than 10,000 groups.
+  many_groups = 7,
 
   // ---- durable actors ---------------------------------------------------------------------------
   /// Groups can be the shards of an app or of the key-value store.

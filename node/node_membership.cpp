@@ -161,7 +161,10 @@ class node_change : public std::enable_shared_from_this<node_change> {
     done_({code, "node " + to_string(id_) + " " + why, {}});
   }
   void fail_as_disabled() const {
-    done_({error_code::refused, "placement is disabled: change the members of each group", {}});
+    done_({error_code::refused,
+           "placement is disabled: change the members of each fixed group. Shards and the groups "
+           "of kinds follow those, so add one if the program has none",
+           {}});
   }
 
   std::shared_ptr<const node_facts> facts_;

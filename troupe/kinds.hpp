@@ -62,7 +62,7 @@ class group_catalog {
   group_catalog& operator=(const group_catalog&) = delete;
 
   /// Succeeds once the group accepts commands, also if it existed before. Further errors: refused
-  /// (the cluster has 10,000 groups, or placement is paused), unknown_group (removed meanwhile).
+  /// (the cluster is full, or placement is paused), unknown_group (removed meanwhile).
   void create_group(const std::string& group, std::function<void(error)> done);
   void create_group(const std::string& group, std::chrono::milliseconds timeout,
                     std::function<void(error)> done);

@@ -125,7 +125,8 @@ raft::expected<checked_resharding, error> check_resharding(const resharder& via,
   const auto shards = read_statuses(on, old);
   if (!shards) return raft::unexpected(shards.error());
   checked_resharding checked{new_attempt(on, state, app, count, *shards)};
-  if (const auto begun = placement::apply(state, {}, checked.command); !begun) {
+  const placement::entry_stamp entry{{}, 0, placement::many_groups_max};  // the directory is exact
+  if (const auto begun = placement::apply(state, entry, checked.command); !begun) {
     return cannot_reshard(app, placement::describe(begun.error(), state));
   }
   const auto& attempt = state.reshardings.at(app);

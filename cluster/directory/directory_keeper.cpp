@@ -6,6 +6,7 @@
 #include "actors/callback.hpp"
 #include "actors/gather.hpp"
 #include "cluster/directory/app_table.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/directory/record_rules.hpp"
 #include "codec/feature.hpp"
 
@@ -179,7 +180,8 @@ void directory_keeper::correct_records(const placement::node_list& unreachable) 
   actual_groups actual{{},
                        [&](raft::group_id id) { return nodes.configuration_of(id); },
                        [&](raft::group_id id) { return nodes.founding_of(id).is_founded; },
-                       unreachable};
+                       unreachable,
+                       groups_limit(*groups_)};
   for (const auto& entry : term ? groups_->all() : std::vector<group_entry_ptr>{}) {
     if (!entry->is_shard()) actual.plain.emplace(entry->id(), entry->name());
   }

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/format/entries.hpp"
 #include "codec/feature.hpp"
@@ -51,6 +52,10 @@ std::optional<codec::feature> feature_needed_by(const placement::command& asked)
     return codec::feature::start_records;
   }
   if (std::holds_alternative<placement::set_members>(asked)) return codec::feature::cluster_members;
+  if (std::holds_alternative<placement::hold_groups>(asked)) return codec::feature::group_holds;
+  if (const auto* move = std::get_if<placement::move_group>(&asked); move && move->is_small) {
+    return codec::feature::small_moves;
+  }
   return std::nullopt;
 }
 
@@ -82,7 +87,8 @@ class directory_processor final : public processor {
     if (follows_rescue(working->clock, entry.term)) {
       static_cast<void>(apply_to(*working, clock, placement::reset_after_rescue{}, batch));
     }
-    const auto outcome = apply_to(*working, clock, decoded->command, batch);
+    const auto outcome =
+        apply_to(*working, clock, decoded->command, batch, groups_limit_at(entry.level));
     working_ = std::move(working);
     return reply::ok(outcome ? std::string{} : placement::encode_rejection(outcome.error()));
   }
@@ -125,9 +131,11 @@ class directory_processor final : public processor {
   }
 
   placement::outcome apply_to(stored_directory& working, placement::log_clock clock,
-                              const placement::command& asked, state_batch& batch) {
+                              const placement::command& asked, state_batch& batch,
+                              std::size_t groups_limit = placement::groups_max) {
     auto keys = placement::keys_in_scope(working.state, asked);
-    auto outcome = placement::apply(working.state, {clock.position, clock.time_ms}, asked);
+    const placement::entry_stamp entry{clock.position, clock.time_ms, groups_limit};
+    auto outcome = placement::apply(working.state, entry, asked);
     if (!outcome) return outcome;
 
     std::vector<directory_row> rows;

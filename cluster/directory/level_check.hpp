@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string>
 
+#include "cluster/placement/directory/records.hpp"
 #include "codec/feature.hpp"
 #include "groups/tables/node_parts.hpp"
 
@@ -36,6 +37,16 @@ inline error check_level(const node_facts& facts, codec::feature needed, const s
   return {error_code::refused,
           what + " needs " + level + ". Upgrade every node, then run troupectl finish-upgrade",
           {}};
+}
+
+inline std::size_t groups_limit_at(codec::group_level of_directory) {
+  return supports(of_directory, codec::feature::many_groups) ? placement::many_groups_max
+                                                             : placement::groups_max;
+}
+
+inline std::size_t groups_limit(const local_groups& groups) {
+  const auto entry = groups.find(placement::directory_group);
+  return groups_limit_at(entry ? entry->level() : codec::group_level::first);
 }
 
 inline error check_placement_level(const node_facts& facts, const std::string& what) {

@@ -8,11 +8,12 @@
 namespace troupe::groups {
 namespace {
 
-/// Restore and rescue pause placement and then change configurations themselves. A pause lets only
-/// the moves in progress finish.
+/// Restore and rescue hold groups or pause placement, and then change configurations themselves.
+/// Either lets only the moves in progress finish.
 bool is_reconciled(const placement::directory& state, const placement::group_record& group) {
-  return state.mode == placement::placement_mode::running || state.is_following(group) ||
-         (state.mode == placement::placement_mode::paused && !group.is_converged);
+  if (state.mode == placement::placement_mode::disabled) return state.is_following(group);
+  return !group.is_converged ||
+         (state.mode == placement::placement_mode::running && !state.is_held(group.id));
 }
 
 }  // namespace

@@ -27,7 +27,8 @@ phrase phrase_of(rejection_code code) {
     case rejection_code::too_many_nodes:
       return {"too_many_nodes", "a cluster can have at most 25 nodes"};
     case rejection_code::too_many_groups:
-      return {"too_many_groups", "a cluster can have at most 10,000 groups"};
+      return {"too_many_groups",
+              "a cluster can have at most 55,000 groups, and 10,000 below feature level 7"};
     case rejection_code::node_in_use:
       return {"node_in_use", "GROUP still depends on NODE; drain the node first"};
     case rejection_code::still_registered:
@@ -115,6 +116,8 @@ phrase phrase_of(wait_reason reason) {
               "no other node would keep 20% of its disk free; add disk space or a node"};
     case wait_reason::target_retiring:
       return {"target_retiring", "the only suitable node is still deleting its earlier replica"};
+    case wait_reason::being_restored:
+      return {"being_restored", "the group is being restored from a backup"};
   }
   return {};
 }

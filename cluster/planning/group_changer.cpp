@@ -28,6 +28,8 @@ constexpr const char* settled_part = "#settled";
 constexpr long group_changes_max = 16'384;
 /// More elections at once would time each other out.
 constexpr std::size_t active_changes_max = 256;
+/// After so many steps, a change no longer goes before those that have not begun.
+constexpr int favored_steps_max = 8;
 constexpr int timeouts_per_report = 5;
 constexpr std::chrono::seconds between_summaries{10};
 
@@ -41,7 +43,7 @@ struct change_waiter {
 struct group_change {
   bool is_removal = false;
   std::vector<change_waiter> waiters{};
-  bool has_begun = false;
+  int steps = 0;             ///< that have begun
   bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
   bool was_created = false;  ///< if it is then removed, this change must not bring it back
   raft::group_id removing{};
@@ -104,7 +106,7 @@ class group_changer::changes {
     if (now >= expiry_at_) expire();
     if (now >= resume_at_) {
       resume_at_ = never;
-      for (auto& group : std::exchange(paused_, {})) ready_.push_back(std::move(group));
+      for (const auto& group : std::exchange(paused_, {})) resume(group);
     }
     if (reading_.empty()) read();
     if (now >= summary_at_) log_summary();
@@ -124,7 +126,7 @@ class group_changer::changes {
   void add(events::request request) {
     auto& queue = by_group_[request.group];
     if (queue.empty()) ready_.push_back(request.group);
-    if (queue.empty() || queue.back().has_begun || queue.back().is_removal != request.is_removal) {
+    if (queue.empty() || queue.back().steps > 0 || queue.back().is_removal != request.is_removal) {
       queue.push_back({request.is_removal});
     }
     expiry_at_ = std::min(expiry_at_, request.waiter.deadline);
@@ -149,6 +151,11 @@ class group_changer::changes {
     first_of(group).obstacle = std::move(obstacle);
     paused_.push_back(group);
     resume_at_ = std::min(resume_at_, now_ + facts().tick);
+  }
+
+  /// The first to start finish first. Otherwise an overloaded cluster would begin all and end none.
+  void resume(const std::string& group) {
+    first_of(group).steps < favored_steps_max ? ready_.push_front(group) : ready_.push_back(group);
   }
 
   void expire() {
@@ -191,7 +198,7 @@ class group_changer::changes {
         end(group, {});
         continue;
       }
-      if (!std::exchange(change.has_begun, true)) change.obstacle = "the directory has no leader";
+      if (change.steps++ == 0) change.obstacle = "the directory has no leader";
       reading_.push_back(std::move(group));
     }
     if (reading_.empty()) return;
@@ -241,10 +248,11 @@ class group_changer::changes {
 
   group_step next_step(const std::string& group, group_change& change) const {
     const bool is_expected = expects_kind(node_, codec::kind_named_by(group));
+    const auto limit = groups_limit(*node_.groups);
     group_step step;
     node_.cluster->read([&](const placement::directory& state) {
       step = change.is_removal ? next_removal_step(state, group, change.removing)
-                               : next_creation_step(state, group, is_expected);
+                               : next_creation_step(state, group, is_expected, limit);
     });
     change.removing = step.removing;
     if (change.was_created && step.next != group_step::action::finish) {
@@ -282,7 +290,7 @@ class group_changer::changes {
     auto& counts = counts_[std::string(codec::kind_named_by(group))];
     ++(change.is_removal ? counts.second : counts.first);
     summary_at_ = std::min(summary_at_, now_ + between_summaries);
-    change.is_removal ? ready_.push_back(group) : await_leader(group, change);
+    change.is_removal ? resume(group) : await_leader(group, change);
   }
 
   /// An attempt is short, so that groups without a leader do not keep the others waiting.

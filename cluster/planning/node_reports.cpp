@@ -10,6 +10,7 @@
 #include "actors/aside.hpp"
 #include "actors/gather.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/format/report_format.hpp"
 #include "groups/member/follower_lag.hpp"
 
@@ -21,6 +22,7 @@ constexpr std::chrono::seconds report_timeout{2};
 constexpr std::uint32_t reports_at_once_max = 32;  ///< every node may be surveying
 /// RocksDB only guesses at its write buffer, and counts data that is not compacted yet.
 constexpr std::uint64_t size_error_bytes = 64U << 20U;
+constexpr std::uint64_t small_group_bytes = 1U << 20U;
 
 // ---- one node's report --------------------------------------------------------------------------
 
@@ -161,9 +163,13 @@ void collect_reports(const node_parts& node, const neighbours& others,
   auto asked = others.others();
   // A node that is down would delay every round by the whole timeout.
   std::erase_if(asked, [](const auto& other) { return !other.is_connected; });
-  const actors::gather<report_messages> all([done = std::move(done)](report_messages messages) {
-    done(merge_reports(std::move(messages)));
-  });
+  const bool has_small_moves = directory_supports(*node.groups, codec::feature::small_moves);
+  const actors::gather<report_messages> all(
+      [done = std::move(done), has_small_moves](report_messages messages) {
+        auto merged = merge_reports(std::move(messages));
+        if (has_small_moves) merged.small_bytes = small_group_bytes;
+        done(std::move(merged));
+      });
   const auto add_from = [&all](raft::node_id from) {
     return [all, from](const result& replied) {
       if (!replied) return;

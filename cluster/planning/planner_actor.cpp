@@ -11,6 +11,7 @@
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/planner/planner.hpp"
 #include "cluster/placement/wording.hpp"
@@ -23,6 +24,8 @@ namespace {
 constexpr double between_reports = 5;
 /// Moves that converge in quick succession share one plan.
 constexpr double between_plans = 0.2;
+/// With very many groups, the pause is this many times as long as the plan took.
+constexpr int pause_per_planning = 10;
 /// How long a new app waits for further nodes to declare it. With placement enabled, each node that
 /// misses the creation costs moves.
 constexpr double wait_for_hosts = 3;
@@ -89,7 +92,7 @@ class planner {
     clock::time_point apps_due;
     clock::time_point reports_due;
     clock::time_point plan_due = never;
-    clock::time_point planned_at;
+    clock::time_point next_plan_at;  ///< the earliest, unless reports arrive
     std::optional<placement::cluster_reports> reports;
     bool are_reports_new = false;
     bool has_work = true;  ///< the last plan has begun, or was waiting for, something
@@ -113,7 +116,7 @@ class planner {
     }
     // A plan takes time in proportion to all groups, and a new or removed one calls for no move.
     if (events.has_app_changes || (events.has_changes && lead_->has_work)) {
-      lead_->plan_due = lead_->planned_at + timeouts(between_plans);
+      lead_->plan_due = lead_->next_plan_at;
     }
     if (events.reports) {
       lead_->reports = std::move(events.reports);
@@ -223,7 +226,7 @@ class planner {
         placement::place_new_groups(*state, lead_->reports.value_or(placement::cluster_reports{}),
                                     app, app.shard_count, node_.cluster->now_ms());
     if (!voters) return placement::describe(placement::wait{voters.error(), {}, {}});
-    if (state->groups.size() + app.shard_count > placement::groups_max) {
+    if (state->groups.size() + app.shard_count > groups_limit(*node_.groups)) {
       return placement::describe({placement::rejection_code::too_many_groups, {}, {}}, *state);
     }
     placement::create_app asked{app.name, app.active_version, {}};
@@ -237,9 +240,11 @@ class planner {
 
   void plan_moves() {
     lead_->plan_due = never;
-    lead_->planned_at = now_;
+    const auto began = clock::now();
     const auto state = node_.cluster->snapshot();
     const auto plan = placement::make_plan(*state, *lead_->reports, node_.cluster->now_ms());
+    const auto took = clock::now() - began;
+    lead_->next_plan_at = now_ + std::max(timeouts(between_plans), pause_per_planning * took);
     lead_->has_work = !plan.health.empty() || !plan.cancellations.empty() || !plan.moves.empty() ||
                       !plan.waits.empty() || std::ranges::any_of(state->groups, [](const auto& g) {
                         return g.second.move.has_value();

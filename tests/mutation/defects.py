@@ -310,8 +310,8 @@ CLUSTER_DEFECTS = {
              "  if (PLANTED || lease_.count() == 0 ||")])],
     "changing_members": [
         Defect("members_not_followed", "a shard's leader does not act on the recorded members", [
-            (RECONCILER, "|| state.is_following(group) ||",
-             "|| (!PLANTED && state.is_following(group)) ||")])],
+            (RECONCILER, "return state.is_following(group);",
+             "return !PLANTED && state.is_following(group);")])],
 }
 INCIDENT_OF = {defect.name: incident for incident, found in CLUSTER_DEFECTS.items()
                for defect in found}

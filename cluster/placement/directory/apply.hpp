@@ -16,6 +16,7 @@ namespace troupe::placement {
 struct entry_stamp {
   generation position;
   std::uint64_t time_ms = 0;  ///< the log's time, which is equal on every replica
+  std::size_t groups_limit = groups_max;  ///< by the entry's feature level
 };
 
 outcome apply(directory& state, const entry_stamp& entry, const register_node& asked);
@@ -34,6 +35,7 @@ outcome apply(directory& state, const entry_stamp& entry, const report_started& 
 
 outcome apply(directory& state, const entry_stamp& entry, const enable_placement& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_paused& asked);
+outcome apply(directory& state, const entry_stamp& entry, const hold_groups& asked);
 outcome apply(directory& state, const entry_stamp& entry, const move_group& asked);
 outcome apply(directory& state, const entry_stamp& entry, const cancel_move& asked);
 outcome apply(directory& state, const entry_stamp& entry, const report_converged& asked);

@@ -20,9 +20,10 @@ std::string shard_name(const create_app& app, std::size_t shard) {
                                  static_cast<std::uint32_t>(app.shards.size()));
 }
 
-outcome check_new_group(const directory& state, const std::string& name, const new_group& group) {
+outcome check_new_group(const directory& state, const entry_stamp& entry, const std::string& name,
+                        const new_group& group) {
   if (name.empty() || group.id.is_none()) return reject(rejection_code::invalid_argument);
-  if (state.groups.size() + state.closing.size() >= groups_max) {
+  if (state.groups.size() + state.closing.size() >= entry.groups_limit) {
     return reject(rejection_code::too_many_groups);
   }
   if (state.closing_ids.contains(name)) return reject(rejection_code::name_in_use);
@@ -65,11 +66,12 @@ outcome check_hosts(const directory& state, const app_record& app, const new_gro
   return reject(rejection_code::unsupported_version, unable.front(), shard.id);
 }
 
-outcome check_shards(const directory& state, const create_app& asked) {
+outcome check_shards(const directory& state, const entry_stamp& entry, const create_app& asked) {
   std::set<group_id> ids;
   for (std::size_t i = 0; i < asked.shards.size(); ++i) {
     const auto& shard = asked.shards[i];
-    if (auto valid = check_new_group(state, shard_name(asked, i), shard); !valid) return valid;
+    if (auto valid = check_new_group(state, entry, shard_name(asked, i), shard); !valid)
+      return valid;
     if (!ids.insert(shard.id).second) return reject(rejection_code::id_in_use, {}, shard.id);
     if (auto valid = check_hosts(state, record_of(asked), shard); !valid) return valid;
   }
@@ -111,11 +113,13 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
   if (state.apps.contains(asked.name) || state.group_ids.contains(asked.name)) {
     return reject(rejection_code::name_in_use);
   }
-  if (state.groups.size() + count > groups_max) return reject(rejection_code::too_many_groups);
+  if (state.groups.size() + count > entry.groups_limit) {
+    return reject(rejection_code::too_many_groups);
+  }
   if (asked.has_workers) {
     if (auto valid = check_worker_app(state, asked); !valid) return valid;
   }
-  if (auto valid = check_shards(state, asked); !valid) return valid;
+  if (auto valid = check_shards(state, entry, asked); !valid) return valid;
 
   state.apps[asked.name] = record_of(asked);
   if (asked.is_restored) state.reshardings[asked.name].phase = resharding_phase::cancelled;
@@ -128,7 +132,7 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
 
 outcome apply(directory& state, const entry_stamp& entry, const create_group& asked) {
   if (state.apps.contains(asked.name)) return reject(rejection_code::name_in_use);
-  if (auto valid = check_new_group(state, asked.name, asked.group); !valid) return valid;
+  if (auto valid = check_new_group(state, entry, asked.name, asked.group); !valid) return valid;
   const std::string kind(codec::kind_named_by(asked.name));
   if (!kind.empty()) {
     if (!state.is_kind(kind)) return reject(rejection_code::unknown_app);
@@ -151,7 +155,7 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
 
   auto* group = lookup(state.groups, asked.id);
   if (group == nullptr) {
-    if (auto valid = check_new_group(state, asked.name, {asked.id, peers.voters}); !valid) {
+    if (auto valid = check_new_group(state, entry, asked.name, {asked.id, peers.voters}); !valid) {
       return valid;
     }
     const auto* known = asked.app ? lookup(state.apps, asked.app->name) : nullptr;

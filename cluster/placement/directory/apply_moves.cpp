@@ -1,5 +1,6 @@
 // The commands that start, cancel and finish moves.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "cluster/placement/directory/apply.hpp"
@@ -91,7 +92,9 @@ outcome check_balancing(const directory& state, const group_record& group, std::
 outcome check_reason(const directory& state, const group_record& group, const move_group& asked,
                      std::uint64_t now_ms) {
   if (asked.reason == move_reason::requested) return {};
-  if (state.mode == placement_mode::paused) return reject(rejection_code::placement_paused);
+  if (state.mode == placement_mode::paused || state.must_stay(group.id, now_ms)) {
+    return reject(rejection_code::placement_paused);
+  }
   return is_repair(asked.reason) ? check_repair(state, group, asked, now_ms)
                                  : check_balancing(state, group, now_ms);
 }
@@ -115,6 +118,19 @@ outcome apply(directory& state, const entry_stamp& entry, const enable_placement
 outcome apply(directory& state, const entry_stamp& /*entry*/, const set_paused& asked) {
   if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
   state.mode = asked.is_paused ? placement_mode::paused : placement_mode::running;
+  if (!asked.is_paused) state.hold = {};
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& /*entry*/, const hold_groups& asked) {
+  const auto& [node, groups] = asked.hold;
+  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (!state.nodes.contains(node)) return reject(rejection_code::unknown_node, node);
+  if (std::ranges::adjacent_find(groups, std::greater_equal{}) != groups.end()) {
+    return reject(rejection_code::invalid_argument);
+  }
+  if (!groups.empty()) state.hold = asked.hold;
+  if (groups.empty() && state.hold.node == node) state.hold = {};
   return {};
 }
 
@@ -126,7 +142,7 @@ outcome apply(directory& state, const entry_stamp& entry, const move_group& aske
   if (auto valid = check_reason(state, group, asked, entry.time_ms); !valid) return valid;
   auto nodes = nodes_of_move(state, group, asked.voters, entry.time_ms);
   for (const node_id id : nodes) {
-    if (is_at_limit(state.nodes.at(id).moves, asked.reason) &&
+    if (is_at_limit(state.nodes.at(id).moves, asked.reason, asked.is_small) &&
         !holds_slot(group, id, asked.reason)) {
       return reject(rejection_code::move_limit, id, group.id);
     }

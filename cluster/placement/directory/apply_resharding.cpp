@@ -26,8 +26,9 @@ raft::configuration inherited_peers(const directory& state, const app_record& ap
   return state.placement_of(source, source.desired.voters);
 }
 
-outcome check_capacity_for(const directory& state, const app_record& app, std::size_t count) {
-  if (state.groups.size() + count > groups_max + app.shard_count) {
+outcome check_capacity_for(const directory& state, const entry_stamp& entry, const app_record& app,
+                           std::size_t count) {
+  if (state.groups.size() + count > entry.groups_limit + app.shard_count) {
     return reject(rejection_code::too_many_groups);
   }
   auto worker_shards = count;
@@ -57,11 +58,13 @@ resharding_record* attempt_in(directory& state, const std::string& app, std::uin
 }
 
 /// Why the shards that were built cannot replace the old ones; empty if they can.
-std::string obstacle_to_switch(const directory& state, const app_record& app,
-                               const resharding_record& attempt) {
+std::string obstacle_to_switch(const directory& state, const entry_stamp& entry,
+                               const app_record& app, const resharding_record& attempt) {
   const auto count = attempt.shards.size();
   if (storage_ids_in(state) != attempt.storage_ids) return "a node was added, removed or replaced";
-  if (!check_capacity_for(state, app, count)) return "the cluster has too many shards by now";
+  if (!check_capacity_for(state, entry, app, count)) {
+    return "the cluster has too many shards by now";
+  }
   for (std::size_t i = 0; i < count; ++i) {
     const auto& shard = attempt.shards[i];
     if (is_used(state, shard.id)) return "another group has the id of a new shard";
@@ -92,7 +95,7 @@ void switch_shards(directory& state, app_record& app, resharding_record& attempt
 
 }  // namespace
 
-outcome apply(directory& state, const entry_stamp& /*entry*/, const begin_resharding& asked) {
+outcome apply(directory& state, const entry_stamp& entry, const begin_resharding& asked) {
   const auto* app = lookup(state.apps, asked.app);
   if (app == nullptr || app->is_kind()) return reject(rejection_code::unknown_app);
   const auto count = asked.shards.size();
@@ -109,7 +112,7 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const begin_reshar
   if (asked.number <= (last == nullptr ? 0 : last->number)) {
     return reject(rejection_code::stale_resharding);
   }
-  if (auto valid = check_capacity_for(state, *app, count); !valid) return valid;
+  if (auto valid = check_capacity_for(state, entry, *app, count); !valid) return valid;
   if (auto valid = check_old_shards(state, *app); !valid) return valid;
 
   resharding_record attempt{.number = asked.number, .storage_ids = storage_ids_in(state)};
@@ -145,7 +148,7 @@ outcome apply(directory& state, const entry_stamp& entry, const report_built& as
   }
   attempt->awaited = without(std::move(attempt->awaited), asked.node);
   auto& app = state.apps.at(asked.app);
-  if (obstacle.empty()) obstacle = obstacle_to_switch(state, app, *attempt);
+  if (obstacle.empty()) obstacle = obstacle_to_switch(state, entry, app, *attempt);
   if (!obstacle.empty()) {
     abandon_resharding(state, asked.app, std::move(obstacle));
   } else if (attempt->awaited.empty()) {

@@ -110,6 +110,7 @@ struct move_group {
   generation expected;  ///< the generation that the proposer saw
   node_list voters;
   move_reason reason = move_reason::requested;
+  bool is_small = false;  ///< from feature level 7: a higher limit applies; see move_limits.hpp
 };
 
 /// Returns the group to its settled voters, under a new generation.
@@ -195,12 +196,17 @@ struct set_members {
   raft::configuration members;
 };
 
+/// Replaces directory::hold. Without groups it ends the hold, unless that is another node's.
+struct hold_groups {
+  group_hold hold;
+};
+
 /// The position of each alternative is its number in the log: only append.
-using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
-                             create_group, adopt_group, activate_version, remove_app, remove_group,
-                             enable_placement, set_paused, move_group, cancel_move,
-                             report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
-                             begin_resharding, report_built, cancel_resharding, report_thawed,
-                             report_started, set_members>;
+using command =
+    std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
+                 adopt_group, activate_version, remove_app, remove_group, enable_placement,
+                 set_paused, move_group, cancel_move, report_converged, confirm_deletion,
+                 reset_after_rescue, recreate_shard, begin_resharding, report_built,
+                 cancel_resharding, report_thawed, report_started, set_members, hold_groups>;
 
 }  // namespace troupe::placement

@@ -10,6 +10,8 @@ namespace troupe::placement {
 
 inline constexpr std::uint32_t repairs_per_node_max = 8;
 inline constexpr std::uint32_t balancing_per_node_max = 2;
+/// The move of a small group takes a few round trips, and hardly any bandwidth.
+inline constexpr std::uint32_t small_moves_factor = 32;
 inline constexpr std::uint64_t balancing_cooldown_ms = 1'800'000;
 
 constexpr bool is_repair(move_reason reason) {
@@ -26,9 +28,10 @@ constexpr std::uint32_t& count_of(move_counts& counts, move_reason reason) {
   return is_balancing(reason) ? counts.balancing : counts.repairs;
 }
 
-constexpr bool is_at_limit(const move_counts& counts, move_reason reason) {
-  return is_balancing(reason) ? counts.balancing >= balancing_per_node_max
-                              : counts.repairs >= repairs_per_node_max;
+constexpr bool is_at_limit(const move_counts& counts, move_reason reason, bool is_small = false) {
+  const auto factor = is_small ? small_moves_factor : 1;
+  return is_balancing(reason) ? counts.balancing >= factor * balancing_per_node_max
+                              : counts.repairs >= factor * repairs_per_node_max;
 }
 
 /// Whether the group's move in progress already counts against the node, under the same limit.

@@ -28,6 +28,15 @@ bool group_record::counts_on(node_id node) const {
   return desired.contains(node) || has(leaving, node);
 }
 
+bool directory::is_held(group_id group) const {
+  return std::ranges::binary_search(hold.groups, group);
+}
+
+bool directory::must_stay(group_id group, std::uint64_t now_ms) const {
+  const auto* const node = is_held(group) ? lookup(nodes, hold.node) : nullptr;
+  return node != nullptr && !is_lost(*node, now_ms) && !node->is_given_up();
+}
+
 bool directory::is_kind(const std::string& name) const {
   const auto* app = lookup(apps, name);
   return app != nullptr && app->is_kind();

@@ -27,6 +27,8 @@ using node_list = std::vector<node_id>;
 
 inline constexpr std::size_t nodes_max = 25;
 inline constexpr std::size_t groups_max = 10'000;
+/// From feature level 7: 50,000 groups of kinds, and room for the others.
+inline constexpr std::size_t many_groups_max = 55'000;
 inline constexpr std::size_t shards_max = 256;
 inline constexpr std::size_t worker_apps_max = 100;
 inline constexpr std::size_t worker_shards_max = 4'096;  ///< of all worker apps together
@@ -202,6 +204,14 @@ enum class placement_mode : std::uint8_t {
   paused,  ///< moves in progress finish, and only an operator starts new ones
 };
 
+/// The groups whose members a restore changes by itself. Placement treats them as if it were
+/// paused.
+struct group_hold {
+  node_id node;                    ///< that runs the restore
+  std::vector<group_id> groups{};  ///< sorted
+  friend bool operator==(const group_hold&, const group_hold&) = default;
+};
+
 /// docs/internals/architecture.md has a table of how they differ.
 enum class group_class : std::uint8_t { fixed, app_shard, worker_shard, of_kind };
 
@@ -228,12 +238,17 @@ struct directory {
   /// While placement is disabled, from feature level 7: the members that every shard follows after
   /// each change of them. Otherwise empty.
   raft::configuration members{};
+  /// From feature level 7. It ends with its node's disk, and when an operator resumes placement.
+  group_hold hold{};
 
   [[nodiscard]] bool has_members() const { return !members.voters.empty(); }
   /// Whether the group's leader has yet to report that it has reached `members`.
   [[nodiscard]] bool is_following(const group_record& group) const {
     return has_members() && group.is_shard() && !group.is_converged;
   }
+  [[nodiscard]] bool is_held(group_id group) const;
+  /// Not once the node of the hold is lost: its replicas must be repaired before it can be removed.
+  [[nodiscard]] bool must_stay(group_id group, std::uint64_t now_ms) const;
   [[nodiscard]] bool is_kind(const std::string& name) const;
   [[nodiscard]] group_class class_of(const group_record& group) const;
   /// When the group was removed, or a later time. None if it exists, or if this directory is too

@@ -89,6 +89,7 @@ void fields(auto& f, codec::is<move_group> auto& m) {
   f("expected", m.expected, position_rule{});
   f("voters", m.voters, node_list_rule);
   f("reason", m.reason, up_to(move_reason::missing_voter));
+  f("is_small", m.is_small, trailing_rule{});
 }
 
 void fields(auto& f, codec::is<cancel_move> auto& m) {
@@ -148,6 +149,11 @@ void fields(auto& f, codec::is<report_started> auto& m) {
 
 void fields(auto& f, codec::is<set_members> auto& m) {
   f("members", m.members, configuration_rule{});
+}
+
+void fields(auto& f, codec::is<hold_groups> auto& m) {
+  f("node", m.hold.node);
+  f("groups", m.hold.groups, as::list{many_groups_max, "group", as::plain{}});
 }
 
 void fields(auto& f, codec::is<rejection> auto& m) {

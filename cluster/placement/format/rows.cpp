@@ -110,6 +110,12 @@ void settings_fields(auto& f, auto& state) {
   f("grown_at_ms", state.grown_at_ms, as::optional<>{});
 }
 
+void hold_fields(auto& f, auto& state) {
+  f.tuple("hold", 2);
+  f("node", state.hold.node);
+  f("groups", state.hold.groups, as::list{many_groups_max, "group", as::plain{}});
+}
+
 void removal_fields(auto& f, auto& state) {
   f("last_removals", state.last_removals, map_rule<as::plain, position_rule>{SIZE_MAX});
 }
@@ -141,12 +147,14 @@ class row_scope {
     const auto* known = lookup(state_->nodes, asked.node);
     if (known == nullptr) add(row_kind::settings);
     if (known == nullptr || known->description.storage_id != asked.description.storage_id) {
+      add(row_kind::hold);
       add_all_groups();
     }
   }
   void operator()(const remove_node& asked) {
     add_node(asked.node);
     add(row_kind::members);
+    add(row_kind::hold);
     add_all_groups();
   }
   void operator()(const set_down& asked) { add_node(asked.node); }
@@ -172,7 +180,11 @@ class row_scope {
     add(row_kind::settings);
     add(row_kind::members);
   }
-  void operator()(const set_paused& /*asked*/) { add(row_kind::settings); }
+  void operator()(const set_paused& /*asked*/) {
+    add(row_kind::settings);
+    add(row_kind::hold);
+  }
+  void operator()(const hold_groups& /*asked*/) { add(row_kind::hold); }
   void operator()(const move_group& asked) { add_group(asked.group); }
   void operator()(const cancel_move& asked) { add_group(asked.group); }
   void operator()(const report_converged& asked) {
@@ -327,6 +339,12 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       configuration_rule::write(w, state.members);
       return std::move(w).take();
     }
+    case row_kind::hold: {
+      if (state.hold.groups.empty()) break;
+      codec::field_writer w;
+      hold_fields(w, state);
+      return std::move(w).take();
+    }
     case row_kind::load_moved:
       return encode_record(state.load_moved_at_ms ? &*state.load_moved_at_ms : nullptr);
     case row_kind::settings: {
@@ -368,6 +386,12 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
       configuration_rule::read(r, "members", state.members);
       return r.finish(true).has_value();
     }
+    case row_kind::hold: {
+      codec::field_reader r(value);
+      state.hold = {};
+      hold_fields(r, state);
+      return r.finish(true).has_value();
+    }
     case row_kind::load_moved: {
       auto r = array_reader(value);
       state.load_moved_at_ms = r.integer("load_moved_at_ms");
@@ -389,6 +413,7 @@ void unload_row(directory& state, std::string_view key) {
   if (kind == row_kind::app) state.apps.erase(std::string(key.substr(1)));
   if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
   if (kind == row_kind::members) state.members = {};
+  if (kind == row_kind::hold) state.hold = {};
   if (kind == row_kind::node) state.nodes.erase(node_id{id_in(key)});
   if (kind == row_kind::group) unload_group(state, group_of(key));
   if (kind == row_kind::closing) end_closing(state, group_of(key));

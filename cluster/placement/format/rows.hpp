@@ -18,6 +18,7 @@ enum class row_kind : char {
   app = 'a',
   clock = 'c',
   resharding = 'h',
+  hold = 'k',
   load_moved = 'l',
   members = 'm',
   node = 'n',

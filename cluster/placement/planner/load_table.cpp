@@ -51,9 +51,11 @@ void load_table::add_groups(const cluster_reports& reports) {
     if (added.report != nullptr && !indexes_.contains(added.report->leader)) {
       added.report = nullptr;
     }
+    added.is_planned = state_->must_stay(id, now_ms_);
     if (!record.is_shard()) continue;
     added.app = &state_->apps.at(record.app);
     if (added.report == nullptr) continue;
+    added.is_small = added.app->is_kind() && added.report->bytes < reports.small_bytes;
     reported_bytes += added.report->bytes;
     ++reported_shards;
   }
@@ -116,8 +118,10 @@ bool load_table::try_move(group_load& group, const node_list& voters, move_reaso
   const auto& record = *group.record;
   auto involved = nodes_of_move(*state_, record, voters, now_ms_);
   std::erase_if(involved, [&](node_id id) { return holds_slot(record, id, reason); });
+  const bool is_small = group.is_small && !has_waiting_large_group_;
   for (const node_id id : involved) {
-    if (is_at_limit(node(id).moves, reason)) {
+    if (is_at_limit(node(id).moves, reason, is_small)) {
+      has_waiting_large_group_ = has_waiting_large_group_ || !group.is_small;
       out.waits.push_back({wait_reason::move_limit, record.id, id});
       return false;
     }
@@ -125,7 +129,7 @@ bool load_table::try_move(group_load& group, const node_list& voters, move_reaso
   for (const node_id id : involved) ++count_of(nodes_[index_of(id)].moves, reason);
   book(group, voters);
   group.is_planned = true;
-  out.moves.push_back({record.id, record.generation, voters, reason});
+  out.moves.push_back({record.id, record.generation, voters, reason, is_small});
   return true;
 }
 

@@ -22,7 +22,8 @@ struct group_load {
   /// The mean of its shares of count and bytes, scaled so that the average shard has 1. Zero for a
   /// group that is on every node.
   double load = 0;
-  bool is_planned = false;  ///< this plan already changes it
+  bool is_planned = false;  ///< this plan already changes it, or a restore does
+  bool is_small = false;
 
   [[nodiscard]] const node_list& voters() const { return record->desired.voters; }
 };
@@ -91,6 +92,8 @@ class load_table {
   std::vector<node_load> nodes_;
   std::vector<group_load> groups_;
   double mean_load_per_weight_ = 0;
+  /// Then small groups get no higher limit, or their moves would never leave room for its move.
+  bool has_waiting_large_group_ = false;
 };
 
 }  // namespace troupe::placement

@@ -20,11 +20,12 @@ enum class wait_reason : std::uint8_t {
   move_in_progress,
   move_limit,  ///< of this node
   cooldown,
-  // No node can take the replica. If several reasons apply, the last one listed is given.
+  // The next four: no node can take the replica. If several apply, the last one is given.
   no_spare_node,
   unsupported_version,
   no_disk_space,
   target_retiring,
+  being_restored,
 };
 
 struct wait {

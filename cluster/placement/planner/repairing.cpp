@@ -72,6 +72,9 @@ void plan_repairs(load_table& table, plan& out) {
   for (auto& group : table.groups()) {
     const auto reason = repair_reason(table, *group.record);
     if (reason && !group.is_planned) needed.emplace_back(*reason, &group);
+    if (reason && table.state().must_stay(group.record->id, table.now_ms())) {
+      out.waits.push_back({wait_reason::being_restored, group.record->id, {}});
+    }
   }
   if (is_half_down(table.state())) {
     if (!needed.empty()) out.waits.push_back({wait_reason::half_down, {}, {}});

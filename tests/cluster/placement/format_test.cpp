@@ -51,7 +51,8 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       {cancel_resharding{"s", 7, "r"}, "950514a17307c40172"},
       {report_thawed{"s", 7}, "940515a17307"},
       {report_started{group_9, {raft::term{6}, raft::log_index{7}}}, "94051609920607"},
-      {set_members{raft::make_configuration(ids({1}), ids({2}))}, "93051795910191029090c2"}};
+      {set_members{raft::make_configuration(ids({1}), ids({2}))}, "93051795910191029090c2"},
+      {hold_groups{{node_3, {group_9}}}, "940518039109"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
@@ -82,6 +83,7 @@ TEST_CASE("the directory's rows have fixed bytes") {
   CHECK(rows ==
         std::map<std::string, std::string>{
             {"6173", "93a1730101"},
+            {"6b", ""},
             {"6d", ""},
             {"6e0000000000000003", "9707a17a0181a17392010281a1730190c2"},
             {"700000000000000008", ""},
@@ -93,6 +95,8 @@ TEST_CASE("the directory's rows have fixed bytes") {
   CHECK(rows.at("6877") == "960003908090c400");
   given(begin_resharding{"s", 7, {group_id{10}, group_id{11}}});
   CHECK(rows.at("6873") == "96070092930a959103909090c200930b959103909090c2008103079103c400");
+  given(hold_groups{{node_3, {group_9}}});
+  CHECK(rows.at("6b") == "92039109");
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
 }
 
