@@ -58,39 +58,18 @@ class app_views::attempt {
  public:
   attempt(const app_views& views, const placement::directory& cluster,
           const placement::app_record& app)
-      : attempt(views, saved_as::stopped_shard) {
+      : views_(views) {
+    view.name = std::to_string(groups::draw_group_id().value());
     view.is_registered = std::ranges::any_of(
         cluster.nodes, [&](const auto& node) { return node.second.has_app(app); });
     for (std::uint32_t i = 0; i < app.shard_count; ++i) {
-      const auto name = codec::shard_group_name(app.name, i, app.shard_count);
-      const auto* const id = placement::lookup(cluster.group_ids, name);
-      id == nullptr ? add(name, {}, {}) : add(name, *id, cluster.groups.at(*id).possible_voters);
+      auto& shard = shards_.emplace_back();
+      shard.name = codec::shard_group_name(app.name, i, app.shard_count);
+      const auto* const id = placement::lookup(cluster.group_ids, shard.name);
+      if (id == nullptr) continue;
+      shard.id = *id;
+      shard.candidates = views.reached_among(cluster.groups.at(*id).possible_voters);
     }
-  }
-  attempt(const app_views& views, saved_as form) : views_(views), form_(form) {
-    view.name = std::to_string(groups::draw_group_id().value());
-  }
-
-  void add(const std::string& name, raft::group_id id, const placement::node_list& holders) {
-    view.holders.emplace_back();
-    auto& candidates = shards_.emplace_back(wanted_shard{name, id}).candidates;
-    const auto reached = views_.calls_.reached();
-    for (const auto node : holders) {
-      if (!placement::has(reached, node)) continue;
-      candidates.insert(node == views_.calls_.self() ? candidates.begin() : candidates.end(), node);
-    }
-  }
-
-  /// For a view of one group. `address` is a name that no other group can take.
-  error pin_alone(const std::string& address) {
-    if (!view.is_registered) return pin_newest();
-    groups::awaited<result> reply;
-    views_.node_->inside().backend->barrier(address, shard_request_timeout, true, reply.taker());
-    const auto read = reply.wait(raft::unexpected(groups::no_response()));
-    if (!read && read.error().code == error_code::unknown_group) return read.error();
-    if (!read) return missing(0, read.error().message);
-    shards_.front().held_at = read->index;
-    return pin_all();
   }
 
   /// The channels that do not fit together.
@@ -124,13 +103,6 @@ class app_views::attempt {
   app_view view;
 
  private:
-  struct wanted_shard {
-    std::string name;
-    raft::group_id id;
-    placement::node_list candidates{};  ///< not tried yet, best first
-    raft::log_index held_at{};          ///< the replica must have applied this entry
-  };
-
   [[nodiscard]] std::uint32_t count() const { return static_cast<std::uint32_t>(shards_.size()); }
 
   error pin_while_held() {
@@ -190,44 +162,61 @@ class app_views::attempt {
     return first;
   }
 
-  /// Asks the next candidate of each shard that is not pinned yet, until all are.
   error pin_all() {
-    for (;;) {
-      std::map<raft::node_id, nlohmann::json> asked;
-      for (std::uint32_t i = 0; i < count(); ++i) {
-        auto& shard = shards_[i];
-        if (!view.holders[i].is_none()) continue;
-        if (shard.candidates.empty()) return missing(i, "no replica is healthy and up to date");
-        asked[shard.candidates.front()].push_back(
-            {{"shard", i}, {"id", shard.id.value()}, {"index", shard.held_at.value()}});
-        shard.candidates.erase(shard.candidates.begin());
-      }
-      if (asked.empty()) return {};
-      std::map<raft::node_id, groups::pending_call> calls;
-      for (const auto& [node, shards] : asked) {
-        const auto* const ask = form_ == saved_as::it_is ? "pin_as_it_is" : "pin";
-        const call_message request{{{"ask", ask}, {"view", view.name}, {"shards", shards}}};
-        calls.emplace(node, views_.calls_.start(node, request, pin_call_timeout));
-      }
-      for (auto& [node, call] : calls) {
-        const auto reply = call.wait();
-        if (!reply) continue;
-        for (const auto& i : reply->fields.value("pinned", nlohmann::json::array())) {
-          view.holders.at(i.get<std::size_t>()) = node;
-        }
-      }
+    views_.pin_on_candidates(view.name, saved_as::stopped_shard, shards_);
+    for (std::uint32_t i = 0; i < count(); ++i) {
+      if (shards_[i].holder.is_none()) return missing(i, "no replica is healthy and up to date");
+      view.holders.push_back(shards_[i].holder);
     }
+    return {};
   }
 
   [[nodiscard]] error missing(std::uint32_t shard, const std::string& why) const {
-    const std::string what = form_ == saved_as::it_is ? "group " : "shard ";
-    return {error_code::no_leader, what + shards_[shard].name + " cannot be saved: " + why, {}};
+    return {error_code::no_leader, "shard " + shards_[shard].name + " cannot be saved: " + why, {}};
   }
 
   const app_views& views_;
-  const saved_as form_;
   std::vector<wanted_shard> shards_;
 };
+
+placement::node_list app_views::reached_among(const placement::node_list& holders) const {
+  placement::node_list found;
+  const auto reached = calls_.reached();
+  for (const auto node : holders) {
+    if (!placement::has(reached, node)) continue;
+    found.insert(node == calls_.self() ? found.begin() : found.end(), node);
+  }
+  return found;
+}
+
+void app_views::pin_on_candidates(const std::string& view, saved_as form,
+                                  std::vector<wanted_shard>& shards) const {
+  for (;;) {
+    std::map<raft::node_id, nlohmann::json> asked;
+    for (std::size_t i = 0; i < shards.size(); ++i) {
+      auto& shard = shards[i];
+      if (!shard.holder.is_none() || shard.candidates.empty()) continue;
+      auto& wanted = asked[shard.candidates.front()].emplace_back();
+      wanted = {{"shard", i}, {"id", shard.id.value()}, {"index", shard.held_at.value()}};
+      if (shard.may_be_impaired) wanted["any"] = true;
+      shard.candidates.erase(shard.candidates.begin());
+    }
+    if (asked.empty()) return;
+    std::map<raft::node_id, groups::pending_call> calls;
+    for (const auto& [node, wanted] : asked) {
+      const auto* const ask = form == saved_as::it_is ? "pin_as_it_is" : "pin";
+      const call_message request{{{"ask", ask}, {"view", view}, {"shards", wanted}}};
+      calls.emplace(node, calls_.start(node, request, pin_call_timeout));
+    }
+    for (auto& [node, call] : calls) {
+      const auto reply = call.wait();
+      if (!reply) continue;
+      for (const auto& i : reply->fields.value("pinned", nlohmann::json::array())) {
+        shards.at(i.get<std::size_t>()).holder = node;
+      }
+    }
+  }
+}
 
 app_views::app_views(std::shared_ptr<node> running)
     : node_(std::move(running)),
@@ -289,55 +278,6 @@ raft::expected<app_view, error> app_views::pin(const std::string& app) {
   }
 }
 
-std::map<std::string, raft::log_index> app_views::unapplied_commands() const {
-  std::map<std::string, raft::log_index> all;
-  for (const auto& [node, reply] : calls_.call_all({{{"ask", "unapplied"}, {"view", ""}}})) {
-    if (!reply) continue;
-    for (const auto& [group, index] : reply->fields.items()) {
-      all[group] = std::max(all[group], raft::log_index{index.get<std::uint64_t>()});
-    }
-  }
-  return all;
-}
-
-raft::expected<app_view, error> app_views::pin_group(const std::string& group) {
-  const auto& parts = node_->inside();
-  groups::awaited<error> caught_up;
-  parts.cluster->catch_up(caught_up.taker());
-  if (auto why = caught_up.wait(groups::no_response()); why.code != error_code::ok) {
-    return raft::unexpected(std::move(why));
-  }
-  attempt only(*this, saved_as::it_is);
-  const auto local = parts.groups->find(group);
-  only.view.is_registered = local && !local->is_stand_in();
-  std::string address;
-  error why{error_code::unknown_group, "there is no group " + group, {}};
-  parts.cluster->read([&](const placement::directory& state) {
-    const auto* const id = placement::lookup(state.group_ids, group);
-    if (id == nullptr) return;
-    const auto& record = state.groups.at(*id);
-    const auto* const app = placement::lookup(state.apps, record.app);
-    if (*id == placement::directory_group || (app != nullptr && app->shard_count > 1)) {
-      why = {error_code::refused, group + " cannot be saved by itself", {}};
-      return;
-    }
-    only.view.is_registered |= std::ranges::any_of(state.nodes, [&](const auto& node) {
-      return app ? node.second.has_app(*app) : node.second.description.supported.contains(group);
-    });
-    only.add(group, *id, record.possible_voters);
-    address = state.is_kind(record.app) ? codec::exact_group_name(group, *id) : group;
-  });
-  if (address.empty() && codec::is_valid_group_name(group)) {
-    // The directory lists a group only some time after a program has added it.
-    if (const auto id = stored_group_id(*node_, group)) {
-      only.add(address = group, *id, calls_.reached());
-    }
-  }
-  if (!address.empty()) why = only.pin_alone(address);
-  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
-  return std::move(only.view);
-}
-
 raft::expected<std::string, error> app_views::part(const std::string& view, raft::node_id holder,
                                                    std::uint32_t shard,
                                                    std::uint64_t number) const {
@@ -360,6 +300,8 @@ call_result app_views::answer(const call_message& request) {
   const error expired{error_code::invalid_argument, "the view does not exist or has expired", {}};
   if (ask == "pin") return pin_here(view, fields.at("shards"), saved_as::stopped_shard);
   if (ask == "pin_as_it_is") return pin_here(view, fields.at("shards"), saved_as::it_is);
+  if (ask == "first_parts") return first_parts(view, fields.at("shards"));
+  if (ask == "applied") return describe_replicas(fields.at("ids"));
   call_message reply;
   if (ask == "part") {
     const auto shard = local_.find(view, fields.at("shard").get<std::uint32_t>());
@@ -373,12 +315,7 @@ call_result app_views::answer(const call_message& request) {
       if (!shard) return raft::unexpected(expired);
       reply.fields[std::to_string(i)] = describe_pinned(*shard);
     }
-  } else if (ask == "applied") {
-    for (const auto id : fields.at("ids").get<std::vector<std::uint64_t>>()) {
-      const auto state = node_->inside().states->pin(raft::group_id{id});
-      if (state) reply.fields[std::to_string(id)] = state->point.index.value();
-    }
-  } else if (ask == "unapplied") {
+  } else if (ask == "unapplied") {  // asked by nodes below feature level 7
     reply.fields = nlohmann::json::object();
     for (const auto& group : node_->inside().stored->unregistered()) {
       reply.fields[group.stored.name] = group.last_command.value();
@@ -400,7 +337,7 @@ call_result app_views::pin_here(const std::string& view, const nlohmann::json& s
     const raft::group_id id{shard.at("id").get<std::uint64_t>()};
     const raft::log_index held_at{shard.at("index").get<std::uint64_t>()};
     const auto entry = parts.groups->find(id);
-    if (entry && !is_healthy_replica(*entry)) continue;
+    if (entry && !is_healthy_replica(*entry) && !shard.value("any", false)) continue;
     auto state = parts.states->pin(id);
     while (state && state->point.index < held_at && steady_clock::now() < end) {
       if (entry) groups::apply_collected(*entry);

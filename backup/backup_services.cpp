@@ -8,7 +8,7 @@ namespace troupe::groups {
 backup_services::backup_services(const std::shared_ptr<node>& running)
     : rescuer(std::make_shared<cluster_rescue>(running)),
       views(std::make_shared<durable::app_views>(running)),
-      states(copies_of(running)),
+      states(std::make_shared<state_copies>(running)),
       placed(std::make_shared<placed_restore>(running, states)),
       restorer(std::make_shared<groups::restorer>(
           running, states, "", placed, std::make_shared<durable::shard_marks>(running))) {}

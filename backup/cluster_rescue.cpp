@@ -9,6 +9,7 @@
 #include "backup/resharding/build_record.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
@@ -23,7 +24,6 @@ using placement::placement_mode;
 constexpr std::chrono::seconds directory_rescue_timeout{5};
 constexpr std::chrono::milliseconds directory_rescue_pause{100};
 constexpr std::size_t rescue_proposals_in_flight_max = 256;
-constexpr std::size_t rescued_groups_per_call = 256;
 
 raft::log_position log_end_in(const nlohmann::json& fields) {
   return {.term = raft::term{fields.at("term").get<std::uint64_t>()},
@@ -76,7 +76,7 @@ cluster_rescue::cluster_rescue(std::shared_ptr<node> running)
       directory_(node_->inside().cluster),
       calls_(*node_, "#rescue", [this](const call_message& m) {
         const auto& ask = m.fields.at("ask");
-        if (ask == "groups") return local_views(m.fields.at("plans"));
+        if (ask == "groups") return local_views(m.fields);
         return ask == "replicas" ? local_replicas() : directory_view(m.fields.value("plan", ""));
       }) {}
 
@@ -152,55 +152,10 @@ call_result cluster_rescue::directory_view(const std::string& plan) const {
                        {"plan", view->plan}}};
 }
 
-// ---- many groups -------------------------------------------------------------------------------
-
-call_result cluster_rescue::local_views(const nlohmann::json& plans) const {
-  call_message reply;
-  for (const auto& [group, plan] : plans.items()) {
-    const auto view = rescue_here(group, plan.get<std::string>());
-    if (!view && view.error().code == error_code::unknown_group) continue;
-    if (!view) {
-      return raft::unexpected(error{view.error().code, group + ": " + view.error().message, {}});
-    }
-    reply.fields[group] = {{"quorum", view->quorum},
-                           {"term", view->last_term.value()},
-                           {"index", view->last_index.value()},
-                           {"reached", json_of(view->reached)},
-                           {"lost", json_of(view->lost)},
-                           {"plan", view->plan},
-                           {"copy", view->is_copy}};
-  }
-  return reply;
-}
-
 error cluster_rescue::ping(raft::node_id node) const {
   const auto reply =
       calls_.start(node, {{{"ask", "groups"}, {"plans", nlohmann::json::object()}}}).wait();
   return reply ? error{} : reply.error();
-}
-
-raft::expected<std::map<std::string, rescue_view>, error> cluster_rescue::rescue_on(
-    raft::node_id node, const std::map<std::string, std::string>& plans) const {
-  std::map<std::string, rescue_view> views;
-  for (auto next = plans.begin(); next != plans.end();) {
-    auto batch = nlohmann::json::object();
-    for (; next != plans.end() && batch.size() < rescued_groups_per_call; ++next) {
-      batch[next->first] = next->second;
-    }
-    const auto reply = calls_.start(node, {{{"ask", "groups"}, {"plans", batch}}}).wait();
-    if (!reply) return raft::unexpected(reply.error());
-    for (const auto& [group, view] : reply->fields.items()) {
-      views[group] = {node,
-                      view.at("quorum").get<quorum_state>(),
-                      log_end_in(view).index,
-                      log_end_in(view).term,
-                      nodes_in(view.at("reached")),
-                      nodes_in(view.at("lost")),
-                      view.at("plan").get<std::string>(),
-                      view.at("copy").get<bool>()};
-    }
-  }
-  return views;
 }
 
 // ---- placement ---------------------------------------------------------------------------------
@@ -268,6 +223,14 @@ raft::expected<cluster_remains, error> cluster_rescue::remains(
     }
   }
   auto found = find_remains(state, replicas);
+  const bool has_starts =
+      directory_supports(*node_->inside().groups, codec::feature::start_records);
+  const auto is_reached = [all = calls_.reached()](auto id) { return placement::has(all, id); };
+  std::erase_if(found.without_survivors, [&](const auto& group) {  // it has just been created
+    const auto& record = state.groups.at(state.group_ids.at(group.first));
+    return has_starts && state.is_kind(record.app) && !record.has_started() &&
+           std::ranges::all_of(group.second, is_reached);
+  });
   // Recreating such a shard would delete the only replica that is left.
   for (const auto& [name, nodes] : found.without_survivors) {
     const auto* const holder = placement::lookup(idle, state.group_ids.at(name));

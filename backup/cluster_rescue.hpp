@@ -6,15 +6,19 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "backup/node_calls.hpp"
 #include "backup/rescue.hpp"
 #include "backup/rescue_plan.hpp"
+#include "backup/rules/rescue_steps.hpp"
 
 namespace troupe::groups {
 
 class cluster_directory;
+
+using text_by_group = std::map<std::string, std::string>;
 
 struct rescue_survey {
   placement::placement_mode mode = placement::placement_mode::disabled;
@@ -31,10 +35,18 @@ class cluster_rescue {
   /// need not know. While it is running, only the directory can be rescued.
   rescue_result rescue_group(const std::string& group, const std::string& plan);
 
-  /// Calls troupe::rescue() on `node` with each group and its plan. Leaves out the groups that the
-  /// node does not run.
-  raft::expected<std::map<std::string, rescue_view>, error> rescue_on(
-      raft::node_id node, const std::map<std::string, std::string>& plans) const;
+  /// Likewise for a batch of groups and their plans. Returns the error of each that is refused.
+  raft::expected<text_by_group, error> rescue_groups(const text_by_group& plans);
+  /// The same on `node`, for any number of groups.
+  [[nodiscard]] raft::expected<text_by_group, error> rescue_on(raft::node_id node,
+                                                               const text_by_group& plans) const;
+
+  /// A page of this node's replicas, sorted; empty after the last. Leaves out those of removed
+  /// groups, and has a trouble for one that this node stores or should start, but does not run.
+  [[nodiscard]] std::vector<surveyed_replica> survivors_after(const std::string& group) const;
+  /// All those of `node`. A node below feature level 7 reports only the groups in `names`.
+  [[nodiscard]] raft::expected<std::vector<surveyed_replica>, error> survivors_on(
+      raft::node_id node, const std::vector<std::string>& names) const;
 
   /// Asks every node that this one reaches. Needs no quorum.
   raft::expected<rescue_survey, error> survey();
@@ -61,7 +73,8 @@ class cluster_rescue {
   [[nodiscard]] error catch_up() const;
   [[nodiscard]] call_result directory_view(const std::string& plan) const;
   [[nodiscard]] call_result local_replicas() const;
-  [[nodiscard]] call_result local_views(const nlohmann::json& plans) const;
+  [[nodiscard]] call_result local_views(const nlohmann::json& request);
+  [[nodiscard]] std::set<std::string> replicas_to_survey() const;
 
   std::shared_ptr<node> node_;
   std::shared_ptr<cluster_directory> directory_;

@@ -3,14 +3,38 @@
 #include <algorithm>
 
 #include "backup/awaited.hpp"
+#include "cluster/placement/directory/records.hpp"
 #include "groups/requests/ask_all.hpp"
 #include "groups/requests/clock_service.hpp"
 #include "node/node_internals.hpp"
+#include "node/status_report.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::groups {
 
 std::vector<raft::node_id> reached_nodes(node& from) {
   return nodes_to_ask(*from.inside().others, from.inside().facts->self, asked_nodes::connected);
+}
+
+std::map<raft::group_id, group_status> local_statuses(node& on,
+                                                      const std::vector<raft::group_id>& groups) {
+  std::vector<group_entry_ptr> asked;
+  for (const auto id : groups) {
+    if (auto entry = on.inside().groups->find(id)) asked.push_back(std::move(entry));
+  }
+  awaited<node_status> answer;
+  report_status(on.inside(), asked, answer.taker());
+  std::map<raft::group_id, group_status> all;
+  for (auto& status : answer.wait({}).groups) all.emplace(status.id, std::move(status));
+  return all;
+}
+
+bool reaches_directory(node& from) {
+  const auto peers = from.inside().facts->nodes->configuration_of(placement::directory_group);
+  const auto reached = reached_nodes(from);
+  auto away = peers.members();
+  std::erase_if(away, [&](raft::node_id id) { return placement::has(reached, id); });
+  return raft::has_quorum_without(peers, away);
 }
 
 codec::group_level agreed_level(node& from) {

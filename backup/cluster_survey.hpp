@@ -1,12 +1,14 @@
-// cluster_survey: what a restore needs to know about the cluster around its node. Independent of
-// backups. Thread-safe.
+// cluster_survey: what a backup or restore needs to know about the cluster around its node.
+// Independent of backup files. Thread-safe.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "codec/group_level.hpp"
 #include "raft/types.hpp"
+#include "troupe/status.hpp"
 
 namespace troupe {
 class node;
@@ -16,6 +18,13 @@ namespace troupe::groups {
 
 /// This node and those that it is connected to, sorted.
 std::vector<raft::node_id> reached_nodes(node& from);
+
+/// Of this node's replicas of these groups, by ID. Leaves out those that it does not run. Blocks.
+std::map<raft::group_id, group_status> local_statuses(node& on,
+                                                      const std::vector<raft::group_id>& groups);
+
+/// Whether this node reaches a majority of the directory's voters.
+bool reaches_directory(node& from);
 
 /// The highest feature level of the node's groups, which all others will reach.
 codec::group_level agreed_level(node& from);

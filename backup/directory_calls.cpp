@@ -6,13 +6,16 @@
 
 namespace troupe::groups {
 
-raft::expected<std::shared_ptr<const placement::directory>, error> current_directory(node& on) {
-  const auto& cluster = on.inside().cluster;
+error catch_up_with_directory(node& on) {
   awaited<error> caught_up;
-  cluster->catch_up(caught_up.taker());
-  auto why = caught_up.wait(no_response());
+  on.inside().cluster->catch_up(caught_up.taker());
+  return caught_up.wait(no_response());
+}
+
+raft::expected<std::shared_ptr<const placement::directory>, error> current_directory(node& on) {
+  auto why = catch_up_with_directory(on);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
-  return cluster->snapshot();
+  return on.inside().cluster->snapshot();
 }
 
 error change_directory(node& on, const placement::command& asked) {

@@ -15,6 +15,8 @@ class node;
 
 namespace troupe::groups {
 
+/// Afterwards the node's view has everything that was committed before this call.
+error catch_up_with_directory(node& on);
 /// A linearizable read.
 raft::expected<std::shared_ptr<const placement::directory>, error> current_directory(node& on);
 error change_directory(node& on, const placement::command& asked);

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/checksum.hpp"
 #include "codec/group_name.hpp"
@@ -95,23 +96,33 @@ error placed_restore::other_restore() const {
   return {};
 }
 
-error placed_restore::objection_to(const std::vector<std::string>& groups, bool replace) const {
+error placed_restore::objection_to(const std::vector<std::string>& groups, bool replace,
+                                   const std::set<std::string>& independent,
+                                   std::map<std::string, std::string>& failed) const {
   if (auto why = other_restore(); why.code != error_code::ok) return why;
   const auto state = directory();
-  const auto shares = share_out(*state, groups, calls_.self());
-  if (!shares) return shares.error();
   const auto reached = calls_.reached();
+  restore_shares shares;
   for (const auto& name : groups) {
-    for (const auto id : state->groups.at(state->group_ids.at(name)).desired.voters) {
-      if (placement::has(reached, id)) continue;
+    const auto* const id = placement::lookup(state->group_ids, name);
+    if (id == nullptr && state->is_kind(std::string(codec::kind_named_by(name)))) continue;
+    if (id == nullptr) return {error_code::unknown_group, "the directory has no group " + name, {}};
+    const auto& group = state->groups.at(*id);
+    for (const auto voter : group.desired.voters) {
+      if (placement::has(reached, voter) || independent.contains(name)) continue;
       return {error_code::refused,
-              "node " + to_string(id) + " votes in group " + name +
+              "node " + to_string(voter) + " votes in group " + name +
                   " and is down: start it, or wait until its replicas are replaced",
               {}};
     }
+    if (has_majority_among(group.desired.voters, reached)) {
+      shares[restoring_node(group, calls_.self(), reached)].push_back(name);
+    } else {
+      failed[name] = missing_voter({{name, {}, group.desired.voters}}, reached);
+    }
   }
   std::vector<pending_call> checks;
-  for (const auto& [id, names] : *shares) {
+  for (const auto& [id, names] : shares) {
     checks.push_back(
         calls_.start(id, {{{"ask", "check"}, {"groups", names}, {"replace", replace}}}));
   }
@@ -121,60 +132,95 @@ error placed_restore::objection_to(const std::vector<std::string>& groups, bool 
   return {};
 }
 
-error placed_restore::set_paused(bool is_paused) const {
-  awaited<directory_result> done;
-  directory_->propose(placement::set_paused{is_paused}, {}, done.taker());
-  return done.wait({no_response(), std::nullopt}).why;
+std::optional<placement::command> placed_restore::missing_hold(
+    const restore_plan& plan, const placement::directory& state) const {
+  if (plan.groups.empty()) return std::nullopt;
+  if (!plan.holds_groups) {
+    if (state.mode == placement::placement_mode::paused) return std::nullopt;
+    return placement::set_paused{true};
+  }
+  placement::group_hold wanted{calls_.self()};
+  for (const auto& group : plan.groups) {
+    const auto* id = placement::lookup(plan.ids, group.name);
+    if (id == nullptr) id = placement::lookup(state.group_ids, group.name);
+    if (id != nullptr) wanted.groups.push_back(*id);
+  }
+  std::ranges::sort(wanted.groups);
+  if (wanted.groups.empty() || state.hold == wanted) return std::nullopt;
+  return placement::hold_groups{std::move(wanted)};
 }
 
-raft::expected<std::vector<restored_group>, error> placed_restore::advance(
-    const restore_plan& plan, const std::string& file) {
-  awaited<error> caught_up;
-  directory_->catch_up(caught_up.taker());
-  if (auto why = caught_up.wait(no_response()); why.code != error_code::ok) {
-    return raft::unexpected(std::move(why));
+raft::expected<restore_steps::progress, error> placed_restore::advance(restore_plan& plan,
+                                                                       const std::string& file) {
+  const auto current = current_directory(*node_);
+  if (!current) return raft::unexpected(current.error());
+  const auto& state = **current;
+  restore_steps::progress out;
+  if (const auto hold = missing_hold(plan, state)) {
+    if (auto why = change_directory(*node_, *hold); why.code != error_code::ok) {
+      return raft::unexpected(std::move(why));
+    }
+    return out;
   }
-  const auto state = directory();
-  std::vector<restored_group> done;
-  if (state->mode != placement::placement_mode::paused && !plan.groups.empty()) {
-    if (auto why = set_paused(true); why.code != error_code::ok) return raft::unexpected(why);
-    return done;
-  }
-  const auto names = names_in(plan);
-  const auto shares = share_out(*state, names, calls_.self());
+  const auto shares = share_out(state, plan, calls_.self());
   if (!shares) return raft::unexpected(shares.error());
-  for (const auto& name : names) {
-    if (state->groups.at(state->group_ids.at(name)).is_converged) continue;
-    return raft::unexpected(error{error_code::change_pending, name + " is being moved", {}});
-  }
-  std::string obstacle;
+  std::vector<restore_plan> done;
   for (const auto& [id, groups] : *shares) {
     // An operator's move changes the shares, and then each of the changed ones is restored again.
     const auto name = codec::checksum64(plan.attempt, nlohmann::json(groups).dump());
-    const wanted_restore share{std::to_string(name), groups, true};
-    const auto reply = calls_.start(id, {{{"ask", "progress"}, {"backup", share.backup}}}).wait();
-    if (!reply) return raft::unexpected(reply.error());
-    if (!reply->bytes.empty()) {
-      const auto restored = decode_plan(reply->bytes);
-      if (!restored) return raft::unexpected(unreadable_backup(restored.error()));
-      done.insert(done.end(), restored->groups.begin(), restored->groups.end());
-    } else if (reply->fields.at("busy") == false) {
-      if (auto why = send(id, share, file); why.code != error_code::ok) {
-        return raft::unexpected(why);
-      }
-      if (reply->fields.at("failure").empty()) continue;
-      return raft::unexpected(unreadable_backup(reply->fields.at("failure")[0].get<std::string>()));
-    } else if (obstacle.empty()) {
-      obstacle = reply->fields.value("obstacle", "");
+    wanted_restore share{std::to_string(name), groups, true};
+    share.allows_failures = plan.allows_failures;
+    for (const auto& group : groups) {
+      if (const auto found = plan.ids.find(group); found != plan.ids.end())
+        share.ids.insert(*found);
     }
+    auto its = advance_share(id, share, state, file, out);
+    if (its && *its) done.push_back(**std::move(its));
+    if (!its && out.obstacle.empty()) out.obstacle = its.error().message;
   }
-  if (!obstacle.empty()) {
-    return raft::unexpected(error{error_code::change_pending, std::move(obstacle), {}});
+  if (done.size() < shares->size()) return out;
+  error why;
+  if (plan.holds_groups) why = change_directory(*node_, placement::hold_groups{{calls_.self()}});
+  if (plan.resumes_placement) why = change_directory(*node_, placement::set_paused{false});
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  plan.groups.clear();
+  for (auto& share : done) {
+    plan.groups.insert(plan.groups.end(), share.groups.begin(), share.groups.end());
+    plan.failed.merge(share.failed);
+    plan.warned.merge(share.warned);
   }
-  if (done.size() == plan.groups.size() && plan.resumes_placement) {
-    if (auto why = set_paused(false); why.code != error_code::ok) return raft::unexpected(why);
+  out.is_done = true;
+  return out;
+}
+
+raft::expected<std::optional<restore_plan>, error> placed_restore::advance_share(
+    raft::node_id node, const wanted_restore& share, const placement::directory& state,
+    const std::string& file, restore_steps::progress& out) const {
+  const auto reply = calls_.start(node, {{{"ask", "progress"}, {"backup", share.backup}}}).wait();
+  if (!reply) return raft::unexpected(reply.error());
+  if (!reply->bytes.empty()) {
+    auto restored = decode_plan(reply->bytes);
+    if (!restored) return raft::unexpected(unreadable_backup(restored.error()));
+    out.restored += restored->groups.size();
+    return std::optional(*std::move(restored));
   }
-  return done;
+  if (reply->fields.at("busy") == true) {
+    out.restored += reply->fields.value("restored", std::size_t{0});
+    if (out.obstacle.empty()) out.obstacle = reply->fields.value("obstacle", "");
+    return std::optional<restore_plan>{};
+  }
+  for (const auto& name : share.groups) {
+    const auto* const id = placement::lookup(state.group_ids, name);
+    if (id == nullptr || state.groups.at(*id).is_converged) continue;
+    if (share.ids.contains(name) && share.ids.at(name) != *id) continue;  // a later group
+    return raft::unexpected(error{error_code::change_pending, name + " is being moved", {}});
+  }
+  auto why = send(node, share, file);
+  if (why.code == error_code::ok && !reply->fields.at("failure").empty()) {
+    why = unreadable_backup(reply->fields.at("failure")[0].get<std::string>());
+  }
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  return std::optional<restore_plan>{};
 }
 
 /// Uploads a backup that has only the share's groups.
@@ -189,15 +235,26 @@ error placed_restore::send(raft::node_id to, const wanted_restore& share,
     if (stopping_) return error{error_code::shutting_down, "the node is stopping", {}};
     return error_of(calls_.start(to, {std::move(fields), std::move(bytes)}).wait());
   };
-  auto why = ask({{"ask", "begin"}, {"backup", share.backup}, {"groups", share.groups}});
+  auto ids = nlohmann::json::object();
+  for (const auto& [name, id] : share.ids) ids[name] = id.value();
+  auto why = ask({{"ask", "begin"},
+                  {"backup", share.backup},
+                  {"groups", share.groups},
+                  {"ids", std::move(ids)},
+                  {"allows_failures", share.allows_failures}});
   std::uint64_t offset = 0;
-  const auto upload = [&](std::string_view bytes) {
-    while (why.code == error_code::ok && !bytes.empty()) {
-      const auto piece = bytes.substr(0, 2 * codec::backup_frame_bytes);
+  std::string unsent;
+  const auto upload = [&](std::string_view bytes,
+                          std::size_t kept_below = codec::backup_frame_bytes) {
+    unsent += bytes;
+    std::string_view rest = unsent;
+    while (why.code == error_code::ok && rest.size() >= kept_below) {
+      const auto piece = rest.substr(0, 2 * codec::backup_frame_bytes);
       why = ask({{"ask", "take"}, {"offset", offset}}, std::string(piece));
       offset += piece.size();
-      bytes.remove_prefix(piece.size());
+      rest.remove_prefix(piece.size());
     }
+    unsent.erase(0, unsent.size() - rest.size());
   };
   codec::backup_writer writer;
   upload(writer.begin(*head));
@@ -217,7 +274,7 @@ error placed_restore::send(raft::node_id to, const wanted_restore& share,
                       : writer.end_group(reader.sum().records(), reader.sum().hash()));
     }
   }
-  upload(writer.end());
+  upload(writer.end(), 1);
   return why.code == error_code::ok ? ask({{"ask", "commit"}}) : why;
 }
 
@@ -237,8 +294,11 @@ call_result placed_restore::answer(const call_message& request) {
   }
   const auto groups = fields.value("groups", std::vector<std::string>{});
   if (ask == "check") {
+    const auto state = directory();
     for (const auto& name : groups) {
-      if (const auto entry = node_->inside().groups->find(name); entry && !entry->is_stand_in()) {
+      const auto entry = node_->inside().groups->find(name);
+      // A kind's group may have just been created or removed.
+      if (entry ? !entry->is_stand_in() : state->is_kind(std::string(codec::kind_named_by(name)))) {
         continue;
       }
       return reply_with({error_code::refused, "it does not run group " + name + " yet", {}});
@@ -247,16 +307,22 @@ call_result placed_restore::answer(const call_message& request) {
   }
   const auto backup = fields.at("backup").get<std::string>();
   if (ask == "begin") {
-    const auto begun = own_share_.begin({backup, groups, true});
+    wanted_restore share{backup, groups, true};
+    share.allows_failures = fields.value("allows_failures", false);
+    for (const auto& [name, id] : fields.value("ids", std::map<std::string, std::uint64_t>{})) {
+      share.ids.emplace(name, id);
+    }
+    const auto begun = own_share_.begin(std::move(share));
     return reply_with(begun ? error{} : begun.error());
   }
   // In this order, so that a restore that ends meanwhile is not taken for one that never began.
   const auto now = own_share_.progress();
-  const auto last = own_share_.last_plan();
+  const auto last = now.is_busy() ? std::nullopt : own_share_.last_plan();
   auto failure = nlohmann::json::array();
   if (now.state == restore_state::failed && now.backup == backup) failure.push_back(now.why);
   return call_message{{{"busy", now.is_busy()},
                        {"failure", std::move(failure)},
+                       {"restored", now.restored},
                        {"obstacle", now.is_busy() ? now.why : std::string()}},
                       last && last->backup == backup ? encode_plan(*last) : std::string()};
 }

@@ -1,12 +1,13 @@
 // placed_restore: restores a backup while placement is enabled, when no node votes in all groups.
-// Pauses placement, sends each group to one of its voters, and resumes it when all are done. Also
-// restores the groups that are sent to this node. Independent of HTTP.
+// Holds the groups in place, sends each to one of its voters, and releases them when all are done.
+// Also restores the groups that are sent to this node. Independent of HTTP.
 //
 // Thread-safe. All functions block.
 #pragma once
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -16,6 +17,7 @@
 
 #include "backup/node_calls.hpp"
 #include "backup/restorer.hpp"
+#include "cluster/placement/directory/commands.hpp"
 
 namespace troupe::groups {
 
@@ -28,21 +30,30 @@ class placed_restore {
   /// This node's view; empty if the cluster has no directory.
   [[nodiscard]] std::shared_ptr<const placement::directory> directory() const;
   /// Why the groups cannot be restored now: a voter is down, or one has data and not `replace`.
-  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace) const;
+  /// A voter of an `independent` group may be down. Without a majority it is added to `failed`.
+  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace,
+                                   const std::set<std::string>& independent,
+                                   std::map<std::string, std::string>& failed) const;
   /// Error change_pending: another node coordinates a restore, or a share is being restored.
   [[nodiscard]] error other_restore() const;
   /// Whether this node is checking or restoring a backup. Does not block.
   void set_coordinating(bool is_coordinating) { is_coordinating_ = is_coordinating; }
   /// The groups of that backup. Until they are known, it may have any. Does not block.
   void set_groups(const std::vector<std::string>& groups);
-  /// Takes the next steps, and returns the groups that are restored on all their voters, with their
-  /// indexes. The restore is complete when those are all. Keeps no state: call it again.
-  raft::expected<std::vector<restored_group>, error> advance(const restore_plan& plan,
-                                                             const std::string& file);
+  /// Takes the next steps. Keeps no state: call it again. Once it is done, `plan` has the restored
+  /// groups with their indexes, and those that have failed.
+  raft::expected<restore_steps::progress, error> advance(restore_plan& plan,
+                                                         const std::string& file);
   void stop();
 
  private:
-  [[nodiscard]] error set_paused(bool is_paused) const;
+  /// The command that keeps placement from changing the plan's groups, unless that is in force.
+  [[nodiscard]] std::optional<placement::command> missing_hold(
+      const restore_plan& plan, const placement::directory& state) const;
+  /// Sends the share unless its node has it. Returns its last plan once it is done.
+  raft::expected<std::optional<restore_plan>, error> advance_share(
+      raft::node_id node, const wanted_restore& share, const placement::directory& state,
+      const std::string& file, restore_steps::progress& out) const;
   [[nodiscard]] error send(raft::node_id to, const wanted_restore& share,
                            const std::string& file) const;
   call_result answer(const call_message& request);

@@ -12,9 +12,10 @@
 #include "backup/cluster_survey.hpp"
 #include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
+#include "backup/rules/backup_contents.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
-#include "codec/short_listing.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 #include "troupe/recovery.hpp"
@@ -26,24 +27,41 @@ error file_error(const persistence::status& why) {
   return why.ok() ? error{} : error{error_code::storage_failed, why.message(), {}};
 }
 
-/// The groups that are saved one by one, and whether some node has their processor.
-std::map<std::string, bool> single_groups(node& on, const placement::directory& state) {
-  std::map<std::string, bool> all;
+/// Without the versions of apps with several shards, which their views have.
+backup_survey survey_for_backup(node& on, const placement::directory& state) {
+  backup_survey survey{.level = static_cast<std::uint32_t>(agreed_level(on))};
+  const auto is_on_some_node = [&state](const auto& has) {
+    return std::ranges::any_of(state.nodes, [&](const auto& node) { return has(node.second); });
+  };
+  for (const auto& [name, app] : state.apps) {
+    survey.apps.push_back(
+        {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
+    const auto runs = [&record = app](const auto& node) { return node.has_app(record); };
+    if (!is_on_some_node(runs)) survey.unregistered.insert(name);
+  }
   for (const auto& [id, group] : state.groups) {
-    const auto* const app = placement::lookup(state.apps, group.app);
-    if (id == placement::directory_group || (app != nullptr && app->shard_count > 1)) continue;
-    all[group.name] = std::ranges::any_of(state.nodes, [&, &name = group.name](const auto& node) {
-      return app ? node.second.has_app(*app) : node.second.description.supported.contains(name);
-    });
+    if (id != placement::directory_group) survey.groups.insert(group.name);
+    const auto runs = [&name = group.name](const auto& node) {
+      return node.description.supported.contains(name);
+    };
+    if (!group.is_shard() && !is_on_some_node(runs)) survey.unregistered.insert(group.name);
   }
-  for (const auto& entry : on.inside().groups->all()) {
+  const auto& parts = on.inside();
+  for (const auto& group : parts.stored->unregistered()) {
+    const auto& name = group.stored.name;
+    if (group.stored.app.empty() && survey.groups.insert(name).second) {
+      survey.unregistered.insert(name);
+    }
+  }
+  for (const auto& entry : parts.groups->all()) {
     if (entry->is_shard() || entry->is_stand_in()) continue;
-    if (entry->id() != placement::directory_group) all[entry->name()] = true;
+    if (entry->id() == placement::directory_group) continue;
+    // One that is still being introduced has no data.
+    if (parts.facts->nodes->founding_of(entry->id()).is_founded)
+      survey.groups.insert(entry->name());
+    survey.unregistered.erase(entry->name());
   }
-  for (const auto& group : on.inside().stored->unregistered()) {
-    if (group.stored.app.empty()) all.try_emplace(group.stored.name, false);
-  }
-  return all;
+  return survey;
 }
 
 /// Another backup may have renamed the file between its opening and its locking.
@@ -68,21 +86,19 @@ class backup_saver {
     auto why = open(path + ".unfinished");
     if (why.code == error_code::ok) why = plan();
     if (why.code == error_code::ok) why = write(writer_.begin(head_));
-    auto next = head_.groups.begin();
     for (const auto& [app, view] : of_apps_) {
       for (std::uint32_t i = 0; why.code == error_code::ok && i < view.holders.size(); ++i) {
-        why = save_shard(*next++, view, i);
+        const auto& shard = head_.groups[saved_++];
+        why = save_parts(shard, view.name, i, {.holder = view.holders[i]});
+        const auto warning = view.is_registered ? std::string() : views_.missing_writes(shard);
+        report_.add(shard, warning.empty() ? job_outcome::done : job_outcome::warned, warning);
       }
     }
-    while (why.code == error_code::ok && next != head_.groups.end()) why = save_alone(*next++);
+    while (why.code == error_code::ok && saved_ < head_.groups.size()) why = save_batch();
     for (const auto& [app, view] : of_apps_) views_.drop(view.name);
     if (why.code == error_code::ok) why = write(writer_.end());
     if (why.code == error_code::ok) why = keep_as(path);
-    if (why.code != error_code::ok || incomplete_.empty()) return why;
-    return {error_code::refused,
-            path + " was saved, but may be missing writes to groups that cannot run: " +
-                codec::list_of_groups(incomplete_) + ". Start all nodes with their processors once",
-            {}};
+    return why.code == error_code::ok ? doubts_about(path) : why;
   }
 
  private:
@@ -110,36 +126,24 @@ class backup_saver {
     });
   }
 
+  /// Without a majority of the directory, this node's view of it is all that there is.
   error plan() {
     std::shared_ptr<const placement::directory> state;
-    auto why = obtain<decltype(state)>(state, [this] { return current_directory(node_); });
+    auto why = obtain<decltype(state)>(state, [this] {
+      is_directory_current_ = reaches_directory(node_);
+      return is_directory_current_ ? current_directory(node_) : node_.inside().cluster->snapshot();
+    });
     if (why.code != error_code::ok) return why;
-    head_ = {system_now_ms(), node_.inside().facts->cluster, codec::release_version(), {}};
-    head_.level = static_cast<std::uint32_t>(agreed_level(node_));
-    for (const auto& [name, app] : state->apps) {
-      const auto version = app.is_kind() ? app.active_version : 0;
-      codec::backup_app saved{name, app.shard_count, version, app.has_workers()};
-      if (app.shard_count > 1) why = pin(saved);
+    auto survey = survey_for_backup(node_, *state);
+    for (auto& app : survey.apps) {
+      if (app.shard_count > 1) why = pin(app);
       if (why.code != error_code::ok) return why;
-      if (app.shard_count != 1 || app.has_workers()) head_.apps.push_back(std::move(saved));
     }
-    for (const auto& [name, is_registered] : single_groups(node_, *state)) add(name, is_registered);
-    note_doubts(*state);
+    head_ = *backup_contents(survey, {});
+    head_.made_ms = system_now_ms();
+    head_.cluster = node_.inside().facts->cluster;
+    head_.program = codec::release_version();
     return {};
-  }
-
-  /// A group that does not run cannot confirm that a replica has all acknowledged writes.
-  void note_doubts(const placement::directory& state) {
-    unapplied_ = views_.unapplied_commands();
-    const auto reached = reached_nodes(node_);
-    const auto is_reached = [&](raft::node_id id) { return placement::has(reached, id); };
-    for (const auto& group : head_.unregistered) {
-      const auto* const id = placement::lookup(state.group_ids, group);
-      if (id == nullptr) continue;
-      const auto& voters = state.groups.at(*id).possible_voters;
-      if (2 * std::ranges::count_if(voters, is_reached) > std::ssize(voters)) continue;
-      unapplied_[group] = raft::log_index{UINT64_MAX};
-    }
   }
 
   error pin(codec::backup_app& app) {
@@ -147,48 +151,85 @@ class backup_saver {
     auto why = obtain<durable::app_view>(view, [&] { return views_.pin(app.name); });
     if (why.code != error_code::ok) return why;
     of_apps_[app.name] = view;
-    if (view.holders.size() != app.shard_count) {
-      return {error_code::no_leader, "app " + app.name + " was just resharded; try again", {}};
-    }
     app.version = view.version;
-    for (std::uint32_t i = 0; i < app.shard_count; ++i) {
-      add(codec::shard_group_name(app.name, i, app.shard_count), view.is_registered);
-    }
-    return {};
+    if (view.holders.size() == app.shard_count) return {};
+    return {error_code::no_leader, "app " + app.name + " was just resharded; try again", {}};
   }
 
-  void add(const std::string& group, bool is_registered) {
-    head_.groups.push_back(group);
-    if (!is_registered) head_.unregistered.push_back(group);
-  }
-
-  error save_alone(const std::string& group) {
-    durable::app_view view;
-    auto why = obtain<durable::app_view>(view, [&] { return views_.pin_group(group); });
-    if (why.code == error_code::unknown_group && codec::is_of_kind(head_.apps, group)) {
-      why = write(writer_.begin_group({group, {}, {}}));
-      return why.code == error_code::ok ? write(writer_.end_group(0, 0)) : why;
-    }
+  /// May end early, at a group whose node fails while it is read.
+  error save_batch() {
+    const auto first = head_.groups.begin() + static_cast<std::ptrdiff_t>(saved_);
+    const std::vector names(
+        first, first + std::min<std::ptrdiff_t>(groups_per_batch, head_.groups.end() - first));
+    durable::group_exports batch;
+    auto why = obtain<decltype(batch)>(batch, [&] {
+      keep_views();
+      return views_.export_groups(names, patience_for_batch(timeout_, report_));
+    });
     if (why.code != error_code::ok) return why;
-    why = save_shard(group, view, 0);
-    views_.drop(view.name);
+    is_directory_current_ = is_directory_current_ && batch.is_directory_current;
+    const auto before = saved_;
+    for (std::uint32_t i = 0; why.code == error_code::ok && i < names.size(); ++i) {
+      why = save_exported(names[i], batch.view, i, std::move(batch.groups[i]));
+      if (saved_ != before + i + 1) break;
+    }
+    if (!batch.view.empty()) views_.drop(batch.view);
     return why;
   }
 
-  error save_shard(const std::string& group, const durable::app_view& view, std::uint32_t shard) {
+  /// Counts the group as saved, unless it is to be read again from another replica.
+  error save_exported(const std::string& group, const std::string& view, std::uint32_t shard,
+                      durable::group_export exported) {
+    if (!exported.holder.is_none()) {
+      const auto writer = writer_;
+      const auto bytes = ::lseek(file_.number(), 0, SEEK_CUR);
+      const auto why = save_parts(group, view, shard, exported);
+      if (why.code != error_code::ok) {
+        if (!can_write_ || ::ftruncate(file_.number(), bytes) != 0) return why;
+        ::lseek(file_.number(), bytes, SEEK_SET);
+        writer_ = writer;
+        if (++failed_reads_ < group_reads_max) return {};
+        exported = {job_outcome::failed, why.message};
+      }
+    }
+    failed_reads_ = 0;
+    ++saved_;
+    report_.add(group, exported.outcome, exported.message);
+    if (!exported.holder.is_none()) return {};
+    if (!codec::is_of_kind(head_.apps, group)) {  // the file can leave out only a kind's group
+      return {
+          error_code::no_leader, "group " + group + " cannot be saved: " + exported.message, {}};
+    }
+    const auto frames = writer_.begin_group({group, {}, {}});
+    return write(frames + writer_.end_group(0, 0));
+  }
+
+  error save_parts(const std::string& group, const std::string& view, std::uint32_t shard,
+                   const durable::group_export& exported) {
     codec::backup_part part;
     for (std::uint64_t number = 0; !part.is_last; ++number) {
       keep_views();
-      std::string bytes;
-      auto why = obtain<std::string>(
-          bytes, [&] { return views_.part(view.name, view.holders[shard], shard, number); });
+      std::string bytes = number < exported.parts.size() ? exported.parts[number] : std::string();
+      const auto fetch = [&] { return views_.part(view, exported.holder, shard, number); };
+      auto why = bytes.empty() ? obtain<std::string>(bytes, fetch) : error{};
       if (why.code != error_code::ok) return {why.code, group + ": " + why.message, {}};
       const auto frame = writer_.part(group, bytes, part);
       if (!frame) return {error_code::refused, group + ": unexpected response format", {}};
       if (why = write(*frame); why.code != error_code::ok) return why;
     }
-    if (!view.is_registered && unapplied_[group] > part.group.index) incomplete_.push_back(group);
     return {};
+  }
+
+  [[nodiscard]] error doubts_about(const std::string& path) const {
+    std::string doubts;
+    for (const auto outcome : {job_outcome::failed, job_outcome::warned}) {
+      for (const auto& line : report_.lines(outcome)) doubts.append("; ").append(line);
+    }
+    if (!is_directory_current_) doubts.append("; ").append(stale_directory_warning);
+    if (doubts.empty()) return {};
+    return {error_code::refused,
+            path + " was saved, but may be missing writes: " + report_.summary("saved") + doubts,
+            {}};
   }
 
   void keep_views() {
@@ -198,7 +239,11 @@ class backup_saver {
     for (const auto& [app, view] : of_apps_) views_.keep(view.name);
   }
 
-  error write(std::string_view bytes) { return file_error(file_.write(bytes, unfinished_)); }
+  error write(std::string_view bytes) {
+    const auto written = file_.write(bytes, unfinished_);
+    can_write_ = written.ok();
+    return file_error(written);
+  }
 
   error keep_as(const std::string& path) {
     if (::fsync(file_.number()) != 0) return file_error(persistence::system_failure("sync", path));
@@ -226,8 +271,11 @@ class backup_saver {
   const std::chrono::milliseconds timeout_;
   codec::backup_head head_;
   std::map<std::string, durable::app_view> of_apps_;  ///< their shards come first in the head
-  std::map<std::string, raft::log_index> unapplied_;
-  std::vector<std::string> incomplete_;
+  std::size_t saved_ = 0;                             ///< of the head's groups
+  int failed_reads_ = 0;                              ///< of the next one
+  job_report report_;
+  bool is_directory_current_ = true;
+  bool can_write_ = true;
   std::chrono::steady_clock::time_point kept_at_ = std::chrono::steady_clock::now();
   codec::backup_writer writer_;
   persistence::open_file file_;

@@ -2,9 +2,10 @@
 #include <algorithm>
 #include <map>
 
-#include "backup/best_survivor.hpp"
+#include "backup/cluster_survey.hpp"
 #include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
+#include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"
@@ -26,36 +27,31 @@ std::vector<std::string> groups_named_in(const Map& groups) {
   return names;
 }
 
-/// Every step may be repeated, so a run that fails for a passing reason simply starts again.
-class rescue_attempt {
+class rescue_run {
  public:
-  rescue_attempt(node& on, cluster_rescue& rescuer, const placement::node_list& lost,
-                 const rescue_options& options)
-      : node_(on), rescuer_(rescuer), lost_(lost), options_(options) {}
+  rescue_run(node& on, cluster_rescue& rescuer, const placement::node_list& lost,
+             const rescue_options& options)
+      : node_(on),
+        rescuer_(rescuer),
+        lost_(lost),
+        decided_{node_set(lost.begin(), lost.end()), options.adopt, options.recreate_empty, true} {}
 
-  error run() {
-    auto why = check_survivors();
-    if (why.code == error_code::ok) why = rescue_all({std::string(codec::directory_group_name)});
-    if (why.code != error_code::ok) return why;
-    const auto state = current_directory(node_);
-    if (!state) return state.error();
-    if (is_placed()) return run_placed();
-    std::vector<std::string> groups;
-    for (const auto& entry : node_.inside().groups->all()) {
-      if (!entry->is_stand_in()) groups.push_back(entry->name());
+  /// Takes steps until one has to wait or fails. Call it again after an error that may pass.
+  error advance() {
+    for (;;) {
+      if (auto why = check_survivors(); why.code != error_code::ok) return why;
+      const auto facts = survey();
+      if (!facts) return facts.error();
+      const auto step = next_rescue_step(*facts, decided_, history_);
+      if (step.action == rescue_action::done) return {};
+      if (step.action == rescue_action::resume_placement) {
+        return change_directory(node_, placement::set_paused{false});
+      }
+      if (auto why = take(step, *facts); why.code != error_code::ok) return why;
     }
-    // This node may only now have learned of some, and not have started them yet.
-    for (const auto& [id, group] : (*state)->groups) {
-      if (group.is_shard() && node_.inside().apps->find(group.app)) groups.push_back(group.name);
-    }
-    return rescue_all(groups);
   }
 
  private:
-  [[nodiscard]] bool is_placed() const {
-    return node_.inside().cluster->mode() != placement::placement_mode::disabled;
-  }
-
   [[nodiscard]] error check_survivors() const {
     const auto reached = rescuer_.reached();
     for (const auto& [id, address] : node_.inside().facts->nodes->addresses()) {
@@ -68,23 +64,82 @@ class rescue_attempt {
     return {};
   }
 
-  error run_placed() {
-    if (auto why = rescuer_.give_up(lost_); why.code != error_code::ok) return why;
-    const auto survey = rescuer_.survey();
-    if (!survey) return survey.error();
-    const auto unknown = groups_named_in(survey->remains.unknown);
-    const auto abandoned = groups_named_in(survey->remains.without_survivors);
-    rescue_choices chosen{lost_};
-    if (options_.adopt) chosen.adopted = unknown;
-    if (options_.recreate_empty) chosen.recreated = abandoned;
-    auto groups = groups_named_in(survey->remains.known);
-    groups.insert(groups.end(), chosen.adopted.begin(), chosen.adopted.end());
-    auto why = rescue_all(groups);
-    if (why.code == error_code::ok) why = rescuer_.reset_placement(chosen);
-    if (why.code != error_code::ok) return why;
-    if (chosen.recreated != abandoned) return needs("recreate_empty", "no survivor", abandoned);
-    if (chosen.adopted != unknown) return needs("adopt", "no record in the directory", unknown);
-    return remove_lost_nodes();
+  /// Without placement, every node has every group.
+  void add_local_groups(rescue_facts& facts, const placement::directory& state) const {
+    const auto& parts = node_.inside();
+    for (const auto& entry : parts.groups->all()) {
+      if (!entry->is_stand_in() && parts.facts->nodes->founding_of(entry->id()).is_founded) {
+        facts.expected.insert(entry->name());
+      }
+    }
+    // This node may only now have learned of some, and not have started them yet.
+    for (const auto& [id, group] : state.groups) {
+      if (group.is_shard() && parts.apps->find(group.app)) facts.expected.insert(group.name);
+    }
+  }
+
+  void add_remains(rescue_facts& facts, const cluster_remains& remains) const {
+    for (const auto& [name, group] : remains.known) {
+      if (!group.nodes.empty()) facts.expected.insert(name);
+    }
+    facts.unknown = groups_named_in(remains.unknown);
+    if (decided_.adopts) facts.expected.insert(facts.unknown.begin(), facts.unknown.end());
+    for (const auto& [name, nodes] : remains.without_survivors) {
+      facts.without_survivors[name] = {nodes.begin(), nodes.end()};
+    }
+  }
+
+  raft::expected<rescue_facts, error> survey() {
+    // After its rescue, the directory may know more than this node has applied.
+    const auto state =
+        reaches_directory(node_) ? current_directory(node_) : node_.inside().cluster->snapshot();
+    const auto placed = state ? rescuer_.survey() : raft::unexpected(state.error());
+    if (!placed) return raft::unexpected(placed.error());
+    rescue_facts facts{.is_placed = placed->mode != placement::placement_mode::disabled};
+    facts.is_placed ? add_remains(facts, placed->remains) : add_local_groups(facts, **state);
+    for (const auto& [name, app] : (*state)->apps) {
+      if (app.is_kind()) facts.kinds.insert(name);
+    }
+    std::vector names(facts.expected.begin(), facts.expected.end());
+    names.emplace_back(codec::directory_group_name);
+    for (const auto id : rescuer_.reached()) {
+      auto replicas = rescuer_.survivors_on(id, names);
+      if (!replicas) return raft::unexpected(replicas.error());
+      facts.add(id, *std::move(replicas));
+    }
+    return facts;
+  }
+
+  error take(const rescue_step& step, const rescue_facts& facts) {
+    const auto abandoned = groups_named_in(facts.without_survivors);
+    const auto once = [](bool& is_done, error why) {
+      is_done = why.code == error_code::ok;
+      return why;
+    };
+    switch (step.action) {
+      case rescue_action::rescue:
+        return rescue_due(step.needs.due);
+      case rescue_action::pause_placement:
+        return once(history_.has_paused, rescuer_.give_up(lost_));
+      case rescue_action::reset_placement: {
+        rescue_choices chosen{lost_};
+        if (decided_.adopts) chosen.adopted = facts.unknown;
+        if (decided_.recreates) chosen.recreated = abandoned;
+        return once(history_.has_reset, rescuer_.reset_placement(chosen));
+      }
+      case rescue_action::remove_nodes:
+        return once(history_.has_removed, remove_lost_nodes());
+      case rescue_action::needs_recreate:
+        return needs("recreate_empty", "no survivor", abandoned);
+      case rescue_action::needs_adopt:
+        return needs("adopt", "no record in the directory", facts.unknown);
+      default:
+        return rescue_waits(
+            step.needs.troubles.empty()
+                ? step.why
+                : step.why + " (" +
+                      rescue_outcomes(facts, step.needs, history_).summary("rescued") + ")");
+    }
   }
 
   static error needs(const std::string& option, const std::string& fault,
@@ -96,83 +151,31 @@ class rescue_attempt {
             {}};
   }
 
-  /// Each group must first report that it runs without them. Starting again would reset that.
+  /// Each group must first report that it runs without them.
   error remove_lost_nodes() {
-    auto why = repeat_for(options_.timeout, [this] {
-      const auto left = rescuer_.remove(lost_);
-      if (!left || left->empty()) return left ? error{} : left.error();
-      return rescue_waits("some groups still count on node " + to_string(left->front()));
-    });
-    if (why.code != error_code::ok) return why;
-    return change_directory(node_, placement::set_paused{false});
+    const auto left = rescuer_.remove(lost_);
+    if (!left || left->empty()) return left ? error{} : left.error();
+    return rescue_waits("some groups still count on node " + to_string(left->front()));
   }
 
-  error rescue_all(const std::vector<std::string>& groups) {
-    std::map<std::string, std::string> looks;
-    for (const auto& group : groups) looks[group];
-    const auto reached = rescuer_.reached();
-    std::map<std::string, std::vector<rescue_view>> survivors;
-    for (const auto id : reached) {
-      const auto views = rescuer_.rescue_on(id, looks);
-      if (!views) return views.error();
-      for (const auto& [group, view] : *views) {
-        if (view.quorum != quorum_state::outside) survivors[group].push_back(view);
-      }
-    }
-    std::map<raft::node_id, std::map<std::string, std::string>> plans;
-    const auto without_replica = is_placed() ? reached : placement::node_list{};
-    for (const auto& group : groups_named_in(looks)) {
-      const auto& views = survivors[group];
-      if (views.empty()) return rescue_waits("no survivor runs " + group + " as a member");
-      const auto position = best_survivor(views, without_replica);
-      if (!position) return rescue_waits(group + ": " + position.error());
-      const auto& best = views[*position];
-      if (best.quorum == quorum_state::present) continue;
-      for (const auto id : best.lost) {
-        if (placement::has(lost_, id)) continue;
-        return rescue_waits("node " + to_string(best.self) + " cannot reach node " + to_string(id));
-      }
-      plans[best.self][group] = best.plan;
-    }
-    return carry_out(plans);
-  }
-
-  error carry_out(const std::map<raft::node_id, std::map<std::string, std::string>>& plans) {
+  error rescue_due(const std::vector<due_rescue>& due) {
+    std::map<raft::node_id, text_by_group> plans;
+    for (const auto& [group, best] : due) plans[best.self][group] = best.plan;
+    text_by_group refused;
     for (const auto& [id, its] : plans) {
-      const auto done = rescuer_.rescue_on(id, its);
+      auto done = rescuer_.rescue_on(id, its);
       if (!done) return rescue_waits(done.error().message);  // a plan may be out of date
+      refused.merge(*done);
     }
-    for (const auto& [id, its] : plans) {
-      for (const auto& [group, plan] : its) {
-        if (auto why = await_leader(id, group); why.code != error_code::ok) return why;
-      }
-    }
-    return {};
-  }
-
-  /// Asks the rescued replica itself: the directory may not know the group.
-  error await_leader(raft::node_id id, const std::string& group) {
-    return repeat_for(options_.timeout, [&] {
-      constexpr std::chrono::seconds timeout{5};
-      auto& parts = node_.inside();
-      awaited<result> reply;
-      if (id == parts.facts->self) {
-        parts.backend->barrier(group, timeout, false, reply.taker());
-      } else {
-        parts.others->ask(id, std::string(barrier_question), raft::bytes(group), timeout,
-                          reply.taker());
-      }
-      const auto read = reply.wait(raft::unexpected(no_response()));
-      // Another survivor leads it, so it has had an election.
-      if (read || read.error().code == error_code::not_leader) return error{};
-      return rescue_waits(group + " does not accept writes yet");
-    });
+    history_.note(due, refused);
+    return refused.empty() ? error{} : rescue_waits(refused.begin()->second);
   }
 
   node& node_;
   cluster_rescue& rescuer_;
   const placement::node_list& lost_;
-  const rescue_options& options_;
+  const rescue_decisions decided_;
+  rescue_history history_;
 };
 
 }  // namespace
@@ -187,10 +190,10 @@ error rescue_cluster(node& on, std::vector<raft::node_id> lost, const rescue_opt
     return {error_code::invalid_argument, "lost: name the other nodes that are lost", {}};
   }
   return groups::with_services(on, [&](const groups::backup_services& services) {
+    groups::rescue_run run(on, *services.rescuer, lost, options);
     auto why = groups::repeat_for(options.timeout, [&] {
-      auto obstacle = check_recovery_nodes(on, services);
-      if (obstacle.code != error_code::ok) return obstacle;
-      return groups::rescue_attempt(on, *services.rescuer, lost, options).run();
+      const auto obstacle = check_recovery_nodes(on, services);
+      return obstacle.code == error_code::ok ? run.advance() : obstacle;
     });
     if (groups::may_pass(why)) why.code = error_code::change_pending;
     return why;

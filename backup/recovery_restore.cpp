@@ -2,11 +2,14 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
+#include <optional>
 #include <thread>
+#include <utility>
 
 #include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
+#include "backup/rules/job_report.hpp"
+#include "backup/rules/renamed_backup.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "codec/checksum.hpp"
 #include "codec/group_name.hpp"
@@ -21,20 +24,52 @@ namespace {
 /// For a cluster that has just started, or is electing a leader.
 constexpr std::chrono::milliseconds restore_step_timeout{30'000};
 
-raft::expected<wanted_restore, error> wanted_from(const std::string& file,
-                                                  const restore_options& options) {
-  const auto invalid = [](std::string why) {
-    return raft::unexpected(error{error_code::invalid_argument, std::move(why), {}});
-  };
-  if (::access(file.c_str(), R_OK) != 0) {
-    return invalid(persistence::system_failure("read", file).message());
+raft::unexpected<error> invalid_restore(std::string why) {
+  return raft::unexpected(error{error_code::invalid_argument, std::move(why), {}});
+}
+
+/// The bytes to upload.
+class restored_file {
+ public:
+  restored_file(const std::string& file, const restore_options& options)
+      : file_(file), bytes_(bytes_of_file(file)) {
+    if (options.as.empty() || options.only.size() != 1) return;
+    renamed_.emplace(bytes_, options.only.front(), options.as);
+    objection_ = renamed_->begin();
   }
-  const auto head = read_backup_file(file).begin();
-  if (!head) return invalid(file + ": " + head.error());
-  wanted_restore wanted{{}, {}, options.replace, {}, {}, head->level, true};
+
+  std::string read(std::size_t bytes) { return renamed_ ? renamed_->read(bytes) : bytes_(bytes); }
+  /// Empty unless the group cannot be renamed. The restorer finds any other damage.
+  [[nodiscard]] std::string failure() const {
+    const auto& why = objection_.empty() && renamed_ ? renamed_->failure() : objection_;
+    return why.empty() ? why : file_ + ": " + why;
+  }
+
+ private:
+  const std::string file_;
+  codec::backup_reader::source bytes_;
+  std::optional<renamed_backup> renamed_;
+  std::string objection_;
+};
+
+raft::expected<wanted_restore, error> wanted_from(const std::string& file,
+                                                  restore_options options) {
+  if (::access(file.c_str(), R_OK) != 0) {
+    return invalid_restore(persistence::system_failure("read", file).message());
+  }
+  if (!options.as.empty() && options.only.size() != 1) {
+    return invalid_restore("as: needs exactly one group in `only`");
+  }
+  restored_file in(file, options);
+  if (auto why = in.failure(); !why.empty()) return invalid_restore(std::move(why));
+  const auto head = codec::backup_reader([&](std::size_t bytes) { return in.read(bytes); }).begin();
+  if (!head) return invalid_restore(file + ": " + head.error());
+  const auto original =
+      options.as.empty() ? std::string() : std::exchange(options.only[0], options.as);
+  wanted_restore wanted{{}, {}, options.replace, {}, {}, head->level, true, true};
   std::set<std::string> used;
   std::set<std::string_view> prefixes;
-  auto identity = codec::checksum64(std::string_view{}, codec::backup_writer().begin(*head));
+  auto identity = codec::checksum64(original, codec::backup_writer().begin(*head));
   for (const auto& group : head->groups) {
     bool is_selected = options.only.empty();
     for (const auto& name : options.only) {
@@ -49,7 +84,8 @@ raft::expected<wanted_restore, error> wanted_from(const std::string& file,
   }
   for (const auto& name : options.only) {
     if (used.contains(name)) continue;
-    return invalid((file + " has no group, whole app or kind named '").append(name).append("'"));
+    return invalid_restore(
+        (file + " has no group, whole app or kind named '").append(name).append("'"));
   }
   for (const auto& app : head->apps) {
     if (prefixes.contains(app.name)) wanted.apps.push_back(app);
@@ -59,17 +95,25 @@ raft::expected<wanted_restore, error> wanted_from(const std::string& file,
   return wanted;
 }
 
-error upload_file(const std::string& file, restorer& to) {
-  std::ifstream in(file, std::ios::binary);
-  std::string piece(codec::backup_frame_bytes, '\0');
+error upload_file(restored_file in, restorer& to) {
   for (std::uint64_t offset = 0;;) {
-    in.read(piece.data(), static_cast<std::streamsize>(piece.size()));
-    const auto bytes = static_cast<std::size_t>(in.gcount());
-    if (bytes == 0) return to.commit();  // the restorer finds a file that was cut short
-    auto why = to.take(offset, std::string_view(piece).substr(0, bytes));
-    if (why.code != error_code::ok) return why;
-    offset += bytes;
+    const auto piece = in.read(codec::backup_frame_bytes);
+    if (auto why = in.failure(); !why.empty()) return {error_code::invalid_argument, why, {}};
+    if (piece.empty()) return to.commit();  // the restorer finds a file that was cut short
+    if (auto why = to.take(offset, piece); why.code != error_code::ok) return why;
+    offset += piece.size();
   }
+}
+
+error failures_of(const restorer& done) {
+  const auto plan = done.last_plan();
+  if (!plan || plan->failed.empty()) return {};
+  job_report report;
+  for (const auto& group : plan->groups) report.add(group.name, job_outcome::done);
+  for (const auto& [group, cause] : plan->failed) report.add(group, job_outcome::failed, cause);
+  auto text = report.summary("restored");
+  for (const auto& line : report.lines(job_outcome::failed)) text.append("; ").append(line);
+  return {error_code::no_leader, std::move(text), {}};
 }
 
 error await_restore(node& on, const restorer& running, const std::string& backup,
@@ -78,7 +122,7 @@ error await_restore(node& on, const restorer& running, const std::string& backup
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds{20})) {
     const auto now = running.progress();
     if (now.backup != backup) return {error_code::change_pending, "another restore has begun", {}};
-    if (now.state == restore_state::done) return {};
+    if (now.state == restore_state::done) return failures_of(running);
     if (!now.is_busy()) return {error_code::refused, "not restored: " + now.why, {}};
     auto why = with_services(on, [](const auto& /*still_running*/) { return error{}; });
     if (why.code != error_code::ok) return why;
@@ -140,7 +184,7 @@ error restore(node& on, const std::string& file, const restore_options& options)
       return begun ? error{} : begun.error();
     });
     if (state == groups::restore_state::receiving) {
-      why = groups::upload_file(file, *services.restorer);
+      why = groups::upload_file({file, options}, *services.restorer);
     }
     if (why.code != error_code::ok || state == groups::restore_state::done) return why;
     return groups::await_restore(on, *services.restorer, wanted->backup, options.timeout);

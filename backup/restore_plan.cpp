@@ -24,6 +24,27 @@ std::map<std::string_view, const group_status*> running_groups(const node_status
   return all;
 }
 
+nlohmann::json encode_groups(const std::vector<restored_group>& groups) {
+  auto all = nlohmann::json::array();
+  for (const auto& g : groups) {
+    auto voters = nlohmann::json::array();
+    for (const auto id : g.voters) voters.push_back(id.value());
+    all.push_back({{"name", g.name}, {"at", g.at.value()}, {"voters", std::move(voters)}});
+  }
+  return all;
+}
+
+std::vector<restored_group> decode_groups(const nlohmann::json& all) {
+  std::vector<restored_group> groups;
+  for (const auto& each : all) {
+    auto& g = groups.emplace_back();
+    g.name = each.at("name").get<std::string>();
+    g.at = raft::log_index{each.at("at").get<std::uint64_t>()};
+    for (const auto& id : each.at("voters")) g.voters.emplace_back(id.get<std::uint64_t>());
+  }
+  return groups;
+}
+
 std::string objection_to_app(const placement::directory& cluster, const placement::app_record& app,
                              std::size_t shards_chosen, const codec::backup_app& saved,
                              std::uint32_t level) {
@@ -112,19 +133,40 @@ std::vector<codec::backup_app> worker_apps_in(std::vector<codec::backup_app> app
   return apps;
 }
 
+bool has_majority_among(const std::vector<raft::node_id>& voters,
+                        const std::vector<raft::node_id>& reached) {
+  const auto is_reached = [&](raft::node_id id) { return placement::has(reached, id); };
+  return 2 * std::ranges::count_if(voters, is_reached) > std::ssize(voters);
+}
+
+raft::node_id restoring_node(const placement::group_record& group, raft::node_id self,
+                             const std::vector<raft::node_id>& reached) {
+  auto voters = group.desired.voters;
+  if (placement::has(voters, self)) return self;
+  if (has_majority_among(voters, reached)) {
+    std::erase_if(voters, [&](raft::node_id id) { return !placement::has(reached, id); });
+  }
+  return voters[group.id.value() % voters.size()];
+}
+
 raft::expected<restore_shares, error> share_out(const placement::directory& cluster,
-                                                const std::vector<std::string>& groups,
-                                                raft::node_id self) {
+                                                const restore_plan& plan, raft::node_id self) {
   restore_shares shares;
-  for (const auto& name : groups) {
-    const auto* const id = placement::lookup(cluster.group_ids, name);
+  for (const auto& [name, at, chosen] : plan.groups) {
+    const auto* const of_kind = placement::lookup(plan.ids, name);
+    const auto* const id =
+        of_kind != nullptr ? of_kind : placement::lookup(cluster.group_ids, name);
     if (id == nullptr) {
       return raft::unexpected(
           error{error_code::unknown_group, "the directory has no group " + name, {}});
     }
-    const auto& voters = cluster.groups.at(*id).desired.voters;
-    shares[placement::has(voters, self) ? self : voters[id->value() % voters.size()]].push_back(
-        name);
+    const auto* const group = placement::lookup(cluster.groups, *id);
+    if (!chosen.empty() &&
+        (group == nullptr || plan.allows_failures || group->desired.is_voter(chosen.front()))) {
+      shares[chosen.front()].push_back(name);
+    } else if (group != nullptr) {
+      shares[restoring_node(*group, self)].push_back(name);
+    }
   }
   return shares;
 }
@@ -201,21 +243,19 @@ raft::expected<placed_groups, error> place_groups(const std::vector<std::string>
 }
 
 std::string encode_plan(const restore_plan& plan) {
-  auto groups = nlohmann::json::array();
-  for (const auto& g : plan.groups) {
-    auto voters = nlohmann::json::array();
-    for (const auto id : g.voters) {
-      voters.push_back(id.value());
-    }
-    groups.push_back({{"name", g.name}, {"at", g.at.value()}, {"voters", std::move(voters)}});
-  }
-  nlohmann::json all{{"backup", plan.backup}, {"groups", std::move(groups)}};
+  nlohmann::json all{{"backup", plan.backup}, {"groups", encode_groups(plan.groups)}};
   if (!plan.attempt.empty()) {
     all.update({{"attempt", plan.attempt}, {"resumes_placement", plan.resumes_placement}});
   }
   if (plan.number != 0) all["number"] = plan.number;
   if (!plan.kinds.empty()) all["kinds"] = plan.kinds;
   if (!plan.paused.empty()) all["paused"] = plan.paused;
+  if (plan.holds_groups) all["holds_groups"] = true;
+  if (plan.allows_failures) all["allows_failures"] = true;
+  if (plan.replaces) all["replaces"] = true;
+  if (!plan.failed.empty()) all["failed"] = plan.failed;
+  if (!plan.warned.empty()) all["warned"] = plan.warned;
+  if (!plan.earlier.empty()) all["earlier"] = encode_groups(plan.earlier);
   for (const auto& [name, id] : plan.ids) all["ids"][name] = id.value();
   for (const auto& shard : plan.new_shards) {
     all["new_shards"].push_back(
@@ -237,15 +277,13 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
       plan.ids.emplace(name, id);
     }
     plan.resumes_placement = !plan.attempt.empty() && read.at("resumes_placement").get<bool>();
-    for (const auto& each : read.at("groups")) {
-      restored_group g{each.at("name").get<std::string>(),
-                       raft::log_index{each.at("at").get<std::uint64_t>()},
-                       {}};
-      for (const auto& id : each.at("voters")) {
-        g.voters.emplace_back(id.get<std::uint64_t>());
-      }
-      plan.groups.push_back(std::move(g));
-    }
+    plan.groups = decode_groups(read.at("groups"));
+    plan.holds_groups = read.value("holds_groups", false);
+    plan.allows_failures = read.value("allows_failures", false);
+    plan.replaces = read.value("replaces", false);
+    plan.failed = read.value("failed", plan.failed);
+    plan.warned = read.value("warned", plan.warned);
+    plan.earlier = decode_groups(read.value("earlier", nlohmann::json::array()));
     for (const auto& each : read.value("new_shards", nlohmann::json::array())) {
       plan.new_shards.push_back({each.at("name").get<std::string>(),
                                  each.at("records").get<std::uint64_t>(),
@@ -272,6 +310,15 @@ restore_step step_of(const restored_group& wanted, const group_status& now) {
   const bool is_alone = peers.voters == std::vector{core.self} && !peers.is_joint() &&
                         core.peers_committed && core.peers_applied;
   return is_alone ? restore_step::take_state : restore_step::stand_alone;
+}
+
+restore_step step_of(const restored_group& wanted, const group_status& now,
+                     const std::vector<raft::node_id>& reached) {
+  auto running = wanted;
+  if (has_majority_among(wanted.voters, reached)) {
+    std::erase_if(running.voters, [&](raft::node_id id) { return !placement::has(reached, id); });
+  }
+  return step_of(running, now);
 }
 
 std::vector<due_step> next_steps(const restore_plan& plan, const node_status& now) {
@@ -321,6 +368,21 @@ codec::membership_request bringing_back(const restored_group& wanted, const grou
     if (placement::has(wanted.voters, member.id) && !group.core.peers.is_voter(member.id)) {
       change.changes.push_back({change_kind::add_voter, member.id, member.peer_address});
     }
+  }
+  return change;
+}
+
+codec::membership_request bringing_back(const restored_group& wanted, const group_status& group,
+                                        const node_status& now,
+                                        const std::vector<raft::node_id>& reached) {
+  auto change = bringing_back(wanted, group, now);
+  if (group.core.soft.role != raft::role::leader) return change;
+  const auto& progress = group.core.progress;
+  for (auto& each : change.changes) {
+    if (!placement::has(reached, each.id) || !group.core.peers.contains(each.id)) continue;
+    const auto found = std::ranges::find(progress, each.id, &raft::progress_status::id);
+    if (found == progress.end() || found->match < wanted.at) return {};
+    each.address.clear();  // with one, the leader would promote it later, by itself
   }
   return change;
 }

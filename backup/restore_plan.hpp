@@ -7,6 +7,7 @@
 //
 // No group installs its state until all have a sole voter, and none restores its voters until all
 // have their states. So after any interruption, continuing from the current status completes it.
+// The groups of kinds are independent, so each takes these steps without waiting for any other.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +45,7 @@ struct restore_plan {
   std::string backup;  ///< identifies the backup
   std::vector<restored_group> groups;
   /// Not empty: placement is enabled, and this tells the restore from others of the same backup.
-  /// The groups then have only names until they are restored.
+  /// Until the groups are restored, their only voter here is the node that restores them.
   std::string attempt{};
   bool resumes_placement = false;  ///< it was running before the restore
   /// With which the shards are marked (restore_marks.hpp); 0 if they are not.
@@ -55,6 +56,14 @@ struct restore_plan {
   std::map<std::string, raft::group_id> ids{};
   /// The apps with one shard that are marked too, because that keeps their pauses.
   std::set<std::string> paused{};
+  bool holds_groups = false;  ///< in the directory, instead of pausing placement
+
+  // The rest concerns only the groups of kinds.
+  bool allows_failures = false;                 ///< the client reports them
+  bool replaces = false;                        ///< data may be discarded, also by a repetition
+  std::map<std::string, std::string> failed{};  ///< with their causes; they are unchanged
+  std::set<std::string> warned{};               ///< a voter was down, and has yet to get the state
+  std::vector<restored_group> earlier{};        ///< by a restore whose failed groups this repeats
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
 };
 
@@ -104,12 +113,19 @@ std::vector<std::string> with_shards_of(const std::vector<codec::backup_app>& ap
 std::vector<codec::backup_app> worker_apps_in(std::vector<codec::backup_app> apps,
                                               const std::vector<std::string>& groups);
 
-/// The groups that each node restores: one of their voters, if possible `self`. Depends only on the
-/// desired placement, so it is the same after a restart. Error: unknown_group.
+bool has_majority_among(const std::vector<raft::node_id>& voters,
+                        const std::vector<raft::node_id>& reached);
+
+/// One of the group's voters: if possible `self`, and otherwise one of the sorted nodes `reached`.
+raft::node_id restoring_node(const placement::group_record& group, raft::node_id self,
+                             const std::vector<raft::node_id>& reached = {});
+
+/// The groups that each node restores. A share that changes is restored again, so a group stays in
+/// it even if it is removed. After a move, a kind's group fails there if the plan allows that.
+/// Error: unknown_group.
 using restore_shares = std::map<raft::node_id, std::vector<std::string>>;
 raft::expected<restore_shares, error> share_out(const placement::directory& cluster,
-                                                const std::vector<std::string>& groups,
-                                                raft::node_id self);
+                                                const restore_plan& plan, raft::node_id self);
 
 /// On disk; see docs/specification/log-format.md.
 std::string encode_plan(const restore_plan& plan);
@@ -119,6 +135,10 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record);
 enum class restore_step : std::uint8_t { lead, stand_alone, take_state, bring_back, none };
 
 restore_step step_of(const restored_group& wanted, const group_status& now);
+
+/// For a kind's group, which is done without a minority of voters that are not among `reached`.
+restore_step step_of(const restored_group& wanted, const group_status& now,
+                     const std::vector<raft::node_id>& reached);
 
 struct due_step {
   restore_step step = restore_step::none;
@@ -135,5 +155,9 @@ codec::membership_request standing_alone(const group_status& now);
 /// Promotes each former voter again, as soon as it has the state.
 codec::membership_request bringing_back(const restored_group& wanted, const group_status& group,
                                         const node_status& now);
+/// Likewise, but all that are `reached` in one change. Empty until they all have the state.
+codec::membership_request bringing_back(const restored_group& wanted, const group_status& group,
+                                        const node_status& now,
+                                        const std::vector<raft::node_id>& reached);
 
 }  // namespace troupe::groups

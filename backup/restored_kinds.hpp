@@ -1,11 +1,11 @@
-// restored_kinds: creates those groups of a backup's kinds that the cluster does not have, and
-// notices the ones that are removed during the restore. Independent of their data. See
-// docs/internals/backup.md.
+// restored_kinds: creates those groups of a backup's kinds that the cluster does not have.
+// Independent of their data. See docs/internals/backup.md.
 //
 // All functions block.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -23,16 +23,12 @@ namespace troupe::groups {
 raft::expected<std::vector<restored_group>, error> groups_to_create(
     node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups);
 
-/// Safe to repeat. Returns once they accept commands, and this node runs those that are placed on
-/// it. `pause` waits for a moment, and returns false to give up.
-error create_groups(node& on, const std::vector<codec::backup_app>& apps,
-                    const std::vector<std::string>& groups, const std::function<bool()>& pause);
+/// Safe to repeat. Returns once they accept commands, with the causes for those that do not.
+/// `pause` is told how many have ended, waits for a moment, and returns false to give up.
+raft::expected<std::map<std::string, std::string>, error> create_groups(
+    node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups,
+    const std::function<bool(std::size_t)>& pause);
 
-/// Sets the plan's `ids`.
-error note_group_ids(node& on, const std::vector<std::string>& groups, restore_plan& plan);
 bool has_removed_groups(node& on, const restore_plan& plan);
-
-/// Without this, the restore would wait for them forever.
-void drop_removed_groups(node& on, restore_plan& plan);
 
 }  // namespace troupe::groups

@@ -16,18 +16,18 @@
 #include "actors/logging.hpp"
 #include "backup/awaited.hpp"
 #include "backup/cluster_survey.hpp"
+#include "backup/directory_calls.hpp"
 #include "backup/placed_restore.hpp"
 #include "backup/resharded_backup.hpp"
 #include "backup/restore_marks.hpp"
 #include "backup/restored_apps.hpp"
 #include "backup/restored_kinds.hpp"
+#include "backup/restored_state.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
+#include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
-#include "persistence/database/cluster_records.hpp"
-#include "persistence/database/snapshot_tables.hpp"
-#include "persistence/database/state_keys.hpp"
 #include "persistence/durable_file.hpp"
-#include "persistence/group_agreement.hpp"
 #include "persistence/sealed_record.hpp"
 #include "persistence/wording.hpp"
 
@@ -39,11 +39,12 @@ using persistence::status;
 using std::chrono::milliseconds;
 
 constexpr milliseconds poll_interval{100};
-/// A change that restores voters is in the log, so it is repeated only if it may have been lost.
 constexpr milliseconds between_changes{1'000};
 /// Of poll_interval each: for what a cluster that has just started still has to do.
 constexpr int connection_polls_max = 20;
 constexpr int level_polls_max = 100;
+/// Asking for the shares' progress takes time in proportion to their groups, and so does its pause.
+constexpr std::size_t groups_per_poll_interval = 500;
 
 // On disk: do not change.
 constexpr std::string_view plan_key = "restore plan 1";
@@ -70,110 +71,14 @@ error not_stored(const status& why) {
   return {error_code::storage_failed, why.message(), {}};
 }
 
-codec::backup_reader::source bytes_of(const std::shared_ptr<persistence::open_file>& file) {
-  return [file](std::size_t bytes) {
-    std::string piece(bytes, '\0');
-    const auto got = ::read(file->number(), piece.data(), piece.size());
-    piece.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
-    return piece;
-  };
-}
-
-struct kept_record {
-  char space = 0;
-  std::string key;
-  std::string value;
-
-  [[nodiscard]] codec::backup_record view() const { return {space, key, value}; }
-};
-
-bool sorts_before(const codec::backup_record& one, const codec::backup_record& other) {
-  return std::pair(one.space, one.key) < std::pair(other.space, other.key);
-}
-
-bool is_row_of(const codec::backup_record& r, std::string_view prefix) {
-  return r.space == static_cast<char>(persistence::state_space::data) && r.key.starts_with(prefix);
-}
-
-/// Collects the input for revising a group's dependent keys.
-struct dependent_rows {
-  persistence::dependent_keys keys;
-  raft::log_index restored;
-  persistence::rows_by_key before{};
-  persistence::rows_by_key saved{};
-};
-
-/// The export's cluster records, except for those that go into `dependent`.
-raft::expected<std::vector<kept_record>, status> cluster_records_in(
-    const state_copy& copy, std::optional<dependent_rows>& dependent) {
-  auto all = persistence::snapshot_records::open(copy.directory);
-  if (!all) {
-    return raft::unexpected(all.error());
+/// The groups of kinds whose trouble need not stop the restore of the others.
+std::set<std::string> independent_groups(const wanted_restore& wanted) {
+  std::set<std::string> names;
+  for (const auto& name : wanted.groups) {
+    const bool is_of_kind = wanted.ids.contains(name) || codec::is_of_kind(wanted.apps, name);
+    if (is_of_kind && wanted.allows_failures) names.insert(name);
   }
-  std::vector<kept_record> kept;
-  for (;;) {
-    const auto next = (*all)->next();
-    if (!next) {
-      return raft::unexpected(next.error());
-    }
-    if (!*next) {
-      return kept;
-    }
-    const auto& r = **next;
-    if (dependent &&
-        (is_row_of(r, dependent->keys.prefix) || is_row_of(r, dependent->keys.data_prefix))) {
-      dependent->before.emplace(r.key, r.value);
-    } else if (persistence::tells_of_cluster(copy.manifest.group, r)) {
-      kept.push_back({r.space, std::string(r.key), std::string(r.value)});
-    }
-  }
-}
-
-codec::group_level level_in(const std::vector<kept_record>& kept) {
-  for (const auto& r : kept) {
-    if (r.key == persistence::agreement_key) {
-      const auto agreed = codec::decode_agreement(r.value);
-      return agreed ? agreed->level : codec::group_level::level_0;
-    }
-  }
-  return codec::group_level::level_0;
-}
-
-/// Whether a processor has written anything other than cluster records.
-raft::expected<bool, status> has_data(const state_copy& copy) {
-  auto all = persistence::snapshot_records::open(copy.directory);
-  if (!all) {
-    return raft::unexpected(all.error());
-  }
-  for (;;) {
-    const auto next = (*all)->next();
-    if (!next) {
-      return raft::unexpected(next.error());
-    }
-    if (!*next) {
-      return false;
-    }
-    const bool is_data = (*next)->space == static_cast<char>(persistence::state_space::data);
-    if (is_data && !persistence::tells_of_cluster(copy.manifest.group, **next)) {
-      return true;
-    }
-  }
-}
-
-/// Reads a prepared snapshot back. These files become the state at the restored index, the only
-/// point at which no client can have written yet.
-status verify_prepared(const std::string& path, const codec::content_sum& saved) {
-  auto all = persistence::snapshot_records::open(path);
-  if (!all) return all.error();
-  codec::content_sum found;
-  for (;;) {
-    const auto next = (*all)->next();
-    if (!next) return next.error();
-    if (!*next) break;
-    if (!persistence::tells_of_cluster((*all)->manifest().group, **next)) found.add(**next);
-  }
-  if (found.hash() == saved.hash() && found.records() == saved.records()) return {};
-  return {persistence::status_code::corrupt, path + " does not have the backup's hash"};
+  return names;
 }
 
 /// See restore_plan::paused. A shard that does not respond cannot be marked, and a restore may be
@@ -202,66 +107,7 @@ std::optional<std::set<std::string>> paused_apps(const restore_plan& plan,
   return paused;
 }
 
-/// Merges the backup's records with the cluster's own, in key order.
-class mixed_snapshot {
- public:
-  mixed_snapshot(persistence::snapshot_maker& to, std::vector<kept_record> kept,
-                 std::optional<dependent_rows> dependent)
-      : to_(to), kept_(std::move(kept)), dependent_(std::move(dependent)) {}
-
-  void put(const codec::backup_record& r) {
-    if (dependent_ && is_row_of(r, dependent_->keys.data_prefix)) {
-      dependent_->saved.emplace(r.key, r.value);
-    } else if (dependent_ && !sorts_before(r, {data_space, dependent_->keys.prefix, {}})) {
-      revise();
-    }
-    for (; next_ < kept_.size() && sorts_before(kept_[next_].view(), r); ++next_) {
-      write(kept_[next_].view());
-    }
-    write(r);
-  }
-  status finish() {
-    revise();
-    for (; next_ < kept_.size(); ++next_) {
-      write(kept_[next_].view());
-    }
-    return failed_.ok() ? to_.finish() : failed_;
-  }
-  [[nodiscard]] bool is_sound() const { return failed_.ok(); }
-
- private:
-  static constexpr char data_space = static_cast<char>(persistence::state_space::data);
-
-  /// Call when the backup has no more rows on which they depend.
-  void revise() {
-    if (!dependent_) return;
-    const auto& [keys, restored, before, saved] = *dependent_;
-    for (const auto& [key, value] : keys.revise(before, saved, restored)) {
-      kept_.push_back({data_space, key, value});
-    }
-    std::ranges::sort(kept_, sorts_before, &kept_record::view);
-    dependent_.reset();
-  }
-
-  void write(const codec::backup_record& r) {
-    if (failed_.ok()) {
-      failed_ = to_.put(r);
-    }
-  }
-
-  persistence::snapshot_maker& to_;
-  std::vector<kept_record> kept_;
-  std::optional<dependent_rows> dependent_;  ///< empty once they are in `kept_`
-  std::size_t next_ = 0;
-  status failed_;
-};
-
 }  // namespace
-
-codec::backup_reader read_backup_file(const std::string& path) {
-  return codec::backup_reader(bytes_of(
-      std::make_shared<persistence::open_file>(::open(path.c_str(), O_RDONLY | O_CLOEXEC))));
-}
 
 std::string_view name_of(restore_state s) {
   constexpr std::string_view names[] = {"none",      "receiving", "checking",
@@ -332,17 +178,13 @@ node_status restorer::status_now() {
 // ---- receiving the backup ----------------------------------------------------------------------
 
 error restorer::objection_to(const std::vector<std::string>& groups, bool replace) {
-  // Copying a large state takes longer than the caller waits.
   if (replace) return {};
   for (const auto& group : groups) {
-    const auto copy = states_->copy(group);
-    if (!copy) return copy.error();
-    if (*copy == nullptr) continue;
-    const auto found = has_data(**copy);
-    if (!found) {
-      return not_stored(found.error());
-    }
-    if (*found && !states_->is_unused(group)) {
+    const auto id = stored_group_id(*node_, group);
+    if (!id) continue;  // it has just been removed
+    const auto has_data = has_own_data(*states_, *id);
+    if (!has_data) return has_data.error();
+    if (*has_data) {
       return {error_code::refused,
               "group " + group + " has data already: restore into a new cluster, or use " +
                   persistence::worded("--replace", "restore_options::replace") +
@@ -376,7 +218,7 @@ raft::expected<std::vector<restored_group>, error> restorer::new_groups(
 
 raft::expected<placed_groups, error> restorer::admit(
     const wanted_restore& wanted, const std::vector<restored_group>& created,
-    const std::vector<codec::backup_app>& resharded) {
+    const std::vector<codec::backup_app>& resharded, std::map<std::string, std::string>& failed) {
   const auto cluster = placed_ ? placed_->directory() : std::make_shared<placement::directory>();
   if (auto why = check_apps(*cluster, wanted.groups, wanted.apps, wanted.level);
       why.code != error_code::ok) {
@@ -392,6 +234,17 @@ raft::expected<placed_groups, error> restorer::admit(
       known.groups.emplace_back().name = group.name;
     }
   }
+  // These may come and go at any time.
+  for (const auto& [name, id] : wanted.ids) known.groups.emplace_back().name = name;
+  for (const auto& name : wanted.groups) {
+    const std::string kind(codec::kind_named_by(name));
+    const auto has_kind = [&](const auto& node) {
+      return (is_placed || node.first == known.id) && node.second.has_app(cluster->apps.at(kind));
+    };
+    if (cluster->is_kind(kind) && std::ranges::any_of(cluster->nodes, has_kind)) {
+      known.groups.emplace_back().name = name;
+    }
+  }
   for (const auto& shard : created) {
     auto& group = known.groups.emplace_back();
     group.name = shard.name;
@@ -400,11 +253,13 @@ raft::expected<placed_groups, error> restorer::admit(
   auto placed = place_groups(with_shards_of(resharded, wanted.groups),
                              with_shards_of(resharded, wanted.optional), known);
   if (!placed) return placed;
+  const auto independent = independent_groups(wanted);
   if (!is_placed) {
     std::vector<restored_group> groups;
     const std::set<std::string_view> chosen(placed->groups.begin(), placed->groups.end());
     for (const auto& g : known.groups) {
-      if (chosen.contains(g.name)) groups.push_back({g.name, {}, g.core.peers.voters});
+      if (!chosen.contains(g.name) || independent.contains(g.name)) continue;
+      groups.push_back({g.name, {}, g.core.peers.voters});
     }
     if (auto down = check_voters(groups); !down.empty()) {
       return raft::unexpected(error{error_code::refused, std::move(down), {}});
@@ -414,7 +269,7 @@ raft::expected<placed_groups, error> restorer::admit(
   std::set<std::string_view> absent;
   for (const auto& group : created) absent.insert(group.name);
   std::erase_if(existing, [&](const auto& name) { return absent.contains(name); });
-  auto why = is_placed ? placed_->objection_to(existing, wanted.replace)
+  auto why = is_placed ? placed_->objection_to(existing, wanted.replace, independent, failed)
                        : objection_to(existing, wanted.replace);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
   return placed;
@@ -434,7 +289,7 @@ status restorer::make_ready() {
   return file_.valid() ? status() : persistence::system_failure("create", path);
 }
 
-raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wanted) {
+raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   const error busy{error_code::change_pending, "another backup is being restored", {}};
   if (const auto now = progress(); now.is_busy()) {
     if (now.backup == wanted.backup) {
@@ -442,17 +297,30 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     }
     return raft::unexpected(busy);
   }
+  const auto last = last_plan();
+  const bool repeats_failed =
+      !wanted.replace && last && last->backup == wanted.backup && !last->failed.empty();
+  if (repeats_failed) {
+    std::erase_if(wanted.groups, [&](const auto& name) { return !last->failed.contains(name); });
+    wanted.replace = last->replaces;
+  }
+  // A node of an earlier release would wait for all voters of its share, with placement paused.
+  if (mode() != placement::placement_mode::disabled &&
+      !directory_supports(*node_->inside().groups, codec::feature::group_holds)) {
+    wanted.allows_failures = false;
+  }
   const auto created = new_groups(wanted);
   if (!created) return raft::unexpected(created.error());
-  const auto last = last_plan();
-  const bool is_intact = created->empty() && !(last && has_removed_groups(*node_, *last));
+  const bool is_intact =
+      !repeats_failed && created->empty() && !(last && has_removed_groups(*node_, *last));
   if (!wanted.replace && is_intact && last_restored(directory_) == wanted.backup) {
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }
   auto resharded = placed_ ? apps_to_reshard(*placed_->directory(), wanted.groups)
                            : std::vector<codec::backup_app>{};
-  auto placed = admit(wanted, *created, resharded);
+  std::map<std::string, std::string> failed;
+  auto placed = admit(wanted, *created, resharded, failed);
   if (!placed) return raft::unexpected(placed.error());
   std::erase_if(resharded, [&](const auto& app) {
     return std::ranges::count(placed->left_out, app.name, codec::app_of_shard) > 0;
@@ -470,10 +338,17 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     return raft::unexpected(not_stored(ready));
   }
   const std::lock_guard lock(guard_);
-  wanted_ = std::move(placed->groups);
-  if (placed_) placed_->set_groups(wanted_);
+  wanted_ = std::move(wanted);
+  wanted_.groups = std::move(placed->groups);
+  first_plan_ = {wanted_.backup, {}};
+  first_plan_.allows_failures = wanted_.allows_failures;
+  first_plan_.replaces = wanted_.replace;
+  first_plan_.failed = std::move(failed);
+  if (repeats_failed) first_plan_.earlier = last->groups;
+  if (placed_) placed_->set_groups(wanted_.groups);
   resharded_ = std::move(resharded);
-  progress_ = {restore_state::receiving, wanted.backup, wanted_.size(), 0, {}, placed->left_out};
+  progress_ = {restore_state::receiving, wanted_.backup, wanted_.groups.size(), 0, {},
+               placed->left_out};
   return progress_;
 }
 
@@ -549,8 +424,9 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
   const auto head = reader.begin();
   if (!head) return raft::unexpected(head.error());
   if (auto why = check_level(head->level); !why.empty()) return raft::unexpected(std::move(why));
-  const auto targets = by_saved_name(wanted_);
+  const auto targets = by_saved_name(wanted_.groups);
   std::vector<codec::backup_group> groups;
+  std::set<std::string> names;
   std::vector<std::string> of_kinds;
   for (;;) {
     const auto saved = reader.next_group();
@@ -558,6 +434,10 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     if (!*saved) break;
     const auto* const target = placement::lookup(targets, (*saved)->name);
     if (target == nullptr) continue;
+    if (!names.insert(*target).second) {
+      return raft::unexpected("the backup has group " + *target + " twice");
+    }
+    if (auto why = objection_to_state(**saved, reader); !why.empty()) return raft::unexpected(why);
     if (codec::is_of_kind(head->apps, *target)) {
       if ((*saved)->index.is_none()) continue;
       of_kinds.push_back(*target);
@@ -565,55 +445,137 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     }
     groups.push_back({*target, (*saved)->index, (*saved)->term});
   }
-  error why;
   if (placed_) {  // otherwise this is a share, whose groups exist
-    if (auto text = check_not_resharded(*node_, wanted_); !text.empty()) {
-      return raft::unexpected(text);
-    }
-    const auto wait = [this] { return pause(); };
-    why = register_apps(*node_, worker_apps_in(head->apps, wanted_), wait);
-    if (why.code == error_code::ok) why = create_groups(*node_, head->apps, of_kinds, wait);
+    if (auto why = create_missing(*head, of_kinds, plan); !why.empty())
+      return raft::unexpected(why);
   }
-  if (why.code == error_code::ok) why = note_group_ids(*node_, of_kinds, plan);
-  if (why.code != error_code::ok) return raft::unexpected(std::move(why.message));
+  if (of_kinds.empty()) return groups;
+  const auto state = current_directory(*node_);
+  if (!state) return raft::unexpected(state.error().message);
+  for (const auto& name : of_kinds) {
+    const auto& ids = wanted_.ids.empty() ? (*state)->group_ids : wanted_.ids;
+    const auto* const id = placement::lookup(ids, name);
+    if (id != nullptr && (*state)->groups.contains(*id)) plan.ids[name] = *id;
+  }
+  std::erase_if(groups, [&](const auto& group) {
+    return plan.failed.contains(group.name) ||
+           (codec::is_of_kind(head->apps, group.name) && !plan.ids.contains(group.name));
+  });
   return groups;
 }
 
-raft::expected<restore_plan, std::string> restorer::make_plan() {
-  restore_plan plan{progress().backup, {}};
-  const auto groups = prepare_groups(plan);
-  if (!groups) return raft::unexpected(groups.error());
-  const auto now_ms = median_time_ms(*node_);
-  const auto now = status_now();
-  std::map<std::string_view, const raft::core_status*> running;
-  for (const auto& g : now.groups) {
-    if (g.available) running.emplace(g.name, &g.core);
-  }
-  if (const auto placing = mode(); placing != placement::placement_mode::disabled) {
-    // Two uploads may have begun together. The other's pause would also pass for an operator's.
-    if (auto why = placed_->other_restore(); why.code != error_code::ok) {
-      return raft::unexpected(std::move(why.message));
+std::string restorer::create_missing(const codec::backup_head& head,
+                                     const std::vector<std::string>& of_kinds, restore_plan& plan) {
+  if (auto why = check_not_resharded(*node_, wanted_.groups); !why.empty()) return why;
+  auto why =
+      register_apps(*node_, worker_apps_in(head.apps, wanted_.groups), [this] { return pause(); });
+  if (why.code != error_code::ok) return std::move(why.message);
+  auto failed = create_groups(*node_, head.apps, of_kinds, [this](std::size_t created) {
+    {
+      const std::lock_guard lock(guard_);
+      progress_.created = created;
     }
-    std::random_device random;
-    plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
-    plan.resumes_placement = placing == placement::placement_mode::running;
+    return pause();
+  });
+  if (!failed) return failed.error().message;
+  plan.failed.merge(*failed);
+  return {};
+}
+
+/// This node may still be starting a new group, whose other replicas have elected a leader.
+std::map<raft::group_id, group_status> restorer::settled_statuses(std::vector<raft::group_id> ids) {
+  std::map<raft::group_id, group_status> settled;
+  for (int polls = 0; !ids.empty() && polls < connection_polls_max && (polls == 0 || pause());) {
+    const auto before = settled.size();
+    for (auto& [id, now] : local_statuses(*node_, ids)) {
+      if (now.available && !now.core.peers.is_joint()) settled.emplace(id, std::move(now));
+    }
+    std::erase_if(ids, [&](raft::group_id id) { return settled.contains(id); });
+    polls = settled.size() > before ? 1 : polls + 1;
   }
-  for (const auto& saved : *groups) {
-    const auto& name = saved.name;
-    if (!plan.attempt.empty()) {
-      plan.groups.push_back({name, {}, {}});
+  return settled;
+}
+
+std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
+                                std::uint64_t now_ms, restore_plan& plan) {
+  const auto self = node_->inside().facts->self;
+  std::vector<raft::group_id> ids;
+  for (const auto& saved : groups) {
+    const auto* const id = placement::lookup(plan.ids, saved.name);
+    const auto entry = id == nullptr ? node_->inside().groups->find(saved.name) : nullptr;
+    ids.push_back(id != nullptr ? *id : entry ? entry->id() : raft::group_id{});
+  }
+  const auto statuses = settled_statuses(ids);
+  const auto cluster = node_->inside().cluster->snapshot();
+  const auto reached = reached_nodes(*node_);
+  std::vector<restored_group> inseparable;
+  for (auto id = ids.begin(); const auto& [name, index, term] : groups) {
+    const auto* const now = placement::lookup(statuses, *id);
+    const bool is_of_kind = plan.ids.contains(name);
+    const auto* const record = is_of_kind ? placement::lookup(cluster->groups, *id) : nullptr;
+    ++id;
+    if (is_of_kind && record == nullptr) continue;  // it has just been removed
+    const bool is_independent = is_of_kind && plan.allows_failures;
+    if (now == nullptr || !now->core.peers.is_voter(self)) {
+      auto why = "group " + name + " is being loaded, its members are changing, or node " +
+                 to_string(self) + " is not a voter of it, as during a restore on another node";
+      // Without placement, a node that does not vote must not restore beside one that does.
+      const bool is_share = cluster->mode != placement::placement_mode::disabled;
+      if (!is_independent || (now != nullptr && !is_share)) return why;
+      plan.failed[name] = std::move(why);
       continue;
     }
-    const auto* const core = running.contains(name) ? running.at(name) : nullptr;
-    if (core == nullptr || core->peers.is_joint() || !core->peers.is_voter(now.id)) {
-      return raft::unexpected("group " + name + " is being loaded, its members are changing, or " +
-                              "node " + to_string(now.id) +
-                              " is not a voter of it, as during a restore on another node");
+    const restored_group wanted{name, restored_index(std::max(index, now->core.last), now_ms),
+                                now->core.peers.voters};
+    if (is_independent && !has_majority_among(wanted.voters, reached)) {
+      plan.failed[name] = missing_voter({wanted}, reached);
+      continue;
     }
-    const auto at = restored_index(std::max(saved.index, core->last), now_ms);
-    plan.groups.push_back({name, at, core->peers.voters});
+    plan.groups.push_back(wanted);
+    if (!is_independent) inseparable.push_back(wanted);
   }
-  if (auto why = check_voters(plan.groups); !why.empty()) return raft::unexpected(std::move(why));
+  return check_voters(inseparable);
+}
+
+std::string restorer::plan_shares(const std::vector<codec::backup_group>& groups,
+                                  restore_plan& plan) {
+  // Two uploads may have begun together. The other's pause would also pass for an operator's.
+  if (auto why = placed_->other_restore(); why.code != error_code::ok) return why.message;
+  std::random_device random;
+  plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
+  const auto cluster = placed_->directory();
+  plan.holds_groups = directory_supports(*node_->inside().groups, codec::feature::group_holds);
+  plan.resumes_placement =
+      !plan.holds_groups && cluster->mode == placement::placement_mode::running;
+  const auto reached = reached_nodes(*node_);
+  for (const auto& saved : groups) {
+    const auto* const id = placement::lookup(plan.ids, saved.name);
+    const auto* const record = id != nullptr ? placement::lookup(cluster->groups, *id) : nullptr;
+    if (record == nullptr) {
+      if (id == nullptr) plan.groups.push_back({saved.name, {}, {}});
+    } else if (!plan.holds_groups) {
+      plan.groups.push_back({saved.name, {}, {}});  // it leaves its share if it is removed
+    } else if (plan.allows_failures && !has_majority_among(record->desired.voters, reached)) {
+      plan.failed[saved.name] = missing_voter({{saved.name, {}, record->desired.voters}}, reached);
+    } else {
+      plan.groups.push_back(
+          {saved.name, {}, {restoring_node(*record, node_->inside().facts->self, reached)}});
+    }
+  }
+  return {};
+}
+
+raft::expected<restore_plan, std::string> restorer::make_plan() {
+  auto plan = first_plan_;
+  const auto groups = prepare_groups(plan);
+  if (!groups) return raft::unexpected(groups.error());
+  if (!plan.allows_failures && !plan.failed.empty()) {
+    return raft::unexpected(plan.failed.begin()->second);
+  }
+  const auto now_ms = median_time_ms(*node_);
+  auto why = mode() == placement::placement_mode::disabled ? plan_here(*groups, now_ms, plan)
+                                                           : plan_shares(*groups, plan);
+  if (!why.empty()) return raft::unexpected(std::move(why));
   return with_number(std::move(plan), now_ms);
 }
 
@@ -646,6 +608,7 @@ std::string restorer::accept() {
 
 actors::loop_actor::time_point restorer::step() {
   if (progress().state == restore_state::checking) {
+    steps_.reset();
     plan_.reset();
     const auto why = accept();
     report(why.empty() ? restore_state::restoring : restore_state::failed, why);
@@ -678,24 +641,23 @@ bool restorer::load_plan() {
 milliseconds restorer::advance(restore_plan& plan) {
   if (phase_ == phase::marking && mark_shards(plan, false)) phase_ = phase::restoring;
   if (phase_ == phase::restoring) {
-    drop_removed_groups(*node_, plan);
     return !plan.attempt.empty() && placed_ ? carry_out_placed(plan) : carry_out_here(plan);
   }
   if (phase_ == phase::unmarking && mark_shards(plan, true)) finish(plan);
   return between_changes;
 }
 
-milliseconds restorer::carry_out_here(const restore_plan& plan) {
-  const auto now = status_now();
-  if (is_carried_out(plan, now)) {
-    phase_ = phase::unmarking;
-    return {};
+milliseconds restorer::carry_out_here(restore_plan& plan) {
+  if (!steps_) {
+    steps_.emplace(*node_, *states_, file_in(accepted()), plan,
+                   [this] { return loop_.is_stopped(); });
   }
-  wait_for(missing_voter(plan.groups, reached_nodes(*node_)));
-  const auto due = next_steps(plan, now);
-  carry_out(plan, due, now);
-  const bool is_bringing_back = !due.empty() && due.front().step == restore_step::bring_back;
-  return is_bringing_back ? between_changes : poll_interval;
+  auto now = steps_->advance();
+  show_restored(now.restored);
+  wait_for(std::move(now.obstacle));
+  if (!now.is_done) return poll_interval;
+  phase_ = phase::unmarking;
+  return {};
 }
 
 milliseconds restorer::carry_out_placed(restore_plan& plan) {
@@ -711,17 +673,15 @@ milliseconds restorer::carry_out_placed(restore_plan& plan) {
       return {};
     }
   }
-  auto restored = placed_->advance(plan, file_in(accepted()));
-  wait_for(restored ? std::string() : restored.error().message);
-  if (!restored) return between_changes;
-  if (restored->size() == plan.groups.size()) {
-    plan.groups = *std::move(restored);
+  auto now = placed_->advance(plan, file_in(accepted()));
+  if (now) show_restored(now->restored);
+  wait_for(now ? now->obstacle : now.error().message);
+  if (now && now->is_done) {
     phase_ = phase::unmarking;
     return {};
   }
-  const std::lock_guard lock(guard_);
-  progress_.restored = restored->size();
-  return poll_interval;
+  const auto pause = now && now->obstacle.empty() ? poll_interval : between_changes;
+  return pause + poll_interval * (plan.groups.size() / groups_per_poll_interval);
 }
 
 void restorer::wait_for(std::string obstacle) {
@@ -762,7 +722,14 @@ void restorer::discard_accepted() {
   std::filesystem::remove_all(incoming(), ignored);
 }
 
-void restorer::finish(const restore_plan& plan) {
+void restorer::show_restored(std::size_t count) {
+  const std::lock_guard lock(guard_);
+  progress_.restored = count;
+}
+
+void restorer::finish(restore_plan& plan) {
+  plan.groups.insert(plan.groups.end(), plan.earlier.begin(), plan.earlier.end());
+  plan.earlier.clear();
   auto noted = persistence::replace_file(directory_ + "/last-plan",
                                          persistence::seal(plan_key, encode_plan(plan)));
   if (noted.ok()) {
@@ -770,143 +737,20 @@ void restorer::finish(const restore_plan& plan) {
         persistence::replace_file(directory_ + "/last", persistence::seal(last_key, plan.backup));
   }
   if (!noted.ok()) {
+    // Only this file tells the client which groups have failed.
+    if (!plan.failed.empty()) return wait_for(noted.message());
     actors::log_warning("{}", noted.message());
   }
   discard_accepted();
-  actors::log_info("the backup is restored");
-  {
-    const std::lock_guard lock(guard_);
-    progress_.restored = progress_.groups;
+  if (plan.failed.empty()) {
+    actors::log_info("the backup is restored");
+  } else {
+    actors::log_warning("the backup is restored, except for {} group(s), such as {}: {}",
+                        plan.failed.size(), plan.failed.begin()->first,
+                        plan.failed.begin()->second);
   }
+  show_restored(progress().groups);
   report(restore_state::done);
-}
-
-void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& due,
-                         const node_status& now) {
-  if (due.empty()) {
-    return;
-  }
-  *node_->inside().is_restoring = true;
-  if (due.front().step == restore_step::take_state) {
-    if (const auto why = take_states(due); !why.empty()) {
-      actors::log_warning("restoring a backup: {}; retrying", why);
-    }
-    return;
-  }
-  {
-    const std::lock_guard lock(guard_);
-    const bool is_last = due.front().step == restore_step::bring_back;
-    progress_.restored = is_last ? plan.groups.size() - due.size() : 0;
-  }
-  for (const auto& [step, group, wanted] : due) {
-    awaited<error> answer;
-    if (step == restore_step::lead) {
-      node_->transfer(group.name, to_string(now.id), answer.taker());
-    } else {
-      auto change = step == restore_step::stand_alone ? standing_alone(group)
-                                                      : bringing_back(wanted, group, now);
-      if (change.changes.empty()) {
-        continue;  // the current configuration is not committed yet
-      }
-      node_->change_members(group.name, std::move(change), answer.taker());
-    }
-    const auto why = answer.wait(no_response());
-    if (why.code != error_code::ok) {
-      actors::log_debug("restoring a backup: group {}: {}", group.name, why.message);
-    }
-  }
-}
-
-std::string restorer::take_states(const std::vector<due_step>& due) {
-  std::map<std::string, const due_step*> steps;
-  for (const auto& step : due) {
-    for (const auto& [saved, name] : by_saved_name({step.wanted.name})) steps.emplace(saved, &step);
-  }
-  auto reader = read_backup_file(file_in(accepted()));
-  const auto head = reader.begin();
-  if (!head) {
-    return head.error();
-  }
-  while (!loop_.is_stopped()) {
-    const auto saved = reader.next_group();
-    if (!saved) {
-      return saved.error();
-    }
-    if (!*saved) {
-      return {};
-    }
-    const auto step = steps.find((*saved)->name);
-    if (step == steps.end()) continue;
-    auto why = take_state(step->second->wanted, step->second->group, **saved, head->level, reader);
-    if (!why.empty()) return why;
-  }
-  return {};
-}
-
-std::string restorer::take_state(const restored_group& wanted, const group_status& now,
-                                 const codec::backup_group& saved, std::uint32_t level_min,
-                                 codec::backup_reader& from) {
-  const auto copy = states_->copy(wanted.name);
-  if (!copy || *copy == nullptr) {
-    return copy ? wanted.name + ": has applied nothing yet" : copy.error().message;
-  }
-  const auto& exported = (*copy)->manifest;
-  const auto* const id = placement::lookup(plan_->ids, wanted.name);
-  if (id != nullptr && *id != exported.group) return wanted.name + ": has been removed";
-  std::optional<dependent_rows> dependent;
-  const auto keys = persistence::dependent_keys_of(exported.group);
-  if (keys && codec::supports(agreed_level(*node_), codec::feature::tokens)) {
-    dependent = dependent_rows{*keys, wanted.at};
-    level_min =
-        std::max(level_min, static_cast<std::uint32_t>(codec::level_of(codec::feature::tokens)));
-  }
-  auto kept = cluster_records_in(**copy, dependent);
-  if (!kept) {
-    return kept.error().message();
-  }
-  const auto level = level_in(*kept);
-  if (static_cast<std::uint32_t>(level) < level_min) {
-    return wanted.name + ": is not at feature level " + std::to_string(level_min) + " yet";
-  }
-  const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, saved.term),
-                                   exported.point.peers};
-  const auto path = states_->scratch_directory() + "/restored-" + wanted.name;
-  const auto made = persistence::snapshot_maker::begin(path, exported.group, point);
-  if (!made) {
-    return made.error().message();
-  }
-  mixed_snapshot all(**made, *std::move(kept), dependent);
-  for (;;) {
-    const auto more = from.next_records([&](const auto& r) { all.put(r); });
-    if (!more) {
-      return more.error();
-    }
-    if (!*more) {
-      break;
-    }
-    if (loop_.is_stopped() || !all.is_sound()) {
-      break;
-    }
-  }
-  if (loop_.is_stopped()) {
-    return {};
-  }
-  if (const auto finished = all.finish(); !finished.ok()) {
-    return finished.message();
-  }
-  if (const auto verified = verify_prepared(path, from.sum()); !verified.ok()) {
-    return verified.message();
-  }
-  if (dependent) {
-    // Otherwise a token that was revoked meanwhile would work again.
-    std::optional<dependent_rows> latest = dependent_rows{*keys, wanted.at};
-    const auto again = states_->copy(wanted.name);
-    if (!again || *again == nullptr || !cluster_records_in(**again, latest) ||
-        latest->before != dependent->before) {
-      return wanted.name + ": its accounts have changed meanwhile";
-    }
-  }
-  return states_->replace(wanted.name, point, level, path).message;
 }
 
 }  // namespace troupe::groups

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -16,7 +17,9 @@
 #include <vector>
 
 #include "actors/loop_actor.hpp"
+#include "backup/backup_file.hpp"
 #include "backup/restore_plan.hpp"
+#include "backup/restore_steps.hpp"
 #include "backup/state_copies.hpp"
 #include "codec/backup_format.hpp"
 #include "persistence/open_file.hpp"
@@ -43,6 +46,7 @@ struct restore_progress {
   std::size_t restored = 0;             ///< of those, restored on all nodes
   std::string why;                      ///< of a failure, or what it waits for
   std::vector<std::string> left_out{};  ///< optional groups that the cluster does not have
+  std::size_t created = 0;              ///< groups of kinds, while it is `checking`
 
   [[nodiscard]] bool is_busy() const {
     return state == restore_state::checking || state == restore_state::restoring;
@@ -59,10 +63,10 @@ struct wanted_restore {
   std::vector<codec::backup_app> apps{};
   std::uint32_t level = 0;
   bool may_reshard = false;  ///< the client can verify an app whose shard count has changed
+  /// The client reports the groups of kinds that fail, so their trouble need not stop the others.
+  bool allows_failures = false;
+  std::map<std::string, raft::group_id> ids{};  ///< only of a share: see restore_plan::ids
 };
-
-/// Errors show when the file is read.
-codec::backup_reader read_backup_file(const std::string& path);
 
 class restorer {
  public:
@@ -80,7 +84,7 @@ class restorer {
   /// returned state shows which. Discards a partial upload. Errors: unknown_group, refused (a group
   /// has data, or a voter is down), change_pending (another backup is being restored),
   /// storage_failed.
-  raft::expected<restore_progress, error> begin(const wanted_restore& wanted);
+  raft::expected<restore_progress, error> begin(wanted_restore wanted);
   /// The next bytes of the file. Errors: invalid_argument, storage_failed.
   error take(std::uint64_t offset, std::string_view bytes);
   /// Ends the upload. progress() reports what follows.
@@ -106,7 +110,7 @@ class restorer {
       const wanted_restore& wanted);
   [[nodiscard]] raft::expected<placed_groups, error> admit(
       const wanted_restore& wanted, const std::vector<restored_group>& created,
-      const std::vector<codec::backup_app>& resharded);
+      const std::vector<codec::backup_app>& resharded, std::map<std::string, std::string>& failed);
   [[nodiscard]] persistence::status make_ready();
   void wake();
   actors::loop_actor::time_point step();
@@ -117,7 +121,18 @@ class restorer {
   /// the wanted groups, by their names in this cluster, and notes their kinds in `plan`.
   [[nodiscard]] raft::expected<std::vector<codec::backup_group>, std::string> prepare_groups(
       restore_plan& plan);
+  /// Empty, or why the backup is rejected.
+  [[nodiscard]] std::string create_missing(const codec::backup_head& head,
+                                           const std::vector<std::string>& of_kinds,
+                                           restore_plan& plan);
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
+  [[nodiscard]] std::map<raft::group_id, group_status> settled_statuses(
+      std::vector<raft::group_id> ids);
+  // These two add the groups to the plan. Empty, or why the backup is rejected.
+  [[nodiscard]] std::string plan_here(const std::vector<codec::backup_group>& groups,
+                                      std::uint64_t now_ms, restore_plan& plan);
+  [[nodiscard]] std::string plan_shares(const std::vector<codec::backup_group>& groups,
+                                        restore_plan& plan);
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string check_level(std::uint32_t needed);
   /// Likewise. Waits a moment for connections that are being made.
@@ -127,21 +142,16 @@ class restorer {
   [[nodiscard]] bool load_plan();
   // These three return the pause before the next step.
   std::chrono::milliseconds advance(restore_plan& plan);
-  std::chrono::milliseconds carry_out_here(const restore_plan& plan);
+  std::chrono::milliseconds carry_out_here(restore_plan& plan);
   std::chrono::milliseconds carry_out_placed(restore_plan& plan);
   /// False unless all shards have the mark.
   [[nodiscard]] bool mark_shards(const restore_plan& plan, bool is_finished);
   /// Shows and logs why the restore does not advance; empty if it does.
   void wait_for(std::string obstacle);
-  void finish(const restore_plan& plan);
+  void show_restored(std::size_t count);
+  void finish(restore_plan& plan);
   void give_way(const restore_plan& plan);
   void discard_accepted();
-  void carry_out(const restore_plan& plan, const std::vector<due_step>& due,
-                 const node_status& now);
-  [[nodiscard]] std::string take_states(const std::vector<due_step>& due);
-  [[nodiscard]] std::string take_state(const restored_group& wanted, const group_status& now,
-                                       const codec::backup_group& saved, std::uint32_t level_min,
-                                       codec::backup_reader& from);
   [[nodiscard]] node_status status_now();
   /// Sleeps for one poll. False if the node is stopping.
   [[nodiscard]] bool pause() const;
@@ -155,13 +165,15 @@ class restorer {
   std::mutex receiving_;      ///< guards the uploaded file; taken before guard_
   mutable std::mutex guard_;  ///< never held during disk work: I/O threads call progress()
   restore_progress progress_;
-  std::vector<std::string> wanted_;  ///< the groups to restore, by their names in this cluster
+  wanted_restore wanted_;                     ///< its groups have their names in this cluster
+  restore_plan first_plan_;                   ///< what is known of the plan before the upload
   std::vector<codec::backup_app> resharded_;  ///< their apps whose shard count changes
   persistence::open_file file_;
   std::uint64_t arrived_ = 0;
 
   // Only the loop uses these.
   std::optional<restore_plan> plan_;
+  std::optional<restore_steps> steps_;  ///< refers to `plan_`
   phase phase_ = phase::marking;
   actors::loop_actor loop_{"restorer", actors::loop_actor::runs::detached};
 };

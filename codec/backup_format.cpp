@@ -346,6 +346,13 @@ backup_reader::understood<std::optional<backup_group>> backup_reader::next_group
   return std::optional(std::move(group));
 }
 
+void backup_reader::go_to(const place& earlier) {
+  at_ = earlier.byte;
+  last_ = earlier.checksum;
+  groups_ = earlier.groups;
+  in_group_ = false;
+}
+
 backup_reader::understood<bool> backup_reader::next_records(
     const std::function<void(const backup_record&)>& visit) {
   const auto next = next_frame();

@@ -136,6 +136,15 @@ class backup_reader {
   /// Calls `visit` for the group's next records; the views are valid until it returns. False once
   /// the group is exhausted and verified.
   understood<bool> next_records(const std::function<void(const backup_record&)>& visit);
+  /// Before or after a whole group.
+  struct place {
+    std::uint64_t byte = 0;
+    std::uint64_t checksum = 0;
+    std::size_t groups = 0;
+  };
+  [[nodiscard]] place where() const { return {at_, last_, groups_}; }
+  /// The caller makes the source continue at that byte. The reader may have failed before.
+  void go_to(const place& earlier);
   /// Of the group that was read last.
   [[nodiscard]] const content_sum& sum() const { return sum_; }
 

@@ -25,6 +25,7 @@ struct rescue_view {
   std::vector<raft::node_id> lost;     ///< the other members
   std::string plan;                    ///< changes with the log's end and the lost members
   bool is_copy = false;                ///< its vote waits for all voters, the lost ones too
+  raft::log_index applied{};
 };
 
 }  // namespace troupe

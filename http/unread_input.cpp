@@ -44,7 +44,11 @@ constexpr input_rule input_rules[] = {
     {"POST", "placement/enable", " replicas repair_after_ms "},
     {"PUT", "nodes/*", " address "},
     {"POST", "nodes/*/replace", " address "},
-    {"POST", "restore", " backup groups replace optional level reshard apps "},
+    {"POST", "restore", " backup groups replace optional level reshard apps ", body_form::members,
+     " allows_failures "},
+    {"POST", "views", " groups wait_ms "},
+    {"POST", "contents", " groups "},
+    {"POST", "survivors", " plans "},
     {"POST", "tokens", " user name ", body_form::fields},
     {"DELETE", "tokens", " user name ", body_form::fields},
     // A script for Nacos may send its `group` with every request. Users belong to none.

@@ -21,6 +21,7 @@
 #include "node/group_removal.hpp"
 #include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
+#include "node/status_report.hpp"
 
 namespace troupe {
 namespace {
@@ -123,6 +124,16 @@ void collect(const node::internals& node, const std::vector<groups::group_entry_
   }
 }
 
+void stop_and_wait(node::internals& node) {
+  node.states->begin_closing();
+  node.end_backups();
+  if (node.upkeep) node.upkeep->stop();
+  node.stored->stop();
+  node.stop();
+}
+
+}  // namespace
+
 void report_status(const node::internals& node, const std::vector<groups::group_entry_ptr>& asked,
                    std::function<void(node_status)> done) {
   node_status s;
@@ -144,16 +155,6 @@ void report_status(const node::internals& node, const std::vector<groups::group_
     done(std::move(s));
   });
 }
-
-void stop_and_wait(node::internals& node) {
-  node.states->begin_closing();
-  node.end_backups();
-  if (node.upkeep) node.upkeep->stop();
-  node.stored->stop();
-  node.stop();
-}
-
-}  // namespace
 
 node::node(std::shared_ptr<internals> parts) : internals_(std::move(parts)) {}
 

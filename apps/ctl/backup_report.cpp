@@ -95,6 +95,14 @@ std::string hash_text(std::uint64_t hash) {
   return text.data();
 }
 
+void add_outcomes(const groups::job_report& report, json& to) {
+  using enum groups::job_outcome;
+  for (const auto each : {done, warned, removed, failed}) {
+    to["outcomes"][std::string(name_of(each))] = report.count(each);
+  }
+  if (report.count(failed) > 0) to["failed"] = report.groups(failed);
+}
+
 void report_groups(const session& s, std::ostream& out, const std::vector<saved_group>& groups,
                    std::uint64_t bytes, const std::string& summary, const json& more) {
   if (s.output == output_format::json) {

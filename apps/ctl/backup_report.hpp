@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "apps/ctl/commands.hpp"
+#include "backup/rules/job_report.hpp"
 #include "codec/backup_format.hpp"
 
 namespace troupe::apps {
@@ -38,7 +39,7 @@ struct saved_group {
   bool is_unchanged = false;  ///< copied from an earlier backup
   bool is_of_kind = false;
 
-  /// While the backup was being made.
+  /// While the backup was being made, or it could not be saved.
   [[nodiscard]] bool was_removed() const { return is_of_kind && group.index.is_none(); }
 };
 
@@ -50,6 +51,8 @@ std::string names_text(const std::vector<std::string>& names);
 std::string bytes_text(std::uint64_t bytes);
 /// Sixteen hexadecimal digits, as GET …/content shows it.
 std::string hash_text(std::uint64_t hash);
+/// Adds "outcomes", with a count of each, and "failed" if any group has.
+void add_outcomes(const groups::job_report& report, nlohmann::json& to);
 /// `summary` is printed below the table; the fields of `more` are added to the JSON output.
 void report_groups(const session& s, std::ostream& out, const std::vector<saved_group>& groups,
                    std::uint64_t bytes, const std::string& summary,

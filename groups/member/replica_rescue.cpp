@@ -40,6 +40,7 @@ rescue_view replica_rescue::current_view() const {
   view.self = known.self;
   view.last_index = known.last;
   view.last_term = last_term_;
+  view.applied = known.applied;
   view.plan = to_string(known.self) + "-" + to_string(last_term_) + "-" + to_string(known.last);
   for (const auto id : known.peers.members()) {
     const bool is_reached = id == known.self || replica_.facts().nodes->is_connected(id);

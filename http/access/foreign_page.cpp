@@ -29,6 +29,7 @@ constexpr active_read active_reads[] = {
     // These read a whole state, or query every node.
     {"/admin/", "/content"},
     {"/admin/", "/rescue"},
+    {"/admin/", "/survivors"},
     {"/admin/", "/plan"},
     {"/admin/", "/drain"},
     {"/admin/", "/can-stop"},

@@ -2,10 +2,12 @@
 #include <array>
 #include <cstdio>
 
+#include "actors/gather.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/wording.hpp"
 #include "codec/release.hpp"
 #include "codec/unnamed_group.hpp"
+#include "http/admin/group_batch.hpp"
 #include "http/admin/group_description.hpp"
 #include "http/admin/kind_sums.hpp"
 #include "http/admin/membership_body.hpp"
@@ -172,14 +174,37 @@ std::string hexadecimal(std::uint64_t value) {
   return text.data();
 }
 
+nlohmann::ordered_json describe_content(const group_content& found) {
+  return {{"index", found.index.value()},
+          {"term", found.term.value()},
+          {"hash", hexadecimal(found.hash)}};
+}
+
 void show_content(const exchange_ptr& call, cluster_view& view, const std::string& group) {
   view.content(group, [call](const content_result& found) {
-    auto shown = found ? json_answer({{"index", found->index.value()},
-                                      {"term", found->term.value()},
-                                      {"hash", hexadecimal(found->hash)}})
-                       : answer_of(found.error());
+    auto shown = found ? json_answer(describe_content(*found)) : answer_of(found.error());
     call->post([call, shown = std::move(shown)] { call->respond(shown); });
   });
+}
+
+/// Leaves out the groups that this node has no replica of.
+void show_contents(const exchange_ptr& call, cluster_view& view) {
+  const auto names = group_names_in(call->request().body);
+  if (!names) return call->respond(invalid_argument(names.error()));
+  const actors::gather<nlohmann::json> all(
+      [call](const nlohmann::json& groups) {
+        call->post([call, shown = json_answer({{"groups", groups}})] { call->respond(shown); });
+      },
+      nlohmann::json::object());
+  for (const auto& name : *names) {
+    view.content(name, [all, name](const content_result& found) {
+      if (!found && found.error().code == error_code::unknown_group) return;
+      all.update([&](nlohmann::json& groups) {
+        groups[name] = found ? nlohmann::json(describe_content(*found))
+                             : nlohmann::json{{"message", found.error().message}};
+      });
+    });
+  }
 }
 
 }  // namespace
@@ -199,6 +224,8 @@ void add_admin_routes(router& routes, const view_ptr& view, const directory_ptr&
              [view](const exchange_ptr& call, const std::string& group) {
                show_content(call, *view, group);
              });
+  routes.add("POST", "/admin/v1/contents",
+             [view](const exchange_ptr& call, const std::string&) { show_contents(call, *view); });
   routes.add("GET", "/admin/v1/groups/{group}/members",
              [view, directory](const exchange_ptr& call, const std::string& group) {
                show_group(call, *view, directory, group, one_group(group, describe_members));

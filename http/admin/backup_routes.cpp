@@ -43,11 +43,13 @@ void send_part(const exchange_ptr& call, backup_exports& copies, const std::stri
 }
 
 json shown(const restore_progress& p) {
-  return {{"state", name_of(p.state)},
-          {"backup", p.backup},
-          {"groups", p.groups},
-          {"restored", p.restored},
-          {"message", p.why}};
+  json body{{"state", name_of(p.state)},
+            {"backup", p.backup},
+            {"groups", p.groups},
+            {"restored", p.restored},
+            {"message", p.why}};
+  if (p.created > 0) body["created"] = p.created;
+  return body;
 }
 
 std::optional<wanted_restore> read_wanted(std::string_view body) {
@@ -83,12 +85,14 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
 }
 
 void begin_restore(const exchange_ptr& call, groups::restorer& restorer) {
-  const auto wanted = read_wanted(call->request().body);
+  auto wanted = read_wanted(call->request().body);
   if (!wanted) {
     return call->respond(
         invalid_argument("body: must be {\"backup\":\"…\",\"groups\":[\"…\"],\"replace\":false}"));
   }
-  const auto begun = restorer.begin(*wanted);
+  // Not in the body, where an earlier release would reject it.
+  wanted->allows_failures = number_in(call, "allows_failures") == 1U;
+  const auto begun = restorer.begin(*std::move(wanted));
   if (!begun) return call->respond(answer_of(begun.error()));
   auto body = shown(*begun);
   body["left_out"] = begun->left_out;
@@ -101,6 +105,10 @@ response last_restore(const groups::restorer& restorer) {
   for (const auto& g : plan.groups) groups.push_back({{"group", g.name}, {"index", g.at.value()}});
   json body{
       {"backup", plan.backup}, {"verified", std::move(groups)}, {"placed", !plan.attempt.empty()}};
+  for (const auto& [group, cause] : plan.failed) {
+    body["failed"].push_back({{"group", group}, {"message", cause}});
+  }
+  if (!plan.warned.empty()) body["warned"] = plan.warned;
   for (const auto& shard : plan.new_shards) {
     body["new_shards"].push_back({{"group", shard.name},
                                   {"records", shard.records},

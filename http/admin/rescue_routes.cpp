@@ -1,10 +1,14 @@
 #include "http/admin/rescue_routes.hpp"
 
+#include <algorithm>
+
 #include "backup/cluster_rescue.hpp"
+#include "backup/rules/backup_contents.hpp"
 #include "cluster/placement/wording.hpp"
 #include "http/admin/blocking_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
 namespace {
@@ -23,21 +27,46 @@ const char* quorum_name(quorum_state quorum) {
   return "outside";
 }
 
+nlohmann::ordered_json describe_rescue_view(const rescue_view& view) {
+  return {{"node", view.self.value()},
+          {"quorum", quorum_name(view.quorum)},
+          {"last_index", view.last_index.value()},
+          {"last_term", view.last_term.value()},
+          {"reached", groups::json_of(view.reached)},
+          {"lost", groups::json_of(view.lost)},
+          {"copy", view.is_copy},
+          {"plan", view.plan}};
+}
+
 response rescue_answer(const rescue_result& view) {
-  if (!view) return answer_of(view.error());
-  const auto numbers = [](const std::vector<raft::node_id>& nodes) {
-    auto all = nlohmann::ordered_json::array();
-    for (const auto id : nodes) all.push_back(id.value());
-    return all;
-  };
-  return json_answer({{"node", view->self.value()},
-                      {"quorum", quorum_name(view->quorum)},
-                      {"last_index", view->last_index.value()},
-                      {"last_term", view->last_term.value()},
-                      {"reached", numbers(view->reached)},
-                      {"lost", numbers(view->lost)},
-                      {"copy", view->is_copy},
-                      {"plan", view->plan}});
+  return view ? json_answer(describe_rescue_view(*view)) : answer_of(view.error());
+}
+
+response list_survivors(const groups::cluster_rescue& rescuer, const blocking_request& r) {
+  parameters query;
+  if (!query.add_form(r.query)) return invalid_argument("the query string is malformed");
+  const auto page = rescuer.survivors_after(std::string(query.find("after").value_or("")));
+  auto shown = nlohmann::ordered_json::array();
+  for (const auto& [group, view, trouble] : page) {
+    auto& each = shown.emplace_back(describe_rescue_view(view));
+    each["group"] = group;
+    each["applied"] = view.applied.value();
+    if (!trouble.empty()) each["trouble"] = trouble;
+  }
+  return json_answer({{"groups", std::move(shown)}});
+}
+
+response rescue_batch(groups::cluster_rescue& rescuer, std::string_view body) {
+  const auto read = parse_json(body);
+  const auto plans = read.is_object() ? read.value("plans", nlohmann::json()) : nlohmann::json();
+  const auto is_plan = [](const nlohmann::json& plan) { return plan.is_string() && plan != ""; };
+  if (!plans.is_object() || plans.size() > groups::groups_per_batch ||
+      !std::all_of(plans.begin(), plans.end(), is_plan)) {
+    return invalid_argument(R"(body: must be {"plans":{"GROUP":"…"}}, with at most 256 groups)");
+  }
+  const auto refused = rescuer.rescue_groups(plans.get<groups::text_by_group>());
+  return refused ? json_answer({{"committed", true}, {"refused", *refused}})
+                 : answer_of(refused.error());
 }
 
 /// Empty if the body names no plan.
@@ -107,6 +136,12 @@ void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
              }));
   routes.add("GET", "/admin/v1/rescue", blocking_route(work, [rescuer](const blocking_request&) {
                return survey_answer(*rescuer);
+             }));
+  routes.add("GET", "/admin/v1/survivors", blocking_route(work, [rescuer](const auto& r) {
+               return list_survivors(*rescuer, r);
+             }));
+  routes.add("POST", "/admin/v1/survivors", blocking_route(work, [rescuer](const auto& r) {
+               return rescue_batch(*rescuer, r.body);
              }));
   routes.add("POST", "/admin/v1/rescue/{step}",
              blocking_route(work, [rescuer](const blocking_request& r) {

@@ -1,7 +1,9 @@
 #include "http/admin/view_routes.hpp"
 
 #include "backup/app_views.hpp"
+#include "codec/base64.hpp"
 #include "http/admin/blocking_route.hpp"
+#include "http/admin/group_batch.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -28,6 +30,32 @@ response describe_view(const raft::expected<durable::app_view, error>& view) {
                       {"version", view->version},
                       {"registered", view->is_registered},
                       {"held_ms", view->held.count()}});
+}
+
+/// A group's outcome is not an error of the request.
+response export_groups(durable::app_views& views, const blocking_request& r) {
+  constexpr std::uint64_t patience_ms_max = 60'000;
+  const auto names = group_names_in(r.body);
+  if (!names) return invalid_argument(names.error());
+  const auto patience = parse_json(r.body).value("wait_ms", nlohmann::json(3'000U));
+  if (!patience.is_number_unsigned() || patience > patience_ms_max) {
+    return invalid_argument("wait_ms: must be a number from 0 to 60,000");
+  }
+  const auto exported = views.export_groups(*names, std::chrono::milliseconds(patience.get<int>()));
+  if (!exported) return answer_of(exported.error());
+  nlohmann::ordered_json body{{"view", exported->view},
+                              {"nodes", nlohmann::ordered_json::array()},
+                              {"directory_current", exported->is_directory_current},
+                              {"groups", nlohmann::ordered_json::array()}};
+  for (const auto& group : exported->groups) {
+    auto parts = nlohmann::ordered_json::array();
+    for (const auto& part : group.parts) parts.push_back(codec::to_base64(part));
+    body["nodes"].push_back(group.holder.value());
+    body["groups"].push_back({{"outcome", name_of(group.outcome)},
+                              {"message", group.message},
+                              {"parts", std::move(parts)}});
+  }
+  return json_answer(body);
 }
 
 response send_view_part(const durable::app_views& views, const blocking_request& r) {
@@ -61,6 +89,8 @@ void add_view_routes(router& routes, const std::shared_ptr<durable::app_views>& 
   routes.add("POST", "/admin/v1/groups/{group}/views", blocking_route(work, [views](const auto& r) {
                return describe_view(views->pin_group(r.captured));
              }));
+  routes.add("POST", "/admin/v1/views",
+             blocking_route(work, [views](const auto& r) { return export_groups(*views, r); }));
   routes.add("GET", path,
              blocking_route(work, [views](const auto& r) { return send_view_part(*views, r); }));
   routes.add("PUT", path, blocking_route(work, [views](const auto& r) {

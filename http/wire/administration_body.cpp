@@ -10,7 +10,7 @@ namespace troupe::http {
 
 namespace {
 
-// Enough for a node's report on 10,000 groups, the largest such body.
+// Enough for a node's report on 10,000 groups, or the names of 50,000 in a restore.
 constexpr std::size_t administration_bytes_max = 4U << 20U;
 constexpr std::size_t administration_values_max = 131'072;
 

@@ -116,13 +116,15 @@ TEST_CASE("restore plan: each group goes to one of its voters, if possible the r
   placement::directory cluster;
   const auto add = [&](const std::string& name, std::uint64_t id, placement::node_list voters) {
     cluster.group_ids[name] = raft::group_id{id};
+    cluster.groups[raft::group_id{id}].id = raft::group_id{id};
     cluster.groups[raft::group_id{id}].desired = raft::make_configuration(std::move(voters));
   };
   add("a:0", 10, {node(1), node(2), node(3)});
   add("a:1", 11, {node(2), node(3), node(4)});
-  CHECK(*groups::share_out(cluster, {"a:0", "a:1"}, node(1)) ==
+  CHECK(*groups::share_out(cluster, {"", {{"a:0", {}, {}}, {"a:1", {}, {}}}}, node(1)) ==
         groups::restore_shares{{node(1), {"a:0"}}, {node(4), {"a:1"}}});
-  CHECK(groups::share_out(cluster, {"b"}, node(1)).error().code == error_code::unknown_group);
+  CHECK(groups::share_out(cluster, {"", {{"b", {}, {}}}}, node(1)).error().code ==
+        error_code::unknown_group);
   const groups::restore_plan plan{"backup", {{"a:0", {}, {}}}, "attempt", true};
   CHECK(*groups::decode_plan(groups::encode_plan(plan)) == plan);
 }

@@ -71,6 +71,43 @@ TEST_CASE("one group of a kind is restored alone, and over data only on request"
   CHECK(sums(c) == "1207");
 }
 
+TEST_CASE("a group is restored under another name, without the sessions of the original") {
+  tenant_cluster c(3);
+  fill(c);
+  const backup_path file;
+  REQUIRE(back_up(c.at(1), file.path).message.empty());
+  c.add("tenant:a", "4");
+  CHECK(restore(c.at(1), file.path, {.as = "tenant:old"}).code == error_code::invalid_argument);
+  CHECK_THAT(restore(c.at(1), file.path, {.only = {"tenant:a"}, .as = "counter"}).message,
+             Catch::Contains("must be tenant:KEY"));
+  REQUIRE(restore(c.at(1), file.path, {.only = {"tenant:a"}, .as = "tenant:old"}).message == "");
+  CHECK(c.sum_on(c.at(2), "tenant:old") == "1");
+  CHECK(c.sum_on(c.at(2), "tenant:a") == "5");
+  const auto sessions_of = [&](const std::string& group) {
+    const auto& parts = c.at(1).inside();
+    return parts.states->pin(parts.groups->find(group)->id()).value().records->get("ost");
+  };
+  CHECK(sessions_of("tenant:a"));
+  CHECK_FALSE(sessions_of("tenant:old"));
+}
+
+TEST_CASE("the last node of three saves what it has, and says that writes may be missing") {
+  const backup_path file;
+  {
+    tenant_cluster from(3);
+    fill(from);
+    REQUIRE(sums(from) == "1203");
+    from.stop(node_id{2});
+    from.stop(node_id{3});
+    const auto saved = back_up(from.at(1), file.path, 2s);
+    CHECK(saved.code == error_code::refused);
+    CHECK_THAT(saved.message, Catch::Contains("4 with a warning"));
+  }
+  tenant_cluster to(1);
+  REQUIRE(restore(to.at(1), file.path).message == "");
+  CHECK(sums(to) == "1203");
+}
+
 TEST_CASE("a file that is missing or cut short changes nothing") {
   tenant_cluster c(1);
   fill(c);

@@ -17,7 +17,10 @@ raft::expected<apps_by_name, failure> ask_for_apps(session& s) {
   for (const auto& endpoint : s.client.endpoints()) {
     const auto answer = s.client.ask(endpoint, request);
     if (!answer || (answer->status != 200 && answer->status != 404)) {
-      last = answer ? failure_of(request, *answer) : answer.error();
+      // What a node says tells more than that another is down.
+      if (answer || last.message.empty()) {
+        last = answer ? failure_of(request, *answer) : answer.error();
+      }
       continue;
     }
     has_response = true;
@@ -101,22 +104,11 @@ raft::expected<std::unique_ptr<app_view>, failure> app_view::pin(session& s,
   return raft::unexpected(why);
 }
 
-raft::expected<std::unique_ptr<app_view>, failure> app_view::pin_group(session& s,
-                                                                       const std::string& group) {
-  auto pinned = send_for_json(s, {"POST", group_target(group) + "/views", {}, {}});
-  if (pinned) return std::make_unique<app_view>(s, codec::backup_app{group}, *pinned);
-  auto why = pinned.error();
-  if (why.code == "unknown_group") return std::unique_ptr<app_view>();
-  if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
-  why.message = "group " + group + " was not saved: " + why.message;
-  return raft::unexpected(why);
-}
-
 app_view::app_view(session& s, const codec::backup_app& listed, const nlohmann::json& pinned)
     : app{listed.name, static_cast<std::uint32_t>(pinned.at("nodes").size()),
-          pinned.at("version").get<std::uint32_t>(), listed.has_workers},
-      held_ms(pinned.at("held_ms").get<std::uint64_t>()),
-      is_registered(pinned.at("registered").get<bool>()),
+          pinned.value("version", 0U), listed.has_workers},
+      held_ms(pinned.value("held_ms", std::uint64_t{0})),
+      is_registered(pinned.value("registered", true)),
       session_(s),
       target_("/admin/v1/views/" + http::percent_encode(pinned.at("view").get<std::string>())),
       nodes_(pinned.at("nodes").get<std::vector<std::uint64_t>>()) {}

@@ -34,9 +34,6 @@ class app_view {
  public:
   static raft::expected<std::unique_ptr<app_view>, failure> pin(session& s,
                                                                 const codec::backup_app& app);
-  /// A view of one group of a kind. Null if there is no such group.
-  static raft::expected<std::unique_ptr<app_view>, failure> pin_group(session& s,
-                                                                      const std::string& group);
   app_view(session& s, const codec::backup_app& listed, const nlohmann::json& pinned);
   ~app_view();
   app_view(const app_view&) = delete;

@@ -40,6 +40,8 @@ class backup_file {
 
   outcome open();
   outcome write(std::string_view bytes);
+  /// Drops all but the first `bytes`. False for the standard output, and after a failed write.
+  [[nodiscard]] bool cut_to(std::uint64_t bytes);
   /// Reads the file back, and makes it and its name durable.
   outcome keep();
 
@@ -51,6 +53,7 @@ class backup_file {
   std::string temporary_;
   locked_path file_;
   bool is_unfinished_ = false;
+  bool has_failed_ = false;
   std::uint64_t bytes_ = 0;
 };
 

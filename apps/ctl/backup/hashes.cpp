@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
+#include <span>
 #include <thread>
 #include <utility>
 
 #include "apps/ctl/backup/file.hpp"
+#include "backup/rules/backup_contents.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
@@ -16,6 +19,8 @@ namespace {
 
 /// A node gets one more --timeout for each such number of bytes.
 constexpr std::uint64_t hashed_bytes_per_timeout = 32U << 20U;
+/// A node's snapshots wait while it hashes a batch.
+constexpr std::uint64_t batch_records_max = 100'000;
 /// Replicas converge quickly unless clients are writing.
 constexpr std::chrono::milliseconds compare_timeout{5'000};
 constexpr std::chrono::milliseconds compare_pause{200};
@@ -34,6 +39,7 @@ struct compared_group {
   std::uint64_t verified_at = 0;  ///< by the restoring node; 0 if unknown
   bool is_left_out = false;
   bool is_of_kind = false;
+  std::uint64_t records = 0;
 
   [[nodiscard]] bool is_right(const replica_hash& r) const {
     const auto contradicts = [&r](const replica_hash& other) {
@@ -59,6 +65,17 @@ struct compared_group {
   }
 };
 
+struct hash_batch {
+  std::set<std::string> names{};
+  nlohmann::json found{};
+  bool is_unsupported = false;
+};
+
+std::chrono::milliseconds time_to_hash(const session& s, std::uint64_t backup_bytes) {
+  return static_cast<std::int64_t>(1 + (backup_bytes / hashed_bytes_per_timeout)) *
+         s.client.timeout();
+}
+
 class hash_comparison {
  public:
   hash_comparison(const session& s, const completed_restore& restore)
@@ -72,6 +89,7 @@ class hash_comparison {
     if (restore_.may_differ_in_groups) ask_restoring_node();
     progress_line line;
     bool differs = false;
+    batches_.clear();
     for (std::size_t done = 0; auto& group : groups_) {
       line.show(done++, groups_.size(), "comparing " + group.name);
       if (group.is_settled()) continue;
@@ -97,7 +115,10 @@ class hash_comparison {
   [[nodiscard]] restore_check result() const {
     restore_check check;
     check.new_shards = new_shards_;
-    bool is_right = true;
+    check.failed = not_restored_;
+    check.warned = warned_;
+    // Only the restoring node knows which groups of kinds have failed.
+    bool is_right = knows_indexes_ || std::ranges::none_of(groups_, &compared_group::is_of_kind);
     std::vector<std::string> elsewhere;
     for (const auto& group : groups_) {
       is_right = is_right && group.is_right();
@@ -127,13 +148,44 @@ class hash_comparison {
   compared_group& add(const saved_group& saved) {
     auto& group = groups_.emplace_back(compared_group{saved.group.name, hash_text(saved.hash)});
     group.is_of_kind = saved.is_of_kind;
+    group.records = saved.records;
     for (const auto& endpoint : session_.client.endpoints()) group.replicas.push_back({endpoint});
     return group;
   }
 
+  /// Asks for the following groups of kinds with it. None from a server below feature level 7.
+  std::optional<raft::expected<nlohmann::json, failure>> from_batch(const compared_group& group,
+                                                                    const std::string& endpoint) {
+    auto& batch = batches_[endpoint];
+    if (!batch.is_unsupported && !batch.names.contains(group.name)) {
+      batch = {};
+      std::uint64_t records = 0;
+      for (const auto& next : std::span(groups_).subspan(&group - groups_.data())) {
+        if (batch.names.size() == groups::groups_per_batch || records > batch_records_max) break;
+        if (!next.is_of_kind || (&next != &group && next.is_settled())) continue;
+        batch.names.insert(next.name);
+        records += next.records;
+      }
+      const auto body = nlohmann::json{{"groups", batch.names}}.dump();
+      const auto answer = session_.client.ask(
+          endpoint, {"POST", "/admin/v1/contents", body, {{"Content-Type", "application/json"}}},
+          time_to_hash(session_, restore_.backup_bytes));
+      if (answer) batch.found = read_json<nlohmann::json>(answer->body).value;
+      batch.is_unsupported = !batch.found.contains("groups");  // the request for one names an error
+    }
+    if (batch.is_unsupported) return std::nullopt;
+    const auto found = batch.found.at("groups").value(group.name, nlohmann::json());
+    if (found.contains("hash")) return found;
+    if (!found.is_null()) return std::nullopt;
+    return raft::unexpected<failure>({exit_refused, {}, false, "unknown_group"});
+  }
+
   void ask(const compared_group& group, replica_hash& replica) {
     if (failed_.contains(replica.endpoint)) return;
-    const auto content = content_at(session_, replica.endpoint, group.name, restore_.backup_bytes);
+    const auto batched = group.is_of_kind ? from_batch(group, replica.endpoint) : std::nullopt;
+    const auto content =
+        batched ? *batched
+                : content_at(session_, replica.endpoint, group.name, restore_.backup_bytes);
     if (!content && content.error().code == "unknown_group") {
       ask_restoring_node();
       replica.is_absent = is_placed_ || group.is_of_kind;
@@ -155,6 +207,10 @@ class hash_comparison {
     if (!last.contains("verified") || last.at("backup") != restore_.backup) return;
     knows_indexes_ = true;
     is_placed_ = last.value("placed", false);
+    for (const auto& each : last.value("failed", nlohmann::json::array())) {
+      not_restored_[cell(each.at("group"))] = cell(each.at("message"));
+    }
+    warned_ = last.value("warned", warned_);
     std::map<raft::group_id, const nlohmann::json*> verified;
     for (const auto& each : last.at("verified")) {
       verified.emplace(codec::stored_id_of(cell(each.at("group"))), &each);
@@ -181,13 +237,16 @@ class hash_comparison {
     for (const auto& [endpoint, why] : failed_) {
       print_warning(endpoint + " was not compared: " + why.message);
     }
+    codec::short_listing listing;
     for (const auto& group : groups_) {
       for (const auto& replica : group.replicas) {
         if (replica.found.empty() || group.is_right(replica)) continue;
+        if (group.is_of_kind && !listing.shows(group.name)) continue;
         print_warning("group " + group.name + " has the hash " + replica.found + " at " +
                       replica.endpoint + ", not " + group.wanted);
       }
     }
+    for (const auto& rest : listing.omissions()) print_warning("and so have " + rest);
   }
 
   [[nodiscard]] std::string advice() const {
@@ -195,7 +254,7 @@ class hash_comparison {
       return "A replica is behind or differs from the others. Repeat the command to compare again, "
              "and if it still differs, with --replace";
     }
-    if (failed_.empty()) {
+    if (failed_.empty() && std::ranges::none_of(groups_, &compared_group::is_of_kind)) {
       return "A hash may differ only if clients or health checks have written to its group since. "
              "If none has, repeat the command with --replace";
     }
@@ -212,7 +271,11 @@ class hash_comparison {
   bool has_new_shards_ = false;  ///< they are in `groups_`
   bool knows_indexes_ = false;
   bool is_placed_ = false;
-  std::map<std::string, failure> failed_;  ///< by endpoint
+  std::map<std::string, std::string> not_restored_;
+  std::set<std::string> warned_;
+  // By endpoint.
+  std::map<std::string, failure> failed_;
+  std::map<std::string, hash_batch> batches_;
 };
 
 }  // namespace
@@ -221,8 +284,7 @@ raft::expected<nlohmann::json, failure> content_at(const session& s, const std::
                                                    const std::string& group,
                                                    std::uint64_t backup_bytes) {
   const http_request request{"GET", group_target(group) + "/content", {}, {}};
-  const auto timeouts = static_cast<std::int64_t>(1 + (backup_bytes / hashed_bytes_per_timeout));
-  const auto answer = s.client.ask(endpoint, request, timeouts * s.client.timeout());
+  const auto answer = s.client.ask(endpoint, request, time_to_hash(s, backup_bytes));
   if (!answer) return raft::unexpected(answer.error());
   auto body = read_json<nlohmann::json>(answer->body).value;
   if (answer->status != 200 || !body.contains("hash")) {

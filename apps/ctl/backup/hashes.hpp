@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +34,9 @@ struct restore_check {
   std::vector<std::string> written;   ///< groups that have changed since they were restored
   /// Of the apps whose shard count the restore changed, in place of their saved shards.
   std::vector<saved_group> new_shards;
+  // Of kinds.
+  std::map<std::string, std::string> failed;  ///< with their causes; they are `left_out` too
+  std::set<std::string> warned;               ///< a voter of theirs was down
 };
 
 /// Whether one of the groups belongs to the same app as `group`.

@@ -1,12 +1,11 @@
 #include "apps/ctl/backup/replicas.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
-#include <functional>
-#include <limits>
-#include <set>
 #include <utility>
 
+#include "backup/rules/backup_contents.hpp"
 #include "codec/unnamed_group.hpp"
 
 namespace troupe::apps {
@@ -24,61 +23,23 @@ struct listed_replica {
   }
   [[nodiscard]] std::string name() const { return shown->at("name").get<std::string>(); }
   [[nodiscard]] bool is_unregistered() const { return has_problem(*shown, "unregistered"); }
-  [[nodiscard]] bool is_wrong() const {
-    return has_problem(*shown, "diverged") || has_problem(*shown, "conflict");
-  }
-  /// A running replica does not report it, so any entry may be a command.
-  [[nodiscard]] std::uint64_t last_command() const {
-    return shown->value("last_command", index("last"));
-  }
-  [[nodiscard]] std::set<std::uint64_t> voters() const {
-    std::set<std::uint64_t> all;
+  [[nodiscard]] groups::seen_replica seen() const {
+    groups::seen_replica r{node, index("applied"), index("last"),
+                           shown->value("last_command", index("last"))};
     for (const auto& member : shown->value("members", json::array())) {
-      if (member.value("voter", false)) all.insert(member.at("id").get<std::uint64_t>());
+      if (member.value("voter", false)) r.voters.insert(member.at("id").get<std::uint64_t>());
     }
-    return all;
+    r.is_unregistered = is_unregistered();
+    r.is_wrong = has_problem(*shown, "diverged") || has_problem(*shown, "conflict");
+    r.is_disputed = has_problem(*shown, "no_majority");
+    return r;
   }
 };
 using listed_replicas = std::vector<listed_replica>;
 
-constexpr auto unknown_index = std::numeric_limits<std::uint64_t>::max();
-
-/// No entry after it is committed, because a committed entry is in the logs of a majority of the
-/// voters. unknown_index if that majority may be among the nodes that were not seen.
-std::uint64_t commit_bound(const listed_replicas& replicas, const std::set<std::uint64_t>& voters) {
-  if (voters.empty()) return unknown_index;
-  std::vector<std::uint64_t> ends;
-  for (const auto voter : voters) {
-    const auto seen = std::find_if(replicas.begin(), replicas.end(), [voter](const auto& r) {
-      return r.node == voter && r.index("last") > 0;
-    });
-    ends.push_back(seen == replicas.end() ? unknown_index : seen->index("last"));
-  }
-  std::sort(ends.begin(), ends.end(), std::greater<>());
-  return ends[ends.size() / 2];
-}
-
-std::string missing_writes(const listed_replicas& replicas, const listed_replica& source) {
-  std::uint64_t bound = 0;
-  std::uint64_t last_command = 0;
-  std::set<std::set<std::uint64_t>> configurations;
-  for (const auto& replica : replicas) {
-    last_command = std::max(last_command, replica.last_command());
-    if (replica.index("last") > 0) configurations.insert(replica.voters());
-  }
-  for (const auto& voters : configurations) bound = std::max(bound, commit_bound(replicas, voters));
-  if (bound == unknown_index) {
-    return "too few of its replicas respond, so acknowledged writes may be missing; list all nodes "
-           "in --endpoints";
-  }
-  // Voters that were removed by a change in progress may have committed more.
-  const auto last = configurations.size() > 1 ? last_command : std::min(bound, last_command);
-  const auto applied = source.index("applied");
-  if (last <= applied) return {};
-  return "log entries " + std::to_string(applied + 1) + " to " + std::to_string(last) +
-         " are not applied and cannot be included, so acknowledged writes may be missing; " +
-         (source.is_unregistered() ? "start the nodes with its processor once, then back up again"
-                                   : "see troupectl status");
+std::string with_advice(const groups::backup_source& source) {
+  constexpr std::array advice{"", "; list all nodes in --endpoints", "; see troupectl status"};
+  return source.warning + advice.at(static_cast<std::size_t>(source.advice));
 }
 
 planned_group plan_group(const listed_replicas& replicas, std::size_t listings) {
@@ -88,11 +49,10 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
   const auto impaired = count([](const auto& r) { return is_impaired(*r.shown); });
   const bool has_leader =
       count([](const auto& r) { return r.shown->value("role", "") == "leader"; }) > 0;
-  const auto& newest =
-      *std::max_element(replicas.begin(), replicas.end(), [](const auto& a, const auto& b) {
-        return std::pair(!a.is_wrong(), a.index("applied")) <
-               std::pair(!b.is_wrong(), b.index("applied"));
-      });
+  std::vector<groups::seen_replica> seen;
+  for (const auto& replica : replicas) seen.push_back(replica.seen());
+  const auto source = groups::best_source(seen);
+  const auto& newest = replicas[source.replica];
   planned_group plan;
   plan.is_unregistered =
       count([](const auto& r) { return r.is_unregistered(); }) == replicas.size();
@@ -109,11 +69,7 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
   if (impaired == 0 || (has_leader && impaired < replicas.size())) return plan;
   plan.endpoint = newest.endpoint;
   plan.name_there = newest.name();
-  plan.warning = missing_writes(replicas, newest);
-  if (newest.is_wrong() || has_problem(*newest.shown, "no_majority")) {
-    plan.warning = "its replicas differ, and the backup contains the replica on node " +
-                   std::to_string(newest.node) + (plan.warning.empty() ? "" : "; " + plan.warning);
-  }
+  plan.warning = with_advice(source);
   return plan;
 }
 

@@ -3,21 +3,20 @@
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
-#include <set>
 #include <thread>
 
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
-#include "codec/feature.hpp"
+#include "apps/ctl/backup/kind_batches.hpp"
+#include "backup/rules/backup_contents.hpp"
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
-#include "codec/release.hpp"
-#include "codec/unnamed_group.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
 
+using groups::job_outcome;
 using nlohmann::json;
 using std::chrono::milliseconds;
 using bytes_result = raft::expected<std::string, failure>;
@@ -32,44 +31,35 @@ constexpr int copy_timeouts = 180;
 /// Elections add entries without changing data. Beyond this many, comparing is not worthwhile.
 constexpr std::uint64_t idle_entries_max = 100;
 
-/// The highest feature level of any group, as backup_head::level.
-std::uint32_t level_to_record(const std::vector<group_listing>& listings) {
-  std::uint32_t level = 0;
-  for (const auto& listing : listings) {
-    for (const auto& group : listing.body.at("groups")) {
-      level = std::max(level, group.value("level", std::uint32_t{0}));
-    }
-  }
-  return level < codec::backup_level_min ? 0 : level;
-}
-
 class backup_run {
  public:
   backup_run(session& s, const wanted_backup& wanted)
       : session_(s), wanted_(wanted), file_(wanted.file), earlier_(read_backup(wanted.earlier)) {}
 
-  raft::expected<std::vector<saved_group>, failure> carry_out() {
+  raft::expected<saved_backup, failure> carry_out() {
     auto done = file_.open();
     if (done) done = file_.write(writer_.begin(wanted_.plan.head));
     if (done && !wanted_.earlier.empty()) check_earlier();
     for (const auto& view : wanted_.plan.views) {
       for (std::uint32_t shard = 0; done && shard < view->app.shard_count; ++shard) {
         const auto& app = view->app;
-        done = save_shard(codec::shard_group_name(app.name, shard, app.shard_count), *view, shard);
+        const auto group = codec::shard_group_name(app.name, shard, app.shard_count);
+        done = save_shard(group, view.get(), shard);
       }
     }
     for (const auto& group : wanted_.plan.head.groups) {
-      if (done && wanted_.plan.groups.contains(group)) done = save(group);
-      if (done && codec::is_of_kind(wanted_.plan.head.apps, group)) done = save_of_kind(group);
+      if (done && wanted_.plan.groups.contains(group)) done = save_with_retries(group);
     }
+    if (done) done = save_kinds();
     if (done) done = check_level();
     if (done) done = file_.write(writer_.end());
     if (done) done = file_.keep();
     if (!done) return raft::unexpected(done.error());
     line_.clear();
-    report();
-    notify_nodes();
-    return saved_;
+    auto incomplete = warn();
+    report(incomplete);
+    if (incomplete.empty()) notify_nodes();
+    return saved_backup{saved_, std::move(incomplete), of_kinds_.groups(job_outcome::failed)};
   }
 
  private:
@@ -86,9 +76,7 @@ class backup_run {
 
   /// For their metric. The backup is valid even if a node is down, or too old to have the route.
   void notify_nodes() const {
-    const auto is_complete = [](const auto& group) { return group.second.warning.empty(); };
-    const auto& plan = wanted_.plan;
-    if (!plan.is_of_all_groups || !std::ranges::all_of(plan.groups, is_complete)) return;
+    if (!wanted_.plan.is_of_all_groups) return;
     for (const auto& endpoint : session_.client.endpoints()) {
       static_cast<void>(session_.client.ask(endpoint, {"POST", "/admin/v1/last-backup", {}, {}},
                                             session_.client.read_timeout()));
@@ -211,7 +199,7 @@ class backup_run {
     }
   }
 
-  outcome save(const std::string& group) {
+  outcome save(const std::string& group, bool& has_source) {
     const auto& planned = wanted_.plan.groups.at(group);
     if (!planned.endpoint.empty()) return transfer(group, planned.endpoint, planned.name_there);
     const auto committed = committed_in(group);
@@ -220,30 +208,85 @@ class backup_run {
     if (!endpoint) {
       return raft::unexpected<failure>(endpoint.error());
     }
+    has_source = true;
     if (const auto same = unchanged(*endpoint, *committed)) return copy_from_earlier(*same);
     return transfer(group, *endpoint, group);
   }
 
-  outcome save_of_kind(const std::string& group) {
-    const auto view = app_view::pin_group(session_, group);
-    if (!view) return raft::unexpected(view.error());
-    outcome done;
-    if (*view) {
-      done = save_shard(group, **view, 0);
-    } else {
+  /// The file and the writer as they were before a group.
+  struct checkpoint {
+    codec::backup_writer writer;
+    std::uint64_t bytes = 0;
+    std::size_t groups = 0;
+  };
+  [[nodiscard]] checkpoint current() const { return {writer_, file_.bytes(), saved_.size()}; }
+  [[nodiscard]] bool go_back_to(const checkpoint& before) {
+    if (!file_.cut_to(before.bytes)) return false;
+    writer_ = before.writer;
+    saved_.resize(before.groups);
+    return true;
+  }
+
+  /// Starts again on another endpoint if the chosen one fails.
+  outcome save_with_retries(const std::string& group) {
+    const auto before = current();
+    for (int reads = 1;; ++reads) {
+      bool has_source = false;
+      auto done = save(group, has_source);
+      const bool may_repeat = !done && done.error().exit_code != exit_refused && has_source &&
+                              reads < groups::group_reads_max;
+      if (!may_repeat || !go_back_to(before)) return done;
+    }
+  }
+
+  outcome save_kinds() {
+    const auto& names = wanted_.plan.head.groups;
+    kind_batches batches(session_, wanted_.plan.endpoints, is_directory_current_);
+    while (saved_.size() < names.size()) {
+      const auto first = saved_.size();
+      auto batch = batches.pin(std::span(names).subspan(first),
+                               groups::patience_for_batch(session_.client.timeout(), of_kinds_));
+      if (!batch) return raft::unexpected(batch.error());
+      is_directory_current_ = is_directory_current_ && batch->is_directory_current;
+      // After a group that has to be read again, the rest of the batch is pinned again too.
+      for (std::uint32_t i = 0; i < batch->groups.size() && saved_.size() == first + i; ++i) {
+        auto done =
+            save_of_kind(names[first + i], std::move(batch->groups[i]), batch->view.get(), i);
+        if (!done) return done;
+      }
+    }
+    return {};
+  }
+
+  outcome save_of_kind(const std::string& group, exported_group exported, app_view* view,
+                       std::uint32_t shard) {
+    const auto before = current();
+    auto done = exported.has_state() ? save_shard(group, view, shard, exported.parts) : outcome();
+    if (!done) {
+      if (!go_back_to(before)) return done;
+      if (++failed_reads_ < groups::group_reads_max) return {};
+      exported = {job_outcome::failed, done.error().message};
+    }
+    failed_reads_ = 0;
+    if (!exported.has_state()) {
       saved_.push_back({{group, {}, {}}});
       done = file_.write(writer_.begin_group(saved_.back().group));
       if (done) done = file_.write(writer_.end_group(0, 0));
     }
     saved_.back().is_of_kind = true;
+    of_kinds_.add(group, exported.outcome, exported.message);
     return done;
   }
 
-  outcome save_shard(const std::string& group, const app_view& view, std::uint32_t shard) {
+  outcome save_shard(const std::string& group, app_view* view, std::uint32_t shard,
+                     const std::vector<std::string>& first_parts = {}) {
     return save_parts(group, [&](std::uint64_t number) -> bytes_result {
+      if (number < first_parts.size()) return first_parts[number];
+      if (view == nullptr) return std::string();  // reported as malformed
+      view->keep();
       for (const auto& each : wanted_.plan.views) each->keep();
       auto part =
-          session_.client.send({"GET", view.part_target(shard) + std::to_string(number), {}, {}});
+          session_.client.send({"GET", view->part_target(shard) + std::to_string(number), {}, {}});
       if (part) return std::move(part->body);
       return backup_fails(part.error().exit_code, group + ": " + part.error().message);
     });
@@ -313,7 +356,29 @@ class backup_run {
     }
   }
 
-  void report() const {
+  /// Returns the groups and kinds that may be missing writes.
+  [[nodiscard]] std::vector<std::string> warn() const {
+    std::vector<std::string> incomplete;
+    for (const auto& [name, planned] : wanted_.plan.groups) {
+      if (planned.warning.empty()) continue;
+      print_warning(name + (planned.is_empty ? " is skipped: " : ": ") + planned.warning);
+      incomplete.push_back(name);
+    }
+    for (const auto each : {job_outcome::warned, job_outcome::failed}) {
+      for (const auto& line : of_kinds_.lines(each)) print_warning(line);
+      for (auto& group : of_kinds_.groups(each)) {
+        const bool has_kind =
+            wanted_.plan.groups.contains(std::string(codec::kind_named_by(group)));
+        if (!has_kind) incomplete.push_back(std::move(group));
+      }
+    }
+    if (is_directory_current_) return incomplete;
+    print_warning(std::string(groups::stale_directory_warning));
+    incomplete.emplace_back(codec::directory_group_name);
+    return incomplete;
+  }
+
+  void report(const std::vector<std::string>& incomplete) const {
     auto& out = file_.is_output() ? std::cerr : std::cout;
     auto summary = bytes_text(file_.bytes()) + " in " + wanted_.file;
     const auto same =
@@ -332,11 +397,9 @@ class backup_run {
                               {"version", view->app.version},
                               {"held_ms", view->held_ms}});
     }
-    std::vector<std::string> incomplete;
-    for (const auto& [name, planned] : wanted_.plan.groups) {
-      if (planned.warning.empty()) continue;
-      print_warning(name + (planned.is_empty ? " is skipped: " : ": ") + planned.warning);
-      incomplete.push_back(name);
+    if (std::ranges::any_of(saved_, &saved_group::is_of_kind)) {
+      summary += "; kinds: " + of_kinds_.summary("saved");
+      add_outcomes(of_kinds_, more);
     }
     if (!incomplete.empty()) {
       summary += "; may be incomplete: " + names_text(incomplete);
@@ -352,188 +415,15 @@ class backup_run {
   codec::backup_reader earlier_;
   std::vector<saved_group> earlier_groups_;
   std::vector<saved_group> saved_;
+  groups::job_report of_kinds_;
+  int failed_reads_ = 0;  ///< of the next group of a kind
+  bool is_directory_current_ = wanted_.plan.is_directory_current;
   progress_line line_;
 };
 
-/// Replaces the shards that the endpoints list with a view of each of the `apps`.
-outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan) {
-  for (const auto& [name, planned] : plan.groups) {
-    const std::string app(codec::app_of_shard(name));
-    if (app == name || apps.contains(app)) continue;
-    if (!planned.is_unregistered) {
-      return backup_fails(exit_refused, "shard " + name +
-                                            " cannot be saved: the directory does not know it. Run "
-                                            "troupectl rescue --adopt, or select the other groups "
-                                            "with --group");
-    }
-    // It takes no writes and cannot be adopted, so it must not block every later backup.
-    print_warning(name + " is skipped: no node runs it, and the directory does not know it");
-  }
-  std::erase_if(plan.groups,
-                [](const auto& group) { return codec::app_of_shard(group.first) != group.first; });
-  for (const auto& [name, app] : apps) {
-    if (app.shard_count != 1) continue;
-    if (!plan.groups.contains(name)) {
-      return backup_fails(exit_unreachable, "no endpoint has a replica of app " + name +
-                                                "; list all nodes in --endpoints");
-    }
-    if (app.has_workers && !plan.groups.at(name).is_empty) plan.head.apps.push_back(app);
-  }
-  for (const auto& [name, app] : apps) {
-    const auto count = app.shard_count;
-    if (count <= 1) continue;
-    auto view = app_view::pin(s, app);
-    if (!view) return raft::unexpected(view.error());
-    if ((*view)->app.shard_count != count) {
-      return backup_fails(exit_unreachable,
-                          "app " + name + " was just resharded; run the command again");
-    }
-    plan.groups.erase(name);  // an endpoint may have listed its only shard before a resharding
-    plan.head.apps.push_back((*view)->app);
-    for (std::uint32_t shard = 0; shard < count; ++shard) {
-      plan.head.groups.push_back(codec::shard_group_name(name, shard, count));
-      if (!(*view)->is_registered) plan.head.unregistered.push_back(plan.head.groups.back());
-    }
-    plan.views.push_back(*std::move(view));
-  }
-  return {};
-}
-
-/// Appends the groups of the kinds among `apps` that the `names` select, or all without names.
-outcome plan_kinds(session& s, const apps_by_name& apps, const std::vector<std::string>& names,
-                   const std::set<std::string>& unregistered, codec::backup_head& head) {
-  const std::set<std::string> named(names.begin(), names.end());
-  for (const auto& [kind, app] : apps) {
-    if (!app.is_kind()) continue;
-    const auto groups = ask_for_groups(s, kind);
-    if (!groups) return raft::unexpected(groups.error());
-    for (const auto& name : named) {
-      if (codec::kind_named_by(name) != kind || std::ranges::binary_search(*groups, name)) continue;
-      return backup_fails(exit_refused, "group " + name + " does not exist");
-    }
-    head.apps.push_back(app);
-    head.apps.back().is_partial = !named.empty() && !named.contains(kind);
-    head.level = std::max(head.level, static_cast<std::uint32_t>(codec::feature::kinds));
-    for (const auto& group : *groups) {
-      if (head.apps.back().is_partial && !named.contains(group)) continue;
-      head.groups.push_back(group);
-      if (unregistered.contains(kind)) head.unregistered.push_back(group);
-    }
-  }
-  return {};
-}
-
-/// The kinds that some endpoint stores, and none runs.
-std::set<std::string> unregistered_kinds(const std::vector<group_listing>& listings) {
-  std::map<std::string, bool> is_run;
-  for (const auto& listing : listings) {
-    for (const auto* list : {"groups", "unregistered"}) {
-      if (!listing.body.contains(list)) continue;
-      for (const auto& group : listing.body.at(list)) {
-        if (group.contains("kind")) is_run[group.at("kind")] |= std::string_view(list) == "groups";
-      }
-    }
-  }
-  std::set<std::string> kinds;
-  for (const auto& [kind, runs] : is_run) {
-    if (!runs) kinds.insert(kind);
-  }
-  return kinds;
-}
-
-/// Gives a kind the warning of the first of its groups that may be incomplete or is left out.
-/// `listed` is what the endpoints have reported of each group.
-void warn_of_kinds(const std::vector<group_listing>& listings,
-                   const std::map<std::string, planned_group>& listed, backup_plan& plan) {
-  const auto warn = [&plan](const std::string& group, const std::string& why) {
-    const std::string kind(codec::kind_named_by(group));
-    plan.groups.try_emplace(kind, planned_group{.warning = group + ": " + why});
-  };
-  for (const auto& group : plan.head.unregistered) {
-    const auto found = listed.find(group);
-    if (found == listed.end() || !codec::is_of_kind(plan.head.apps, group)) continue;
-    if (!found->second.is_empty && !found->second.warning.empty()) {
-      warn(group, found->second.warning);
-    }
-  }
-  auto whole = plan.head.apps;
-  std::erase_if(whole, [](const auto& app) { return app.is_partial; });
-  for (const auto& listing : listings) {
-    for (const auto& replica : listing.body.value("unknown", nlohmann::json::array())) {
-      const auto name = replica.at("name").get<std::string>();
-      if (replica.value("group_known", true) || !codec::is_of_kind(whole, name)) continue;
-      warn(name, "is left out, because the directory does not know it; see troupectl doctor");
-    }
-  }
-}
-
 }  // namespace
 
-raft::expected<backup_plan, failure> plan_backup(session& s,
-                                                 const std::vector<std::string>& groups) {
-  const auto node = send_for_json(s, {"GET", "/admin/v1/node", {}, {}});
-  if (!node) {
-    return raft::unexpected<failure>(node.error());
-  }
-  const auto listings = list_groups_at(s, s.client.endpoints());
-  if (listings.empty()) {
-    return backup_fails(exit_unreachable,
-                        "no endpoint returned its group list; see troupectl status");
-  }
-  auto apps = ask_for_apps(s);
-  if (!apps) return raft::unexpected(apps.error());
-  std::vector<codec::backup_app> all_apps;
-  for (const auto& [name, app] : *apps) all_apps.push_back(app);
-  if (auto whole = check_whole_apps(groups, all_apps); !whole) {
-    return raft::unexpected(whole.error());
-  }
-  std::erase_if(*apps, [&](const auto& app) {
-    return !groups.empty() && std::ranges::count(groups, app.first, codec::app_of_shard) == 0;
-  });
-  backup_plan plan{{}, plan_groups(listings)};
-  plan.is_of_all_groups = groups.empty();
-  const auto is_named = [](const std::string& group, const std::string& name) {
-    return codec::stored_id_of(group) == codec::stored_id_of(name);
-  };
-  for (const auto& name : groups) {
-    if (apps->contains(name) || apps->contains(std::string(codec::kind_named_by(name)))) continue;
-    const auto found = std::find_if(plan.groups.begin(), plan.groups.end(),
-                                    [&](const auto& g) { return is_named(g.first, name); });
-    if (found == plan.groups.end()) {
-      return backup_fails(exit_refused, "group " + name + " does not exist");
-    }
-    if (found->second.is_empty) {
-      return backup_fails(exit_refused, "no endpoint has applied any entry of group " + name);
-    }
-  }
-  std::erase_if(plan.groups, [&](const auto& g) {
-    return !groups.empty() && std::none_of(groups.begin(), groups.end(), [&](const auto& name) {
-      return is_named(g.first, name);
-    });
-  });
-  plan.apps = *apps;
-  if (auto planned = plan_apps(s, *apps, plan); !planned) {
-    return raft::unexpected(explain_by_resharding(s, *apps, planned.error()));
-  }
-  auto& head = plan.head;
-  head.made_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                                            milliseconds{1});
-  head.cluster = node->at("cluster").get<std::string>();
-  head.program = codec::release_version();
-  head.level = level_to_record(listings);
-  for (const auto& [name, planned] : plan.groups) {
-    if (planned.is_empty) continue;
-    head.groups.push_back(name);
-    if (planned.is_unregistered) head.unregistered.push_back(name);
-  }
-  const auto planned = plan_kinds(s, *apps, groups, unregistered_kinds(listings), head);
-  if (!planned) return raft::unexpected(planned.error());
-  warn_of_kinds(listings, plan_groups(listings), plan);
-  return plan;
-}
-
-raft::expected<std::vector<saved_group>, failure> save_backup(session& s,
-                                                              const wanted_backup& wanted) {
+raft::expected<saved_backup, failure> save_backup(session& s, const wanted_backup& wanted) {
   auto saved = backup_run(s, wanted).carry_out();
   if (saved) return saved;
   return raft::unexpected(explain_by_resharding(s, wanted.plan.apps, saved.error()));

@@ -2,26 +2,13 @@
 // schedules and retention.
 #pragma once
 
-#include <map>
 #include <string>
 #include <vector>
 
-#include "apps/ctl/backup/app_view.hpp"
-#include "apps/ctl/backup/replicas.hpp"
+#include "apps/ctl/backup/planning.hpp"
 #include "apps/ctl/backup_report.hpp"
 
 namespace troupe::apps {
-
-struct backup_plan {
-  codec::backup_head head;
-  /// Those in the head, empty ones, and each kind that has a warning.
-  std::map<std::string, planned_group> groups;
-  /// Of the apps with several shards. Their shards come first in the head, and the groups of kinds
-  /// last. Neither are in `groups`.
-  std::vector<std::shared_ptr<app_view>> views{};
-  bool is_of_all_groups = false;
-  apps_by_name apps{};  ///< the selected ones, as they were when the backup began
-};
 
 struct wanted_backup {
   std::string file;
@@ -32,11 +19,13 @@ struct wanted_backup {
   bool needs_leaders = false;
 };
 
-/// Plans a backup that starts now. Empty `groups` means all groups.
-raft::expected<backup_plan, failure> plan_backup(session& s,
-                                                 const std::vector<std::string>& groups);
+struct saved_backup {
+  std::vector<saved_group> groups;
+  std::vector<std::string> incomplete{};  ///< the groups and kinds that may be missing writes
+  std::vector<std::string> failed{};      ///< those of them that the file has no state of
+};
+
 /// Writes the file and prints a summary of its contents.
-raft::expected<std::vector<saved_group>, failure> save_backup(session& s,
-                                                              const wanted_backup& wanted);
+raft::expected<saved_backup, failure> save_backup(session& s, const wanted_backup& wanted);
 
 }  // namespace troupe::apps

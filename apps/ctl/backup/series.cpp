@@ -119,16 +119,12 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
   if (!saved) return raft::unexpected(saved.error());
   if (groups.empty()) write_full_list(directory_, in_series);
   // An older file may be the last one with all of a group's writes.
-  std::vector<std::string> incomplete;
-  for (const auto& [group, planned] : plan->groups) {
-    if (!planned.warning.empty()) incomplete.push_back(group);
-  }
-  if (!incomplete.empty()) {
+  if (!saved->incomplete.empty()) {
     return backup_fails(exit_refused, name + " was saved but may be missing writes to " +
-                                          names_text(incomplete) +
+                                          names_text(saved->incomplete) +
                                           ", so no old backup was deleted");
   }
-  return old->size() < keep_ ? outcome() : thin_out(*old, *saved);
+  return old->size() < keep_ ? outcome() : thin_out(*old, saved->groups);
 }
 
 outcome backup_series::thin_out(const numbered& old, const std::vector<saved_group>& now) const {

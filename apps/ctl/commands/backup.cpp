@@ -34,7 +34,10 @@ outcome back_up_to_file(session& s, const backup_arguments& given) {
   const auto plan = plan_backup(s, given.groups);
   if (!plan) return raft::unexpected(plan.error());
   const auto saved = save_backup(s, {given.path, *plan});
-  return saved ? outcome() : raft::unexpected(saved.error());
+  if (!saved) return raft::unexpected(saved.error());
+  if (saved->failed.empty()) return {};
+  return backup_fails(exit_unreachable, "the backup has all groups except " +
+                                            names_text(saved->failed) + "; see troupectl doctor");
 }
 
 [[noreturn]] void repeat_backups(const backup_series& series, std::chrono::seconds every,

@@ -3,60 +3,46 @@
 // up-to-date log.
 // docs/how-to/recover.md.
 #include <algorithm>
+#include <functional>
 #include <iostream>
-#include <map>
 #include <set>
 #include <span>
 #include <thread>
 
+#include "apps/ctl/backup_report.hpp"
 #include "apps/ctl/discovery.hpp"
-#include "apps/ctl/group_change.hpp"
-#include "apps/ctl/rescue_placement.hpp"
+#include "apps/ctl/rescue_survey.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
-#include "backup/best_survivor.hpp"
-#include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"
 
 namespace troupe::apps {
 namespace {
 
+using groups::rescue_action;
 using nlohmann::json;
 
 constexpr std::chrono::milliseconds rescue_pause{100};
 
 struct rescue_arguments {
   bool is_confirmed = false;
-  placement_choices choices;
+  groups::rescue_decisions choices;
 };
 
-/// One surviving node's replica of one group.
-struct survivor {
-  std::string group;
-  std::string endpoint;
-  std::uint64_t node = 0;
-  std::string quorum;
-  std::pair<std::uint64_t, std::uint64_t> log_end;  ///< term and index: Raft §5.4.1
-  node_numbers reached;
-  node_numbers lost;
-  std::string plan;
-  bool is_copy = false;
-
-  friend bool operator==(const survivor&, const survivor&) = default;
-};
-using survivors = std::vector<survivor>;
-
+/// What the operator confirms.
 struct rescue_plan {
-  survivors groups;  ///< the best of each group that has no quorum; the directory comes first
-  placement_remains placement;
+  json groups = json::array();  ///< as in the JSON output
+  groups::node_set lost{};
+  bool is_placed = false;
+  // Groups that the directory does not know.
+  std::vector<std::string> adopted{};
+  std::vector<std::string> unknown{};
+  // Shards without survivors.
+  std::vector<std::string> recreated{};
+  std::vector<std::string> abandoned{};
 
-  [[nodiscard]] node_numbers lost() const {
-    auto nodes = placement.lost;
-    for (const auto& each : groups) nodes.insert(each.lost.begin(), each.lost.end());
-    return nodes;
-  }
   friend bool operator==(const rescue_plan&, const rescue_plan&) = default;
 };
 
@@ -64,208 +50,222 @@ raft::unexpected<failure> not_yet(std::string why) {
   return raft::unexpected<failure>({exit_unreachable, std::move(why), true});
 }
 
-std::vector<raft::node_id> node_ids_of(const node_numbers& numbers) {
-  std::vector<raft::node_id> ids;
-  for (const auto number : numbers) ids.emplace_back(number);
-  return ids;
+template <class Nodes>
+std::set<std::uint64_t> numbers_of(const Nodes& nodes) {
+  std::set<std::uint64_t> numbers;
+  for (const auto id : nodes) numbers.insert(id.value());
+  return numbers;
 }
 
-raft::expected<survivor, failure> best_survivor(const survivors& all,
-                                                const node_numbers& without_replica) {
-  std::vector<rescue_view> views;
-  for (const auto& each : all) {
-    auto quorum = each.quorum == "fading" ? quorum_state::fading : quorum_state::lost;
-    if (each.quorum == "present") quorum = quorum_state::present;
-    views.push_back({raft::node_id{each.node}, quorum, raft::log_index{each.log_end.second},
-                     raft::term{each.log_end.first}, node_ids_of(each.reached),
-                     node_ids_of(each.lost), each.plan, each.is_copy});
+/// "2, 3"
+std::string node_list_text(const json& numbers) {
+  std::string text;
+  for (const auto& number : numbers) text += (text.empty() ? "" : ", ") + cell(number);
+  return text;
+}
+
+/// Without placement, the directory is shown only if it is all that needs a rescue.
+json describe_rescues(std::vector<groups::due_rescue> rescues, bool is_placed) {
+  const auto is_other = [](const auto& each) { return each.group != codec::directory_group_name; };
+  const auto others = std::ranges::stable_partition(rescues, std::not_fn(is_other));
+  auto shown = json::array();
+  for (const auto& [group, best] :
+       is_placed || others.empty() ? std::span(rescues) : std::span(others)) {
+    shown.push_back({{"group", codec::split_exact_name(group).name},
+                     {"members", numbers_of(best.reached)},
+                     {"lost", numbers_of(best.lost)},
+                     {"node", best.self.value()},
+                     {"last_index", best.last_index.value()}});
   }
-  const auto best = groups::best_survivor(views, node_ids_of(without_replica));
-  if (!best) return not_yet(all.front().group + ": " + best.error());
-  return all[*best];
+  return shown;
 }
 
 class rescue_run {
  public:
-  rescue_run(session& s, const rescue_arguments& given) : session_(s), given_(given) {}
+  rescue_run(session& s, const rescue_arguments& given)
+      : session_(s), is_confirmed_(given.is_confirmed), decided_(given.choices) {}
 
   outcome run() {
-    const auto plan = with_retries([&] { return survey(); });
-    if (!plan) return raft::unexpected<failure>(plan.error());
-    const auto& placement = plan->placement;
-    if (plan->groups.empty() && !placement.needs_reset()) {
-      warn_of_remains(placement);
-      if (placement.is_paused) {
+    if (auto planned = make_plan(); !planned) return planned;
+    if (needs_.due.empty() && !needs_.needs_reset) {
+      if (!needs_.troubles.empty()) return report_troubles();
+      warn_of_remains();
+      if (cluster_.is_paused)
         std::cerr << "Placement is paused until: troupectl placement resume\n";
-      }
-      return placement.abandoned.empty()
-                 ? print_result(*plan, "nothing to do: every group has a quorum")
-                 : without_survivors(placement);
+      return plan_.abandoned.empty() ? print_result("nothing to do: every group has a quorum")
+                                     : without_survivors();
     }
-    warn(*plan);
-    if (!given_.is_confirmed) {
-      if (auto confirmed = confirm(*plan); !confirmed) return confirmed;
+    warn();
+    if (auto confirmed = is_confirmed_ ? outcome() : confirm(); !confirmed) return confirmed;
+    decided_.lost = plan_.lost;
+    const auto last = carry_out();
+    line_.clear();
+    if (!last) return unfinished(last.error());
+    if (*last == rescue_action::fail) return report_troubles();
+    const auto recreated = std::set(plan_.recreated.begin(), plan_.recreated.end());
+    plan_.abandoned.clear();
+    for (const auto& [group, nodes] : cluster_.facts.without_survivors) {
+      if (!recreated.contains(group)) plan_.abandoned.push_back(group);
     }
-    if (auto done = carry_out(*plan); !done) return unfinished(done.error());
-    if (!placement.abandoned.empty()) return without_survivors(placement);
+    if (!plan_.abandoned.empty()) return without_survivors();
     return print_result(
-        *plan,
         std::string("rescued. Keep what is left of the lost nodes' data, which may have later "
                     "writes. Add nodes with empty data directories: troupectl member add") +
-            (placement.is_enabled ? ". Then: troupectl placement resume" : ""));
+        (plan_.is_placed ? ". Then: troupectl placement resume" : ""));
   }
 
  private:
-  /// Nodes need an election timeout to detect lost peers, and some time to load their groups.
-  template <class Attempt>
-  [[nodiscard]] auto with_retries(const Attempt& attempt) const -> decltype(attempt()) {
-    const auto end = cluster_client::clock::now() + session_.client.timeout();
-    for (;;) {
-      auto done = attempt();
-      if (done || !done.error().may_pass || cluster_client::clock::now() > end) return done;
-      std::this_thread::sleep_for(rescue_pause);
-    }
+  [[nodiscard]] cluster_client::clock::time_point timeout_from_now() const {
+    return cluster_client::clock::now() + session_.client.timeout();
   }
 
-  [[nodiscard]] raft::expected<json, failure> ask(const std::string& endpoint,
-                                                  const http_request& request) const {
-    const auto answer = session_.client.ask(endpoint, request);
-    if (!answer) return raft::unexpected<failure>(answer.error());
-    if (answer->status == 200) return read_json<json>(answer->body).value;
-    auto why = failure_of(request, *answer);
-    why.message = endpoint + request.target + ": " + why.message;
-    return raft::unexpected<failure>(why);
-  }
-
-  outcome carry_out(const rescue_plan& plan) {
-    auto rest = std::span(plan.groups);
-    if (!rest.empty() && rest.front().group == codec::directory_group_name) {
-      if (auto done = rescue_groups(rest.first(1)); !done) return done;
-      rest = rest.subspan(1);
-    }
-    if (!plan.placement.is_enabled) return rescue_groups(rest);
-    auto done = pause_for_rescue(session_, plan.lost());
-    if (done) done = rescue_groups(rest);
-    if (done) done = reset_after_rescue(session_, plan.placement, plan.lost());
-    return done;
-  }
-
-  [[nodiscard]] outcome rescue_groups(std::span<const survivor> plan) const {
-    for (const auto& each : plan) {
-      const auto done = ask(each.endpoint, {"POST",
-                                            group_target(each.group) + "/rescue",
-                                            json{{"plan", each.plan}}.dump(),
-                                            {{"Content-Type", "application/json"}}});
-      if (!done) return raft::unexpected<failure>(done.error());
-    }
-    for (const auto& each : plan) {
-      if (auto done = with_retries([&] { return accepts_writes(each); }); !done) return done;
-    }
+  outcome survey() {
+    auto found = survey_cluster(session_, decided_.adopts);
+    if (!found) return raft::unexpected(found.error());
+    cluster_ = *std::move(found);
     return {};
   }
 
   /// Discovery only adds nodes to ask. Which nodes are lost is decided by the survivors' own links.
-  raft::expected<rescue_plan, failure> survey() {
+  outcome try_plan() {
     nodes_ = discover_nodes(session_.client);
-    const auto groups = groups_meant(session_, {});
-    if (!groups) return raft::unexpected<failure>(groups.error());
-    auto endpoints = session_.client.endpoints();
-    std::erase_if(endpoints, [&](const auto& endpoint) {
-      return !session_.client.ask(endpoint, {"GET", "/health/live", {}, {}});
-    });
-    const auto placement = ask_for_remains(session_, endpoints, given_.choices);
-    if (!placement) return raft::unexpected<failure>(placement.error());
-    if (placement->is_enabled) return survey_placed(*placement, endpoints);
-    rescue_plan plan;
-    for (const auto& group : *groups) {
-      const auto best = survey(group, endpoints);
-      if (!best) return raft::unexpected<failure>(best.error());
-      if (best->quorum != "present") plan.groups.push_back(*best);
+    if (auto surveyed = survey(); !surveyed) return surveyed;
+    const auto& facts = cluster_.facts;
+    if (!facts.is_placed && (decided_.adopts || decided_.recreates)) {
+      return raft::unexpected<failure>(
+          {exit_refused, "--adopt and --recreate-empty apply only when placement is enabled"});
     }
-    // The nodes rescue the directory with any other group. The cluster may also have none.
-    if (plan.groups.empty()) {
-      const auto best = survey(std::string(codec::directory_group_name), endpoints);
-      if (best && best->quorum != "present") plan.groups.push_back(*best);
+    needs_ = groups::assess_rescue(facts, decided_, history_);
+    if (needs_.is_hopeless) {
+      return raft::unexpected<failure>({exit_refused, needs_.obstacle + "; see troupectl restore"});
     }
-    return plan;
+    if (!needs_.obstacle.empty()) return not_yet(needs_.obstacle);
+    plan_ = {describe_rescues(needs_.due, facts.is_placed), needs_.lost, facts.is_placed};
+    (decided_.adopts ? plan_.adopted : plan_.unknown) = facts.unknown;
+    for (const auto& [group, nodes] : facts.without_survivors) {
+      (decided_.recreates ? plan_.recreated : plan_.abandoned).push_back(group);
+    }
+    return {};
   }
 
-  [[nodiscard]] raft::expected<rescue_plan, failure> survey_placed(
-      const placement_remains& placement, const std::vector<std::string>& endpoints) const {
-    std::map<std::uint64_t, std::string> endpoint_of;
-    for (const auto& endpoint : endpoints) {
-      const auto node = ask(endpoint, {"GET", "/admin/v1/node", {}, {}});
-      if (!node) return raft::unexpected<failure>(node.error());
-      endpoint_of.emplace(node->at("id").get<std::uint64_t>(), endpoint);
+  /// Nodes need an election timeout to detect lost peers, and some time to load their groups.
+  outcome make_plan() {
+    for (const auto end = timeout_from_now();; std::this_thread::sleep_for(rescue_pause)) {
+      auto done = try_plan();
+      const bool is_final = done ? needs_.troubles.empty() : !done.error().may_pass;
+      if (is_final || cluster_client::clock::now() > end) return done;
     }
-    rescue_plan plan{{}, placement};
-    const auto directory = survey(std::string(codec::directory_group_name), endpoints);
-    if (!directory) return raft::unexpected<failure>(directory.error());
-    if (directory->quorum != "present") plan.groups.push_back(*directory);
-    for (const auto node : placement.reached) {
-      if (endpoint_of.contains(node)) continue;
-      return not_yet("node " + std::to_string(node) + " is running: add it to --endpoints");
-    }
-    for (const auto& [group, nodes] : placement.groups) {
-      if (group == codec::directory_group_name || nodes.empty()) continue;
-      std::vector<std::string> holders;
-      auto others = placement.reached;
-      for (const auto node : nodes) {
-        if (others.erase(node) > 0) holders.push_back(endpoint_of.at(node));
+  }
+
+  /// The prompt may stay open for a long time, so check that the confirmed plan still holds.
+  outcome confirm() {
+    if (auto confirmed = ask_to_confirm("remove them"); !confirmed) return confirmed;
+    const auto shown = plan_;
+    if (try_plan() && plan_ == shown) return {};
+    return not_yet(
+        "the cluster changed after the plan was shown. Nothing was changed; run the command again");
+  }
+
+  /// Returns the step that ends the rescue. The timeout counts from the last progress.
+  raft::expected<rescue_action, failure> carry_out() {
+    auto end = timeout_from_now();
+    std::size_t fewest_troubles = SIZE_MAX;
+    for (outcome surveyed;; surveyed = survey()) {
+      if (!surveyed && (!surveyed.error().may_pass || cluster_client::clock::now() > end)) {
+        return raft::unexpected(surveyed.error());
       }
-      const auto best = survey(group, holders, others);
-      if (!best) return raft::unexpected<failure>(best.error());
-      if (best->quorum != "present") plan.groups.push_back(*best);
+      groups::rescue_step step{rescue_action::wait};
+      if (surveyed) step = groups::next_rescue_step(cluster_.facts, decided_, history_);
+      needs_ = step.needs;
+      line_.show(history_.rescued.size(), plan_.groups.size(),
+                 std::to_string(history_.rescued.size()) + " groups rescued");
+      if (step.action != rescue_action::wait) {
+        const auto is_taken = take(step.action);
+        if (!is_taken) return raft::unexpected(is_taken.error());
+        if (!*is_taken) return step.action;
+        end = timeout_from_now();
+        fewest_troubles = SIZE_MAX;
+      } else if (surveyed && needs_.troubles.size() < fewest_troubles) {
+        fewest_troubles = needs_.troubles.size();
+        end = timeout_from_now();
+      } else if (surveyed && cluster_client::clock::now() > end) {
+        if (!needs_.obstacle.empty()) return not_yet(step.why);
+        history_.has_timed_out = true;
+      }
+      std::this_thread::sleep_for(rescue_pause);
     }
-    return plan;
   }
 
-  [[nodiscard]] raft::expected<survivor, failure> survey(
-      const std::string& group, const std::vector<std::string>& endpoints,
-      const node_numbers& without_replica = {}) const {
-    survivors all;
-    for (const auto& endpoint : endpoints) {
-      const auto view = ask(endpoint, {"GET", group_target(group) + "/rescue", {}, {}});
-      if (!view) return raft::unexpected<failure>(view.error());
-      if (view->at("quorum") == "outside") continue;
-      auto& each = all.emplace_back();
-      each.group = group;
-      each.endpoint = endpoint;
-      view->at("node").get_to(each.node);
-      view->at("quorum").get_to(each.quorum);
-      view->at("last_term").get_to(each.log_end.first);
-      view->at("last_index").get_to(each.log_end.second);
-      view->at("reached").get_to(each.reached);
-      view->at("lost").get_to(each.lost);
-      view->at("plan").get_to(each.plan);
-      each.is_copy = view->value("copy", false);
+  /// False if the step is the last.
+  raft::expected<bool, failure> take(rescue_action action) {
+    outcome done;
+    if (action == rescue_action::rescue) {
+      const auto refused = rescue_groups(session_, cluster_, needs_.due);
+      if (!refused) return raft::unexpected(refused.error());
+      history_.note(needs_.due, *refused);
+    } else if (action == rescue_action::pause_placement) {
+      done = send_step("pause", history_.has_paused);
+    } else if (action == rescue_action::reset_placement) {
+      done = send_step("reset", history_.has_reset);
+    } else if (action == rescue_action::remove_nodes) {
+      done = remove_lost_nodes();
+    } else {
+      return false;
     }
-    if (!all.empty()) return best_survivor(all, without_replica);
-    return raft::unexpected<failure>(
-        {exit_refused, group + ": no endpoint is a member with data; see troupectl restore"});
+    if (!done) return raft::unexpected(done.error());
+    return true;
   }
 
-  void warn(const rescue_plan& plan) const {
+  /// Only the groups that were confirmed are adopted or recreated.
+  raft::expected<json, failure> send_step(const std::string& step) {
+    json body{{"lost", numbers_of(plan_.lost)}};
+    if (step != "pause") body.update({{"adopt", plan_.adopted}, {"recreate", plan_.recreated}});
+    return send_for_json(
+        session_,
+        {"POST", "/admin/v1/rescue/" + step, body.dump(), {{"Content-Type", "application/json"}}});
+  }
+
+  outcome send_step(const std::string& step, bool& is_done) {
+    const auto sent = send_step(step);
+    is_done = sent.has_value();
+    return sent ? outcome() : raft::unexpected(sent.error());
+  }
+
+  /// Each group must first report that it runs without them.
+  outcome remove_lost_nodes() {
+    for (const auto end = timeout_from_now();; std::this_thread::sleep_for(2 * rescue_pause)) {
+      const auto removal = send_step("remove");
+      if (!removal) return raft::unexpected(removal.error());
+      const auto& in_use = removal->at("in_use");
+      history_.has_removed = in_use.empty() || !plan_.abandoned.empty();
+      if (history_.has_removed) return {};
+      if (cluster_client::clock::now() <= end) continue;
+      return not_yet("some groups still count on the nodes " + node_list_text(in_use) +
+                     "; see troupectl placement show");
+    }
+  }
+
+  void warn() const {
     table lines({"GROUP", "KEEPS NODES", "REMOVES NODES", "LOG OF NODE", "LAST ENTRY"});
     codec::short_listing listing;
-    for (const auto& each : plan.groups) {
-      if (!listing.shows(each.group)) continue;
-      lines.add({each.group, nodes_text(each.reached), nodes_text(each.lost),
-                 std::to_string(each.node), std::to_string(each.log_end.second)});
+    for (const auto& each : plan_.groups) {
+      if (!listing.shows(cell(each.at("group")))) continue;
+      lines.add({cell(each.at("group")), node_list_text(each.at("members")),
+                 node_list_text(each.at("lost")), cell(each.at("node")),
+                 cell(each.at("last_index"))});
     }
     lines.print(std::cerr);
     for (const auto& rest : listing.omissions()) std::cerr << "and " << printable(rest) << '\n';
-    const auto lost = plan.lost();
     for (const auto& node : nodes_) {
-      if (!lost.contains(node.id)) continue;
+      if (!plan_.lost.contains(raft::node_id{node.id})) continue;
       const auto state = node.endpoint.empty() ? node.problem : "it responds at " + node.endpoint;
       std::cerr << "Gives up node " << node.id << " at "
                 << printable(node.peer_address + " (" + state + ")") << '\n';
     }
-    if (plan.placement.is_enabled) {
+    if (plan_.is_placed) {
       std::cerr << "\nPlacement will be paused, and these nodes removed from the cluster: "
-                << nodes_text(plan.lost()) << ".\n";
-      warn_of_remains(plan.placement);
+                << node_list_text(numbers_of(plan_.lost)) << ".\n";
+      warn_of_remains();
     }
     std::cerr
         << "\nWrites that only the removed nodes received will be lost, even acknowledged "
@@ -273,19 +273,23 @@ class rescue_run {
            "cluster.\nIf they can be started, start them instead: then nothing is lost.\n";
   }
 
-  /// The prompt may stay open for a long time, so check that the confirmed plan still holds.
-  outcome confirm(const rescue_plan& plan) {
-    if (auto confirmed = ask_to_confirm("remove them"); !confirmed) return confirmed;
-    const auto now = survey();
-    if (now && *now == plan) return {};
-    return not_yet(
-        "the cluster changed after the plan was shown. Nothing was changed; run the command again");
+  void warn_of_remains() const {
+    const auto print = [](const char* what, const std::vector<std::string>& names) {
+      if (!names.empty()) std::cerr << what << ": " << names_text(names) << ".\n";
+    };
+    print("These groups will be added to the directory", plan_.adopted);
+    print("The directory does not know these groups; they are kept, and --adopt adds them",
+          plan_.unknown);
+    print("These shards will be replaced with empty ones, and ALL THEIR DATA IS LOST",
+          plan_.recreated);
+    print("These shards have no survivor, and stay unavailable", plan_.abandoned);
   }
 
-  [[nodiscard]] outcome accepts_writes(const survivor& rescued) const {
-    const auto view = ask(rescued.endpoint, {"GET", group_target(rescued.group), {}, {}});
-    if (view && view->at("applied") > rescued.log_end.second) return {};
-    return not_yet(rescued.group + " does not accept writes yet");
+  [[nodiscard]] outcome without_survivors() const {
+    return raft::unexpected<failure>(
+        {exit_refused, "every group has a quorum except " + names_text(plan_.abandoned) +
+                           ". Start one of their nodes, or repeat the command with "
+                           "--recreate-empty and then restore the app from a backup"});
   }
 
   static outcome unfinished(const failure& why) {
@@ -294,27 +298,45 @@ class rescue_run {
          why.message + ". Some groups may be rescued; run the command again"});
   }
 
-  [[nodiscard]] outcome print_result(const rescue_plan& done, const std::string& text) const {
-    auto groups = json::array();
-    for (const auto& each : done.groups) {
-      groups.push_back({{"group", each.group},
-                        {"members", each.reached},
-                        {"lost", each.lost},
-                        {"node", each.node},
-                        {"last_index", each.log_end.second}});
+  [[nodiscard]] outcome report_troubles() const {
+    const auto outcomes = groups::rescue_outcomes(cluster_.facts, needs_, history_);
+    for (const auto& line : outcomes.lines(groups::job_outcome::failed)) print_warning(line);
+    const auto why = not_yet(outcomes.summary("rescued"));
+    return history_.rescued.empty() ? why : unfinished(outcome(why).error());
+  }
+
+  [[nodiscard]] outcome print_result(std::string text) const {
+    std::vector<groups::due_rescue> rescued;
+    bool has_kinds = false;
+    for (const auto& [group, view] : history_.rescued) {
+      rescued.push_back({group, view});
+      has_kinds =
+          has_kinds || cluster_.facts.kinds.contains(std::string(codec::app_of_shard(group)));
     }
-    json all{{"groups", groups}};
-    if (done.placement.is_enabled) {
-      all.update({{"adopted", done.placement.adopted},
-                  {"unknown", done.placement.unknown},
-                  {"recreated", done.placement.recreated}});
+    json all{{"groups", describe_rescues(std::move(rescued), plan_.is_placed)}};
+    if (plan_.is_placed) {
+      all.update(
+          {{"adopted", plan_.adopted}, {"unknown", plan_.unknown}, {"recreated", plan_.recreated}});
+    }
+    if (has_kinds) {
+      const auto outcomes = groups::rescue_outcomes(cluster_.facts, needs_, history_);
+      for (const auto& line : outcomes.lines(groups::job_outcome::warned)) print_warning(line);
+      add_outcomes(outcomes, all);
+      text = outcomes.summary("rescued") + text.substr(text.find('.'));
     }
     return report(session_, all, text);
   }
 
   session& session_;
-  const rescue_arguments& given_;
-  std::vector<discovered_node> nodes_;  ///< as of the last survey
+  const bool is_confirmed_;
+  groups::rescue_decisions decided_;
+  groups::rescue_history history_;
+  rescue_plan plan_;
+  // As of the last survey.
+  std::vector<discovered_node> nodes_;
+  surveyed_cluster cluster_;
+  groups::rescue_needs needs_;
+  progress_line line_;
 };
 
 outcome rescue_cluster(session& s, const rescue_arguments& given) {

@@ -17,6 +17,7 @@
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/terminal.hpp"
+#include "backup/rules/renamed_backup.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/checksum.hpp"
 #include "codec/unnamed_group.hpp"
@@ -35,6 +36,7 @@ struct restore_arguments {
   std::vector<std::string> groups;
   bool replace = false;
   std::string user;
+  std::string new_name;
 };
 
 struct restore_candidates {
@@ -79,6 +81,7 @@ class restore_run {
                               "copy of a node's data directory is not a backup");
     }
     size_ = static_cast<std::uint64_t>(found.st_size);
+    if (auto named = rename(); !named) return named;
     const auto head = reader_.begin();
     if (!head) {
       return backup_fails(exit_refused, given_.file + ": " + head.error());
@@ -112,6 +115,23 @@ class restore_run {
   }
 
  private:
+  /// From here on, the file appears to have only that group, under its new name.
+  outcome rename() {
+    if (given_.new_name.empty()) return {};
+    if (given_.groups.size() != 1)
+      return backup_fails(exit_usage, "--as needs exactly one --group");
+    original_name_ = std::exchange(given_.groups.front(), given_.new_name);
+    renamed_.emplace([this](std::size_t bytes) { return read_file(bytes); }, original_name_,
+                     given_.new_name);
+    const auto why = renamed_->begin();
+    return why.empty() ? outcome() : backup_fails(exit_refused, given_.file + ": " + why);
+  }
+
+  [[nodiscard]] outcome unreadable(const std::string& why) const {
+    const auto& cause = renamed_ && !renamed_->failure().empty() ? renamed_->failure() : why;
+    return backup_fails(exit_refused, given_.file + ": " + cause + ". Nothing was changed");
+  }
+
   outcome take_password() {
     if (given_.user.empty()) return {};
     if (given_.file == "-" && std::getenv("TROUPE_PASSWORD") == nullptr && !has_password_file()) {
@@ -178,7 +198,8 @@ class restore_run {
                           given_.file + " does not contain every group given with --group");
     }
     // The creation time distinguishes two backups.
-    backup_ = hash_text(codec::checksum64(codec::backup_writer().begin(head), groups.dump()));
+    backup_ = hash_text(
+        codec::checksum64(codec::backup_writer().begin(head), groups.dump() + original_name_));
     // The cluster that was backed up ran without them, so this one may, too.
     if (given_.groups.empty()) optional_ = head.unregistered;
     json body{{"backup", backup_},     {"groups", std::move(groups)}, {"replace", given_.replace},
@@ -206,7 +227,7 @@ class restore_run {
     }
     for (const auto& endpoint : endpoints) {
       endpoint_ = endpoint;
-      const auto answer = ask("POST", "/admin/v1/restore", wanted);
+      const auto answer = ask("POST", "/admin/v1/restore?allows_failures=1", wanted);
       if (answer) {
         left_out_ = answer->value("left_out", std::vector<std::string>{});
         return answer->at("state").get<std::string>();
@@ -240,19 +261,13 @@ class restore_run {
   outcome read_all(bool is_wanted) {
     for (;;) {
       const auto group = reader_.next_group();
-      if (!group) {
-        return backup_fails(exit_refused,
-                            given_.file + ": " + group.error() + ". Nothing was changed");
-      }
+      if (!group) return unreadable(group.error());
       if (!*group) {
         return is_wanted ? upload(0) : outcome();
       }
       for (bool has_more = true; has_more;) {
         const auto more = reader_.next_records([](const auto&) {});
-        if (!more) {
-          return backup_fails(exit_refused,
-                              given_.file + ": " + more.error() + ". Nothing was changed");
-        }
+        if (!more) return unreadable(more.error());
         has_more = *more;
         if (auto sent = is_wanted ? upload(upload_bytes) : outcome(); !sent) {
           return sent;
@@ -305,9 +320,12 @@ class restore_run {
         if (state != "checking" && state != "restoring") {
           return backup_fails(exit_refused, "not restored: " + cell(shown.at("message")));
         }
-        line_.show(shown.at("restored"), shown.at("groups"),
-                   cell(shown.at("restored")) + " of " + cell(shown.at("groups")) +
-                       " groups restored on all nodes, " + state);
+        const bool is_creating = state == "checking" && shown.contains("created");
+        const auto& count = shown.at(is_creating ? "created" : "restored");
+        line_.show(
+            count, shown.at("groups"),
+            cell(count) + " of " + cell(shown.at("groups")) +
+                (is_creating ? " groups created" : " groups restored on all nodes, " + state));
         // The node retries by itself, possibly for long.
         const auto obstacle = shown.value("message", "");
         if (!obstacle.empty() && obstacle != last_obstacle) print_warning("waiting: " + obstacle);
@@ -331,7 +349,8 @@ class restore_run {
 
   outcome verify(std::string summary) {
     const auto check = verify_restored(
-        session_, {backup_, endpoint_, saved_, read_, !optional_.empty() || has_placeholder()},
+        session_,
+        {backup_, endpoint_, saved_, read_, !optional_.empty() || has_placeholder() || has_kinds()},
         [this] { log_in_again(); });
     if (!check.left_out.empty()) left_out_ = check.left_out;
     summary += check.verified ? "; every endpoint has these hashes" : "; not verified";
@@ -344,6 +363,8 @@ class restore_run {
     std::set<std::string> left_out;  // an app once, for all its shards
     const std::set<std::string_view> skipped(left_out_.begin(), left_out_.end());
     const std::set<std::string_view> optional(optional_.begin(), optional_.end());
+    const auto outcomes = outcomes_of_kinds(check, skipped, optional);
+    const bool shows_outcomes = has_kinds();
     std::erase_if(saved_, [&](const auto& each) { return skipped.contains(each.group.name); });
     std::erase_if(left_out_, [&](const auto& group) {  // removed during the restore
       return codec::is_of_kind(head_.apps, group) && !optional.contains(group);
@@ -377,8 +398,43 @@ class restore_run {
       }
     }
     report_new_shards(check.new_shards, summary, more);
+    if (shows_outcomes) {
+      summary += "; kinds: " + outcomes.summary("restored");
+      add_outcomes(outcomes, more);
+    }
+    for (const auto each : {groups::job_outcome::warned, groups::job_outcome::failed}) {
+      for (const auto& line : outcomes.lines(each)) print_warning(line);
+    }
     report_groups(session_, std::cout, saved_, sent_, summary, more);
-    return check.verified;
+    if (check.failed.empty()) return check.verified;
+    return backup_fails(
+        exit_unreachable,
+        "not restored: " + names_text(outcomes.groups(groups::job_outcome::failed)) +
+            ". Remove the cause, and repeat the command without --replace");
+  }
+
+  [[nodiscard]] bool has_kinds() const {
+    return std::ranges::any_of(saved_, &saved_group::is_of_kind);
+  }
+
+  [[nodiscard]] groups::job_report outcomes_of_kinds(
+      const restore_check& check, const std::set<std::string_view>& skipped,
+      const std::set<std::string_view>& optional) const {
+    groups::job_report report;
+    for (const auto& each : saved_) {
+      const auto& name = each.group.name;
+      if (!each.is_of_kind || (skipped.contains(name) && optional.contains(name))) continue;
+      if (check.failed.contains(name)) {
+        report.add(name, groups::job_outcome::failed, check.failed.at(name));
+      } else if (check.warned.contains(name)) {
+        report.add(name, groups::job_outcome::warned,
+                   "a voter is down, and gets the restored state when it returns");
+      } else {
+        report.add(name, skipped.contains(name) ? groups::job_outcome::removed
+                                                : groups::job_outcome::done);
+      }
+    }
+    return report;
   }
 
   const json& listed_apps() {
@@ -432,7 +488,7 @@ class restore_run {
     });
   }
 
-  std::string read_some(std::size_t bytes) {
+  std::string read_file(std::size_t bytes) {
     std::string piece(bytes, '\0');
     ssize_t got = 0;
     do {
@@ -440,6 +496,11 @@ class restore_run {
     } while (got < 0 && errno == EINTR);
     piece.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
     read_ += piece.size();
+    return piece;
+  }
+
+  std::string read_some(std::size_t bytes) {
+    auto piece = renamed_ ? renamed_->read(bytes) : read_file(bytes);
     if (unsent_) {
       unsent_->append(piece);
     }
@@ -451,6 +512,8 @@ class restore_run {
   std::optional<std::string> password_;
   int input_ = -1;
   codec::backup_reader reader_{[this](std::size_t bytes) { return read_some(bytes); }};
+  std::optional<groups::renamed_backup> renamed_;
+  std::string original_name_;  ///< of the renamed group
   codec::backup_head head_;
   std::string endpoint_;                               ///< of the node that receives the backup
   std::optional<std::string> unsent_ = std::string();  ///< none: the node already has the backup
@@ -475,6 +538,8 @@ void add_restore_command(CLI::App& app, command& selected) {
   restore->add_option("file", given->file, "backup file, or - for stdin")->required();
   restore->add_option("--group", given->groups, "only this group, app or kind; may be repeated")
       ->allow_extra_args(false);
+  restore->add_option("--as", given->new_name,
+                      "restore the one --group under this name, beside the original");
   restore->add_flag("--replace", given->replace,
                     "overwrite groups that already have data; that data is lost");
   restore->add_option("--user", given->user,

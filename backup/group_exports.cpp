@@ -1,0 +1,356 @@
+// The functions of app_views for batches of groups that are saved independently of each other.
+#include <algorithm>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "backup/app_views.hpp"
+#include "backup/cluster_survey.hpp"
+#include "backup/recovery_call.hpp"
+#include "backup/rules/backup_contents.hpp"
+#include "backup/state_copies.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "codec/group_name.hpp"
+#include "node/node_internals.hpp"
+
+namespace troupe::durable {
+namespace {
+
+using groups::job_outcome;
+
+/// A node adds no further part to its reply beyond this.
+constexpr std::size_t first_parts_bytes_max = 1U << 20U;
+constexpr std::chrono::milliseconds single_group_patience{3'000};
+constexpr std::chrono::milliseconds between_reads{100};
+
+bool is_last_part(std::string_view part) {
+  codec::backup_part seen;
+  return part.size() < 32 && codec::backup_writer().part({}, part, seen) && seen.is_last;
+}
+
+nlohmann::json describe_replica(const group_status& replica, raft::log_index last_command) {
+  const auto has = [&replica](problem_kind kind) {
+    return std::ranges::count(replica.problems, kind, &group_problem::kind) > 0;
+  };
+  auto voters = replica.core.peers.members();
+  std::erase_if(voters, [&](raft::node_id id) { return !replica.core.peers.is_voter(id); });
+  return {{"last", replica.core.last.value()},
+          {"last_command", last_command.value()},
+          {"voters", groups::json_of(voters)},
+          {"unregistered", has(problem_kind::unregistered)},
+          {"wrong", has(problem_kind::diverged) || has(problem_kind::conflict)},
+          {"disputed", has(problem_kind::no_majority)}};
+}
+
+/// A node below feature level 7 reports only what it has applied.
+groups::seen_replica replica_in(raft::node_id node, const nlohmann::json& reply,
+                                const std::string& id) {
+  const auto shown = reply.value(id + "#", nlohmann::json::object());
+  return {node.value(),
+          reply.value(id, std::uint64_t{0}),
+          shown.value("last", std::uint64_t{0}),
+          shown.value("last_command", std::uint64_t{0}),
+          shown.value("voters", std::set<std::uint64_t>{}),
+          shown.value("unregistered", false),
+          shown.value("wrong", false),
+          shown.value("disputed", false)};
+}
+
+using replicas_by_id = std::map<std::uint64_t, std::vector<groups::seen_replica>>;
+
+/// A peer that does not respond is like one that is down.
+raft::expected<replicas_by_id, error> ask_for_replicas(const groups::node_calls& calls,
+                                                       const std::vector<std::uint64_t>& ids) {
+  replicas_by_id all;
+  for (const auto& [node, reply] :
+       calls.call_all({{{"ask", "applied"}, {"view", ""}, {"ids", ids}}})) {
+    if (!reply && node == calls.self()) return raft::unexpected(reply.error());
+    for (const auto id : reply ? ids : std::vector<std::uint64_t>{}) {
+      const auto key = std::to_string(id);
+      if (!reply->fields.contains(key) && !reply->fields.contains(key + "#")) continue;
+      all[id].push_back(replica_in(node, reply->fields, key));
+    }
+  }
+  return all;
+}
+
+}  // namespace
+
+class app_views::batch {
+ public:
+  explicit batch(const app_views& views) : views_(views), parts_(views.node_->inside()) {
+    result.view = std::to_string(groups::draw_group_id().value());
+  }
+
+  /// Pins each group on a replica that has all its acknowledged writes, or else on the best one.
+  error pin(const std::vector<std::string>& names, std::chrono::milliseconds patience) {
+    result.is_directory_current = groups::reaches_directory(*views_.node_) && catch_up(patience);
+    for (const auto& name : names) {
+      if (auto why = add(name); why.code != error_code::ok) return why;
+    }
+    read_commit_indexes(patience);
+    views_.pin_on_candidates(result.view, saved_as::it_is, shards_);
+    if (auto why = choose_best_replicas(); why.code != error_code::ok) return why;
+    views_.pin_on_candidates(result.view, saved_as::it_is, shards_);
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      result.groups[i].holder = shards_[i].holder;
+      if (!is_open(i)) continue;
+      result.groups[i].outcome = job_outcome::failed;
+      result.groups[i].message = "no running node has any of its data";
+    }
+    note_removals(patience);
+    return {};
+  }
+
+  /// Drops the view if that is all of it.
+  error fetch_first_parts() {
+    std::map<raft::node_id, std::vector<std::size_t>> held_by;
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      if (!result.groups[i].holder.is_none()) held_by[shards_[i].holder].push_back(i);
+    }
+    // An older node would drop the view.
+    if (!codec::supports(groups::agreed_level(*views_.node_), codec::feature::group_batches)) {
+      return {};
+    }
+    bool is_complete = true;
+    for (const auto& [holder, numbers] : held_by) {
+      const groups::call_message request{
+          {{"ask", "first_parts"}, {"view", result.view}, {"shards", numbers}}};
+      const auto reply = views_.calls_.start(holder, request).wait();
+      if (!reply) return reply.error();
+      std::size_t at = 0;
+      for (const auto i : numbers) {
+        auto& parts = result.groups[i].parts;
+        for (const std::size_t size : reply->fields.at(std::to_string(i))) {
+          parts.push_back(reply->bytes.substr(std::exchange(at, at + size), size));
+        }
+        is_complete = is_complete && !parts.empty() && is_last_part(parts.back());
+      }
+    }
+    if (is_complete) views_.drop(std::exchange(result.view, {}));
+    return {};
+  }
+
+  group_exports result;
+
+ private:
+  struct member_facts {
+    std::string address;  ///< a name that no other group can take
+    bool has_majority = false;
+    bool knows_commit = false;  ///< it is `held_at`
+  };
+
+  [[nodiscard]] bool is_open(std::size_t i) const {
+    return shards_[i].holder.is_none() && result.groups[i].outcome != job_outcome::removed;
+  }
+
+  [[nodiscard]] bool catch_up(std::chrono::milliseconds patience) const {
+    groups::awaited<error> done;
+    parts_.cluster->catch_up(done.taker(), std::max(patience, single_group_patience));
+    return done.wait(groups::no_response(), 2 * patience + single_group_patience).code ==
+           error_code::ok;
+  }
+
+  error add(const std::string& name) {
+    auto& shard = shards_.emplace_back(wanted_shard{name, {}});
+    auto& facts = facts_.emplace_back(member_facts{name});
+    auto& exported = result.groups.emplace_back();
+    const auto local = parts_.groups->find(name);
+    exported.is_registered = local && !local->is_stand_in();
+    bool is_alone = true;
+    parts_.cluster->read([&](const placement::directory& state) {
+      const auto* const id = placement::lookup(state.group_ids, name);
+      if (id == nullptr) return;
+      const auto& record = state.groups.at(*id);
+      const auto* const app = placement::lookup(state.apps, record.app);
+      is_alone = *id != placement::directory_group && (app == nullptr || app->shard_count <= 1);
+      exported.is_registered |= std::ranges::any_of(state.nodes, [&](const auto& node) {
+        return app ? node.second.has_app(*app) : node.second.description.supported.contains(name);
+      });
+      shard.id = *id;
+      shard.candidates = views_.reached_among(record.possible_voters);
+      // During a move, the old voters or the new ones may lead.
+      facts.has_majority =
+          has_majority(record.settled_voters) || has_majority(record.desired.voters);
+      if (state.is_kind(record.app)) facts.address = codec::exact_group_name(name, *id);
+    });
+    if (!is_alone) return {error_code::refused, name + " cannot be saved by itself", {}};
+    if (!shard.id.is_none()) return {};
+    // The directory lists a group only some time after a program has added it.
+    const auto id = codec::is_valid_group_name(name) ? stored_group_id(*views_.node_, name)
+                                                     : raft::unexpected(error{});
+    if (id) shard = {name, *id, views_.reached_among(views_.calls_.reached())};
+    if (!id) exported.outcome = job_outcome::removed;
+    facts.has_majority = id.has_value();
+    return {};
+  }
+
+  [[nodiscard]] bool has_majority(const placement::node_list& voters) const {
+    return 2 * views_.reached_among(voters).size() > voters.size();
+  }
+
+  /// Leaves candidates only to the groups for which that succeeds.
+  void read_commit_indexes(std::chrono::milliseconds patience) {
+    std::vector<std::size_t> open;
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      if (facts_[i].has_majority && result.groups[i].is_registered) open.push_back(i);
+    }
+    // A read fails at once if its leader does, although the next one is about to be elected.
+    const auto end = std::chrono::steady_clock::now() + patience;
+    for (auto left = patience; !open.empty() && left.count() > 0;) {
+      std::map<std::size_t, groups::awaited<troupe::result>> reads;
+      for (const auto i : std::exchange(open, {})) {
+        parts_.backend->barrier(facts_[i].address, left, true, reads[i].taker());
+      }
+      for (auto& [i, read] : reads) {
+        const auto found =
+            read.wait(raft::unexpected(groups::no_response()), left + single_group_patience);
+        facts_[i].knows_commit = found.has_value();
+        if (found) shards_[i].held_at = found->index;
+        if (!found && groups::may_pass(found.error())) open.push_back(i);
+      }
+      if (!open.empty()) std::this_thread::sleep_for(between_reads);
+      left = std::chrono::floor<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
+    }
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      if (!facts_[i].knows_commit) shards_[i].candidates.clear();
+    }
+  }
+
+  /// Gives each group that is not pinned yet its best replica as the only candidate.
+  error choose_best_replicas() {
+    std::vector<std::uint64_t> ids;
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      if (is_open(i)) ids.push_back(shards_[i].id.value());
+    }
+    if (ids.empty()) return {};
+    const auto seen = ask_for_replicas(views_.calls_, ids);
+    if (!seen) return seen.error();
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      const auto* const replicas = placement::lookup(*seen, shards_[i].id.value());
+      if (replicas != nullptr && is_open(i)) choose(i, *replicas);
+    }
+    return {};
+  }
+
+  void choose(std::size_t i, const std::vector<groups::seen_replica>& replicas) {
+    auto source = groups::best_source(replicas);
+    const auto& best = replicas[source.replica];
+    auto& shard = shards_[i];
+    const bool is_complete = facts_[i].knows_commit && best.applied >= shard.held_at.value() &&
+                             !best.is_wrong && !best.is_disputed;
+    shard.candidates = {raft::node_id{best.node}};
+    shard.held_at = raft::log_index{best.applied};
+    shard.may_be_impaired = true;
+    if (is_complete || source.warning.empty()) return;
+    result.groups[i].outcome = job_outcome::warned;
+    result.groups[i].message = std::move(source.warning);
+  }
+
+  /// A removal takes a group's leader and its replicas one by one.
+  void note_removals(std::chrono::milliseconds patience) {
+    const auto is_in_trouble = [](const group_export& group) { return !group.message.empty(); };
+    if (!result.is_directory_current || std::ranges::none_of(result.groups, is_in_trouble)) return;
+    static_cast<void>(catch_up(patience));
+    parts_.cluster->read([&](const placement::directory& state) {
+      for (std::size_t i = 0; i < shards_.size(); ++i) {
+        const bool is_of_kind = facts_[i].address != shards_[i].name;
+        if (is_of_kind && is_in_trouble(result.groups[i]) &&
+            !state.groups.contains(shards_[i].id)) {
+          result.groups[i] = {job_outcome::removed};
+        }
+      }
+    });
+  }
+
+  const app_views& views_;
+  const node::internals& parts_;
+  // By position, like `result.groups`.
+  std::vector<wanted_shard> shards_;
+  std::vector<member_facts> facts_;
+};
+
+raft::expected<group_exports, error> app_views::export_groups(const std::vector<std::string>& names,
+                                                              std::chrono::milliseconds patience) {
+  batch all(*this);
+  auto why = all.pin(names, patience);
+  if (why.code == error_code::ok) why = all.fetch_first_parts();
+  if (why.code == error_code::ok) return std::move(all.result);
+  drop(all.result.view);
+  return raft::unexpected(std::move(why));
+}
+
+raft::expected<app_view, error> app_views::pin_group(const std::string& group) {
+  batch only(*this);
+  auto why = only.pin({group}, single_group_patience);
+  const auto& pinned = only.result.groups.front();
+  if (why.code == error_code::ok && !only.result.is_directory_current) {
+    why = {error_code::no_leader, "the directory has no leader", {}};
+  }
+  if (why.code == error_code::ok && pinned.outcome == job_outcome::removed) {
+    why = {error_code::unknown_group, "there is no group " + group, {}};
+  }
+  // The caller gets no warning, and gives its own for a group that no node runs.
+  const bool is_usable = pinned.outcome == job_outcome::done ||
+                         (pinned.outcome == job_outcome::warned && !pinned.is_registered);
+  if (why.code == error_code::ok && !is_usable) {
+    why = {error_code::no_leader, "group " + group + " cannot be saved: " + pinned.message, {}};
+  }
+  if (why.code == error_code::ok) {
+    return app_view{only.result.view, {pinned.holder}, 0, {}, pinned.is_registered};
+  }
+  drop(only.result.view);
+  return raft::unexpected(std::move(why));
+}
+
+std::string app_views::missing_writes(const std::string& shard) const {
+  std::uint64_t id = 0;
+  node_->inside().cluster->read([&](const placement::directory& state) {
+    if (const auto* found = placement::lookup(state.group_ids, shard)) id = found->value();
+  });
+  const auto seen = ask_for_replicas(calls_, {id});
+  if (seen && seen->contains(id)) return groups::best_source(seen->at(id)).warning;
+  return seen ? "no replica responds" : seen.error().message;
+}
+
+// ---- on the nodes that hold the groups
+// -----------------------------------------------------------
+
+groups::call_result app_views::first_parts(const std::string& view, const nlohmann::json& shards) {
+  groups::call_message reply;
+  for (const auto i : shards.get<std::vector<std::uint32_t>>()) {
+    auto& sizes = reply.fields[std::to_string(i)] = nlohmann::json::array();
+    const auto pinned = local_.find(view, i);
+    if (!pinned) return raft::unexpected(error{error_code::no_leader, "it was restarted", {}});
+    for (bool is_last = false; !is_last && reply.bytes.size() < first_parts_bytes_max;) {
+      const auto part = pinned->part(sizes.size());
+      // The caller gets the error, or a part that is too large for this reply, when it asks itself.
+      if (!part || part->size() > 2 * codec::backup_frame_bytes) break;
+      is_last = is_last_part(*part);
+      sizes.push_back(part->size());
+      reply.bytes += *part;
+    }
+  }
+  return reply;
+}
+
+groups::call_result app_views::describe_replicas(const nlohmann::json& ids) const {
+  std::vector<raft::group_id> asked;
+  for (const auto id : ids.get<std::set<std::uint64_t>>()) asked.emplace_back(id);
+  groups::call_message reply;
+  // The logs come first: each write that was acknowledged before is in a majority of them.
+  for (const auto& [id, status] : groups::local_statuses(*node_, asked)) {
+    reply.fields[to_string(id) + "#"] = describe_replica(status, status.core.last);
+  }
+  for (const auto& group : node_->inside().stored->unregistered()) {
+    if (!std::ranges::binary_search(asked, group.id)) continue;
+    reply.fields[to_string(group.id) + "#"] = describe_replica(group.stored, group.last_command);
+  }
+  for (const auto id : asked) {
+    const auto state = node_->inside().states->pin(id);
+    if (state) reply.fields[to_string(id)] = state->point.index.value();
+  }
+  return reply;
+}
+
+}  // namespace troupe::durable

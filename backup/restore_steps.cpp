@@ -1,0 +1,200 @@
+#include "backup/restore_steps.hpp"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "actors/logging.hpp"
+#include "backup/awaited.hpp"
+#include "backup/cluster_survey.hpp"
+#include "backup/directory_calls.hpp"
+#include "backup/restored_state.hpp"
+#include "cluster/directory/cluster_directory.hpp"
+#include "node/node_internals.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// A step that has been taken shows only later, so it is repeated only if it may have been lost.
+constexpr std::chrono::milliseconds between_repeats{1'000};
+/// A kind's group whose step takes longer makes room for others, or fails without a majority.
+constexpr std::chrono::seconds step_patience{10};
+
+/// Nothing of the restore is in its log.
+bool is_untouched(const restored_group& wanted, const raft::core_status& now) {
+  return now.applied < wanted.at && now.peers.voters == wanted.voters && !now.peers.is_joint();
+}
+
+}  // namespace
+
+restore_steps::restore_steps(node& on, const state_copies& states, const std::string& file,
+                             restore_plan& plan, std::function<bool()> is_stopped)
+    : node_(on), states_(states), backup_(file), plan_(plan), is_stopped_(std::move(is_stopped)) {
+  for (const auto& group : plan.groups) {
+    const auto* const id = placement::lookup(plan.ids, group.name);
+    id != nullptr ? waiting_.push_back({group, *id}) : together_.groups.push_back(group);
+  }
+}
+
+restore_steps::progress restore_steps::advance() {
+  awaited<node_status> asked;
+  node_.status_of({}, asked.taker());
+  const auto self = asked.wait({});
+  reached_ = reached_nodes(node_);
+  progress out;
+  if (!is_together_done_ && clock::now() >= together_at_)
+    is_together_done_ = advance_together(self);
+  advance_kinds(self);
+  out.restored = together_restored_ + restored_.size();
+  if (!is_together_done_) out.obstacle = missing_voter(together_.groups, reached_);
+  if (out.obstacle.empty() && !stalled_.empty()) out.obstacle = stalled_.begin()->second;
+  out.is_done = is_together_done_ && active_.empty() && waiting_.empty();
+  if (!out.is_done) return out;
+  plan_.groups = together_.groups;
+  plan_.groups.insert(plan_.groups.end(), restored_.begin(), restored_.end());
+  return out;
+}
+
+bool restore_steps::advance_together(node_status now) {
+  std::vector<raft::group_id> ids;
+  for (const auto& group : together_.groups) {
+    if (const auto entry = node_.inside().groups->find(group.name)) ids.push_back(entry->id());
+  }
+  for (auto& [id, status] : local_statuses(node_, ids)) now.groups.push_back(std::move(status));
+  if (is_carried_out(together_, now)) {
+    together_restored_ = together_.groups.size();
+    return true;
+  }
+  const auto due = next_steps(together_, now);
+  if (due.empty()) return false;
+  *node_.inside().is_restoring = true;
+  const bool is_last = due.front().step == restore_step::bring_back;
+  together_restored_ = is_last ? together_.groups.size() - due.size() : 0;
+  for (const auto& [step, group, wanted] : due) {
+    const auto in_flight = begin(step, wanted, group, bringing_back(wanted, group, now));
+    while (!in_flight.expired() && !is_stopped_()) {
+      std::this_thread::sleep_for(std::chrono::milliseconds{2});
+    }
+  }
+  if (is_last) together_at_ = clock::now() + between_repeats;
+  return false;
+}
+
+void restore_steps::advance_kinds(const node_status& self) {
+  for (; active_.size() < active_max && !waiting_.empty(); waiting_.pop_front()) {
+    active_.emplace_back(std::move(waiting_.front())).changed_at = clock::now();
+  }
+  std::vector<raft::group_id> ids;
+  for (const auto& group : active_) {
+    if (group.in_flight.expired()) ids.push_back(group.id);
+  }
+  std::ranges::sort(ids);
+  const auto statuses = local_statuses(node_, ids);
+  for (auto next = active_.begin(); next != active_.end() && !is_stopped_();) {
+    const auto group = next++;
+    if (!std::ranges::binary_search(ids, group->id)) continue;
+    const auto* const now = placement::lookup(statuses, group->id);
+    if (advance(*group, now, self)) {
+      stalled_.erase(group->id);
+      active_.erase(group);
+    } else if (clock::now() > group->changed_at + step_patience) {
+      auto& why = stalled_[group->id] = missing_voter({group->wanted}, reached_);
+      if (why.empty()) why = "group " + group->wanted.name + " makes no progress";
+      const bool stands_alone = now != nullptr && now->core.peers.voters.size() == 1;
+      if (stands_alone || waiting_.empty()) continue;
+      waiting_.push_back(std::move(*group));
+      active_.erase(group);
+    }
+  }
+}
+
+bool restore_steps::advance(independent_group& group, const group_status* now,
+                            const node_status& self) {
+  if (now == nullptr || !now->available) return has_left(group);
+  const auto& wanted = group.wanted;
+  const auto step = step_of(wanted, *now, reached_);
+  if (step == restore_step::none) {
+    if (step_of(wanted, *now) != restore_step::none) plan_.warned.insert(wanted.name);
+    restored_.push_back(wanted);
+    return true;
+  }
+  const auto time = clock::now();
+  if (std::exchange(group.step, step) != step) group.changed_at = group.repeat_at = time;
+  if (plan_.allows_failures && time > group.changed_at + step_patience &&
+      !has_majority_among(wanted.voters, reached_) && is_untouched(wanted, now->core)) {
+    plan_.failed[wanted.name] = missing_voter({wanted}, reached_);
+    return true;
+  }
+  // One voter that cannot take the state must not keep the others from voting.
+  const bool is_late = time > group.changed_at + step_patience;
+  const auto back =
+      is_late ? bringing_back(wanted, *now, self) : bringing_back(wanted, *now, self, reached_);
+  if (time < group.repeat_at || (step == restore_step::bring_back && back.changes.empty())) {
+    return false;
+  }
+  group.repeat_at = time + between_repeats;
+  group.in_flight = begin(step, wanted, *now, back);
+  return false;
+}
+
+bool restore_steps::has_left(const independent_group& group) {
+  bool is_removed = false;
+  const auto is_gone = [&] {
+    bool is_moved = false;
+    node_.inside().cluster->read([&](const placement::directory& state) {
+      const auto* const record = placement::lookup(state.groups, group.id);
+      is_removed = record == nullptr;
+      is_moved = !is_removed && state.mode != placement::placement_mode::disabled &&
+                 !record->counts_on(node_.inside().facts->self);
+    });
+    return is_removed || is_moved;
+  };
+  // After a restart, the local view may be older than the group.
+  if (!is_gone() || catch_up_with_directory(node_).code != error_code::ok || !is_gone())
+    return false;
+  if (!is_removed)
+    plan_.failed[group.wanted.name] = "it was moved to other nodes during the restore";
+  return true;
+}
+
+std::weak_ptr<const void> restore_steps::begin(restore_step step, const restored_group& wanted,
+                                               const group_status& now,
+                                               const codec::membership_request& back) {
+  if (step == restore_step::take_state) {
+    const auto saved = backup_.go_to(wanted.name);
+    const auto taken =
+        saved ? install_state(states_, now,
+                              {wanted.at, saved->term, backup_.level(), agreed_level(node_)},
+                              backup_.reader(), is_stopped_)
+              : raft::unexpected(saved.error());
+    if (taken) return *taken;
+    // Thousands of groups may fail for one cause, such as a full disk.
+    if (!is_stopped_() && std::exchange(last_failure_, taken.error()) != taken.error()) {
+      actors::log_warning("restoring a backup: {}: {}; retrying", wanted.name, taken.error());
+    }
+    return {};
+  }
+  const auto entry = node_.inside().groups->find(now.id);
+  if (!entry) return {};
+  const auto in_flight = std::make_shared<bool>();
+  auto done = [held = in_flight, name = wanted.name](const error& why) mutable {
+    held.reset();
+    if (why.code == error_code::ok) return;
+    actors::log_debug("restoring a backup: group {}: {}", name, why.message);
+  };
+  const auto change = step == restore_step::stand_alone ? standing_alone(now) : back;
+  if (step == restore_step::lead) {
+    node_.transfer(entry->exact_name(), to_string(now.core.self), done);
+  } else if (change.changes.empty()) {
+    return {};  // the last change is not committed yet
+  } else if (!entry->is_of_kind()) {
+    node_.change_members(entry->name(), change, done);  // this waits for the directory to follow
+  } else {
+    node_.inside().backend->change(
+        entry->exact_name(), change, step_patience, true,
+        [done](const result& r) mutable { done(r ? error{} : r.error()); });
+  }
+  return in_flight;
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,242 @@
+#include "backup/restored_state.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "codec/feature.hpp"
+#include "persistence/database/cluster_records.hpp"
+#include "persistence/database/snapshot_tables.hpp"
+#include "persistence/database/state_keys.hpp"
+#include "persistence/group_agreement.hpp"
+
+namespace troupe::groups {
+namespace {
+
+using persistence::status;
+
+bool is_in_space(const codec::backup_record& r, persistence::state_space space) {
+  return r.space == static_cast<char>(space);
+}
+
+bool belongs_in_backups(const codec::backup_record& r) {
+  return is_in_space(r, persistence::state_space::data) ||
+         is_in_space(r, persistence::state_space::own);
+}
+
+/// Until `visit` returns false. False if the group has applied nothing here.
+raft::expected<bool, error> visit_local_records(
+    const state_copies& states, raft::group_id group,
+    const std::function<bool(const codec::backup_record&)>& visit) {
+  const auto state = states.pin(group);
+  if (!state) return raft::unexpected(state.error());
+  if (!state->records) return false;
+  state->records->scan({}, {}, [&](std::string_view key, std::string_view value) {
+    const codec::backup_record r{key.front(), key.substr(1), value};
+    return !belongs_in_backups(r) || visit(r);
+  });
+  const auto read = state->records->read_status();
+  if (read.ok()) return true;
+  return raft::unexpected(error{error_code::storage_failed, read.message(), {}});
+}
+
+struct kept_record {
+  char space = 0;
+  std::string key;
+  std::string value;
+
+  [[nodiscard]] codec::backup_record view() const { return {space, key, value}; }
+};
+
+bool sorts_before(const codec::backup_record& one, const codec::backup_record& other) {
+  return std::pair(one.space, one.key) < std::pair(other.space, other.key);
+}
+
+bool is_row_of(const codec::backup_record& r, std::string_view prefix) {
+  return is_in_space(r, persistence::state_space::data) && r.key.starts_with(prefix);
+}
+
+/// Collects the input for revising a group's dependent keys.
+struct dependent_rows {
+  persistence::dependent_keys keys;
+  raft::log_index restored;
+  persistence::rows_by_key before{};
+  persistence::rows_by_key saved{};
+};
+
+/// The group's cluster records, except for those that go into `dependent`.
+raft::expected<std::vector<kept_record>, std::string> cluster_records_of(
+    const state_copies& states, raft::group_id group, std::optional<dependent_rows>& dependent) {
+  std::vector<kept_record> kept;
+  const auto has_state = visit_local_records(states, group, [&](const codec::backup_record& r) {
+    if (dependent &&
+        (is_row_of(r, dependent->keys.prefix) || is_row_of(r, dependent->keys.data_prefix))) {
+      dependent->before.emplace(r.key, r.value);
+    } else if (persistence::tells_of_cluster(group, r)) {
+      kept.push_back({r.space, std::string(r.key), std::string(r.value)});
+    }
+    return true;
+  });
+  if (has_state && *has_state) return kept;
+  return raft::unexpected(has_state ? "it has applied nothing yet" : has_state.error().message);
+}
+
+codec::group_level level_in(const std::vector<kept_record>& kept) {
+  for (const auto& r : kept) {
+    if (r.key == persistence::agreement_key) {
+      const auto agreed = codec::decode_agreement(r.value);
+      return agreed ? agreed->level : codec::group_level::level_0;
+    }
+  }
+  return codec::group_level::level_0;
+}
+
+/// Reads a prepared snapshot back. These files become the state at the restored index, the only
+/// point at which no client can have written yet.
+status verify_prepared(const std::string& path, const codec::content_sum& saved) {
+  auto all = persistence::snapshot_records::open(path);
+  if (!all) return all.error();
+  codec::content_sum found;
+  for (;;) {
+    const auto next = (*all)->next();
+    if (!next) return next.error();
+    if (!*next) break;
+    if (!persistence::tells_of_cluster((*all)->manifest().group, **next)) found.add(**next);
+  }
+  if (found.hash() == saved.hash() && found.records() == saved.records()) return {};
+  return {persistence::status_code::corrupt, path + " does not have the backup's hash"};
+}
+
+/// Merges the backup's records with the cluster's own, in key order.
+class mixed_snapshot {
+ public:
+  mixed_snapshot(persistence::snapshot_maker& to, std::vector<kept_record> kept,
+                 std::optional<dependent_rows> dependent)
+      : to_(to), kept_(std::move(kept)), dependent_(std::move(dependent)) {}
+
+  void put(const codec::backup_record& r) {
+    if (dependent_ && is_row_of(r, dependent_->keys.data_prefix)) {
+      dependent_->saved.emplace(r.key, r.value);
+    } else if (dependent_ && !sorts_before(r, {data_space, dependent_->keys.prefix, {}})) {
+      revise();
+    }
+    for (; next_ < kept_.size() && sorts_before(kept_[next_].view(), r); ++next_) {
+      write(kept_[next_].view());
+    }
+    write(r);
+  }
+  status finish() {
+    revise();
+    for (; next_ < kept_.size(); ++next_) {
+      write(kept_[next_].view());
+    }
+    return failed_.ok() ? to_.finish() : failed_;
+  }
+  [[nodiscard]] bool is_sound() const { return failed_.ok(); }
+
+ private:
+  static constexpr char data_space = static_cast<char>(persistence::state_space::data);
+
+  /// Call when the backup has no more rows on which they depend.
+  void revise() {
+    if (!dependent_) return;
+    const auto& [keys, restored, before, saved] = *dependent_;
+    for (const auto& [key, value] : keys.revise(before, saved, restored)) {
+      kept_.push_back({data_space, key, value});
+    }
+    std::ranges::sort(kept_, sorts_before, &kept_record::view);
+    dependent_.reset();
+  }
+
+  void write(const codec::backup_record& r) {
+    if (failed_.ok()) {
+      failed_ = to_.put(r);
+    }
+  }
+
+  persistence::snapshot_maker& to_;
+  std::vector<kept_record> kept_;
+  std::optional<dependent_rows> dependent_;  ///< empty once they are in `kept_`
+  std::size_t next_ = 0;
+  status failed_;
+};
+
+}  // namespace
+
+raft::expected<bool, error> has_own_data(const state_copies& states, raft::group_id group) {
+  bool has_data = false;
+  const auto read = visit_local_records(states, group, [&](const codec::backup_record& r) {
+    has_data =
+        is_in_space(r, persistence::state_space::data) && !persistence::tells_of_cluster(group, r);
+    return !has_data;
+  });
+  if (!read) return raft::unexpected(read.error());
+  return has_data && !states.is_unused(group);
+}
+
+std::string objection_to_state(const codec::backup_group& saved, codec::backup_reader& from) {
+  // Far below what a replica accepts, and far above what any cluster reaches.
+  constexpr std::uint64_t number_max = std::uint64_t{1} << 60U;
+  bool fits = saved.index.value() < number_max && saved.term.value() < number_max;
+  for (bool has_more = true; has_more;) {
+    const auto more =
+        from.next_records([&](const auto& r) { fits = fits && belongs_in_backups(r); });
+    if (!more) return more.error();
+    has_more = *more;
+  }
+  if (fits) return {};
+  return "the backup has a record, index or term of group " + saved.name +
+         " that no cluster writes";
+}
+
+raft::expected<std::weak_ptr<const void>, std::string> install_state(
+    const state_copies& states, const group_status& now, const wanted_state& wanted,
+    codec::backup_reader& from, const std::function<bool()>& is_stopped) {
+  auto level_min = wanted.level_min;
+  std::optional<dependent_rows> dependent;
+  const auto keys = persistence::dependent_keys_of(now.id);
+  if (keys && codec::supports(wanted.cluster_level, codec::feature::tokens)) {
+    dependent = dependent_rows{*keys, wanted.at};
+    level_min =
+        std::max(level_min, static_cast<std::uint32_t>(codec::level_of(codec::feature::tokens)));
+  }
+  auto kept = cluster_records_of(states, now.id, dependent);
+  if (!kept) return raft::unexpected(kept.error());
+  const auto level = level_in(*kept);
+  if (static_cast<std::uint32_t>(level) < level_min) {
+    return raft::unexpected("it is not at feature level " + std::to_string(level_min) + " yet");
+  }
+  const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, wanted.saved_term),
+                                   now.core.peers};
+  const auto path = states.scratch_directory() + "/restored-" + now.name;
+  const auto made = persistence::snapshot_maker::begin(path, now.id, point);
+  if (!made) return raft::unexpected(made.error().message());
+  mixed_snapshot all(**made, *std::move(kept), dependent);
+  codec::content_sum written;
+  const auto put = [&](const codec::backup_record& r) {
+    // An earlier release saved the restore mark of a shard that no node ran.
+    if (persistence::tells_of_cluster(now.id, r)) return;
+    written.add(r);
+    all.put(r);
+  };
+  for (bool has_more = true; has_more && all.is_sound();) {
+    const auto more = from.next_records(put);
+    if (!more) return raft::unexpected(more.error());
+    if (is_stopped()) return raft::unexpected(std::string("the node is stopping"));
+    has_more = *more;
+  }
+  auto done = all.finish();
+  if (done.ok()) done = verify_prepared(path, written);
+  if (!done.ok()) return raft::unexpected(done.message());
+  if (dependent) {
+    // Otherwise a token that was revoked meanwhile would work again.
+    std::optional<dependent_rows> latest = dependent_rows{*keys, wanted.at};
+    if (!cluster_records_of(states, now.id, latest) || latest->before != dependent->before) {
+      return raft::unexpected(std::string("its accounts have changed meanwhile"));
+    }
+  }
+  return states.replace(now.id, point, level, path);
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,35 @@
+// restored_state: makes a snapshot from a group in a backup and the cluster's own records of that
+// group. Independent of members, and of when the snapshot is installed. All functions block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "backup/restore_plan.hpp"
+#include "backup/state_copies.hpp"
+#include "codec/backup_format.hpp"
+
+namespace troupe::groups {
+
+/// Whether the group's processor has written anything here other than cluster records.
+raft::expected<bool, error> has_own_data(const state_copies& states, raft::group_id group);
+
+/// Reads the rest of the group. Empty, or why no snapshot could be made of it.
+std::string objection_to_state(const codec::backup_group& saved, codec::backup_reader& from);
+
+struct wanted_state {
+  raft::log_index at;
+  raft::term saved_term;
+  std::uint32_t level_min = 0;  ///< of the group
+  codec::group_level cluster_level = codec::group_level::first;
+};
+
+/// Reads the group's records `from` the backup, and passes the snapshot to the replica, which is
+/// `now` the only voter. Returns the result of state_copies::replace().
+raft::expected<std::weak_ptr<const void>, std::string> install_state(
+    const state_copies& states, const group_status& now, const wanted_state& wanted,
+    codec::backup_reader& from, const std::function<bool()>& is_stopped);
+
+}  // namespace troupe::groups

@@ -1,0 +1,118 @@
+// rescue_steps: derives the next step of a rescue from what the survivors report. Pure: troupectl
+// fills the inputs from HTTP routes, and a node from its peers. The caller takes the step, notes it
+// in the history, and surveys again. See docs/internals/backup.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "backup/rules/job_report.hpp"
+#include "groups/rescue_view.hpp"
+
+namespace troupe::groups {
+
+using node_set = std::set<raft::node_id>;
+
+/// It matters only if another survivor runs the group. On the wire: do not change.
+inline constexpr std::string_view unregistered_trouble =
+    "it stores a replica, but its program has not added the kind";
+
+struct surveyed_replica {
+  /// A kind's group has its exact name, because a survivor may still run an earlier one.
+  std::string group;
+  rescue_view view{};
+  std::string trouble{};  ///< why the view has only `self`, such as that it is being loaded
+};
+
+struct rescue_facts {
+  node_set surveyed{};  ///< all their replicas are listed
+  std::vector<surveyed_replica> replicas{};
+  std::set<std::string> kinds{};
+  /// The groups to rescue, besides the directory. Without placement, so are all groups of kinds.
+  std::set<std::string> expected{};
+
+  // With placement.
+  bool is_placed = false;
+  node_set given_up{};                                  ///< by a rescue that has not finished
+  std::vector<std::string> unknown{};                   ///< to the directory
+  std::map<std::string, node_set> without_survivors{};  ///< with their nodes
+
+  /// Call it once `kinds` is set. A node below feature level 7 reports no IDs; then all groups are
+  /// known by name, so that the replicas of one are compared with each other.
+  void add(raft::node_id node, std::vector<surveyed_replica> its);
+};
+
+struct rescue_decisions {
+  /// No other node is given up. None: any that a group without a quorum cannot reach.
+  std::optional<node_set> lost{};
+  bool adopts = false;
+  bool recreates = false;
+  /// Resume placement at the end, and so stop while there are unknown groups.
+  bool resumes_placement = false;
+};
+
+struct due_rescue {
+  std::string group;  ///< as in surveyed_replica
+  rescue_view best;
+};
+
+/// What this run has done.
+struct rescue_history {
+  std::map<std::string, rescue_view> rescued{};  ///< by group, with the view that was chosen
+  /// By group, each error of an attempt to rescue it.
+  std::map<std::string, std::vector<std::string>> refusals{};
+  bool has_timed_out = false;  ///< while it waited for groups of kinds
+  bool has_paused = false;
+  bool has_reset = false;
+  bool has_removed = false;
+
+  /// After an attempt to rescue `due`; `refused` has the errors by group.
+  void note(const std::vector<due_rescue>& due, const std::map<std::string, std::string>& refused);
+};
+
+struct rescue_needs {
+  std::vector<due_rescue> due{};  ///< the directory is the first
+  node_set lost{};
+  /// Of the directory, a fixed group or a shard. It stops the rescue of all groups.
+  std::string obstacle{};
+  bool is_hopeless = false;  ///< waiting does not remove the obstacle
+  /// Of the groups of kinds, by name. Each stops only its own.
+  std::map<std::string, std::string> troubles{};
+  bool needs_reset = false;  ///< of placement
+};
+
+rescue_needs assess_rescue(const rescue_facts& facts, const rescue_decisions& decided,
+                           const rescue_history& history);
+
+enum class rescue_action : std::uint8_t {
+  wait,
+  rescue,
+  pause_placement,
+  reset_placement,
+  remove_nodes,
+  needs_recreate,  ///< the caller must give that option, for the shards without survivors
+  needs_adopt,     ///< likewise, for the unknown groups
+  fail,            ///< some groups of kinds are not rescued; placement stays paused
+  resume_placement,
+  done,
+};
+
+struct rescue_step {
+  rescue_action action = rescue_action::done;
+  rescue_needs needs{};  ///< for `rescue`, its `due` has those of this step
+  std::string why{};     ///< of `wait`
+};
+
+rescue_step next_rescue_step(const rescue_facts& facts, const rescue_decisions& decided,
+                             const rescue_history& history);
+
+/// The groups that were rescued, or should have been. The directory is not among them.
+job_report rescue_outcomes(const rescue_facts& facts, const rescue_needs& needs,
+                           const rescue_history& history);
+
+}  // namespace troupe::groups
