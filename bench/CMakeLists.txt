@@ -35,11 +35,13 @@ if(TROUPE_APPS)
   add_executable(troupe-bench-actors-workflows EXCLUDE_FROM_ALL
                  programs/troupe_bench_actors_workflows.cpp)
   target_link_libraries(troupe-bench-actors-workflows PRIVATE troupe::server_core)
+  add_executable(troupe-bench-tenants EXCLUDE_FROM_ALL ../examples/tenants/main.cpp)
+  target_link_libraries(troupe-bench-tenants PRIVATE troupe::server_core)
   add_executable(troupe-bench-group-faults EXCLUDE_FROM_ALL programs/troupe_bench_group_faults.cpp)
   target_link_libraries(troupe-bench-group-faults PRIVATE troupe::testing)
   set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
                         troupe-bench-actors-node troupe-bench-actors-workflows troupe-bench-nacos
-                        troupe-bench-group-faults
+                        troupe-bench-group-faults troupe-bench-tenants
                         PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
   if(TROUPE_NACOS)  # built on request, for bench/growth
     add_executable(troupe-bench-growth-node EXCLUDE_FROM_ALL programs/troupe_bench_growth_node.cpp)

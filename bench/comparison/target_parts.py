@@ -5,8 +5,8 @@ import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from comparison import (build, chain_load, cloud, databases, peer_clusters, peer_loads, sdks,
-                        thread_times)
+from comparison import (build, chain_load, cloud, databases, peer_clusters, peer_loads,
+                        recovery_scenarios, sdks, thread_times)
 from comparison.actor_scenarios import Results
 from comparison.contest import Contest, Load, Side
 from comparison.target_loads import STEPS, Loads, single_client
@@ -185,4 +185,4 @@ def overview(contest: Contest, systems: Systems, loads: Loads) -> None:
 
 BY_NAME: dict[str, Callable[[Contest, Systems, Loads], None]] = {
     "waits": waits, "cloud": cloud_loads, "workers": workers, "server": server, "threads": threads,
-    "overview": overview}
+    "overview": overview, "recovery": recovery_scenarios.recovery}
