@@ -171,12 +171,13 @@ raft::expected<restore_steps::progress, error> placed_restore::advance(restore_p
     wanted_restore share{std::to_string(name), groups, true};
     share.allows_failures = plan.allows_failures;
     for (const auto& group : groups) {
-      if (const auto found = plan.ids.find(group); found != plan.ids.end())
+      if (const auto found = plan.ids.find(group); found != plan.ids.end()) {
         share.ids.insert(*found);
+      }
     }
     auto its = advance_share(id, share, state, file, out);
-    if (its && *its) done.push_back(**std::move(its));
     if (!its && out.obstacle.empty()) out.obstacle = its.error().message;
+    if (its && *its) done.push_back(**std::move(its));
   }
   if (done.size() < shares->size()) return out;
   error why;

@@ -57,8 +57,9 @@ backup_survey survey_for_backup(node& on, const placement::directory& state) {
     if (entry->is_shard() || entry->is_stand_in()) continue;
     if (entry->id() == placement::directory_group) continue;
     // One that is still being introduced has no data.
-    if (parts.facts->nodes->founding_of(entry->id()).is_founded)
+    if (parts.facts->nodes->founding_of(entry->id()).is_founded) {
       survey.groups.insert(entry->name());
+    }
     survey.unregistered.erase(entry->name());
   }
   return survey;
@@ -183,7 +184,7 @@ class backup_saver {
     if (!exported.holder.is_none()) {
       const auto writer = writer_;
       const auto bytes = ::lseek(file_.number(), 0, SEEK_CUR);
-      const auto why = save_parts(group, view, shard, exported);
+      auto why = save_parts(group, view, shard, exported);
       if (why.code != error_code::ok) {
         if (!can_write_ || ::ftruncate(file_.number(), bytes) != 0) return why;
         ::lseek(file_.number(), bytes, SEEK_SET);

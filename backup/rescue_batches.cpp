@@ -173,8 +173,9 @@ raft::expected<std::vector<surveyed_replica>, error> cluster_rescue::survivors_o
     return reply ? reply->fields : nlohmann::json::object();
   };
   const auto add = [&](const nlohmann::json& views) {
-    for (const auto& [group, view] : views.items())
+    for (const auto& [group, view] : views.items()) {
       all.push_back(decode_replica(node, group, view));
+    }
     return !views.empty();
   };
   auto reply = ask({{"plans", nlohmann::json::object()}, {"after", ""}});

@@ -42,8 +42,9 @@ restore_steps::progress restore_steps::advance() {
   const auto self = asked.wait({});
   reached_ = reached_nodes(node_);
   progress out;
-  if (!is_together_done_ && clock::now() >= together_at_)
+  if (!is_together_done_ && clock::now() >= together_at_) {
     is_together_done_ = advance_together(self);
+  }
   advance_kinds(self);
   out.restored = together_restored_ + restored_.size();
   if (!is_together_done_) out.obstacle = missing_voter(together_.groups, reached_);
@@ -150,10 +151,12 @@ bool restore_steps::has_left(const independent_group& group) {
     return is_removed || is_moved;
   };
   // After a restart, the local view may be older than the group.
-  if (!is_gone() || catch_up_with_directory(node_).code != error_code::ok || !is_gone())
+  if (!is_gone() || catch_up_with_directory(node_).code != error_code::ok || !is_gone()) {
     return false;
-  if (!is_removed)
+  }
+  if (!is_removed) {
     plan_.failed[group.wanted.name] = "it was moved to other nodes during the restore";
+  }
   return true;
 }
 

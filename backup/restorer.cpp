@@ -446,8 +446,9 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     groups.push_back({*target, (*saved)->index, (*saved)->term});
   }
   if (placed_) {  // otherwise this is a share, whose groups exist
-    if (auto why = create_missing(*head, of_kinds, plan); !why.empty())
+    if (auto why = create_missing(*head, of_kinds, plan); !why.empty()) {
       return raft::unexpected(why);
+    }
   }
   if (of_kinds.empty()) return groups;
   const auto state = current_directory(*node_);

@@ -89,8 +89,9 @@ outcome add_replicas(const session& s, const std::string& endpoint, surveyed_clu
       all = ask_one_by_one(s, endpoint, cluster.facts.expected);
     }
     if (page->is_null() || page->at("groups").empty()) break;
-    for (const auto& each : page->at("groups"))
+    for (const auto& each : page->at("groups")) {
       (*all).push_back(survivor_in(each.at("group"), each));
+    }
     after = all->back().group;
   }
   if (!all) return raft::unexpected(all.error());
@@ -148,8 +149,9 @@ raft::expected<surveyed_cluster, failure> survey_cluster(session& s, bool adopts
     add_remains(*remains, adopts, cluster);
   }
   for (const auto& endpoint : endpoints) {
-    if (auto added = add_replicas(s, endpoint, cluster); !added)
+    if (auto added = add_replicas(s, endpoint, cluster); !added) {
       return raft::unexpected(added.error());
+    }
   }
   for (const auto node :
        remains->is_null() ? groups::node_set{} : node_set_in(remains->at("reached"))) {

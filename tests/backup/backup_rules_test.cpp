@@ -86,8 +86,9 @@ rescue_view silent_node(std::uint64_t node) {
 /// "GROUP on NODE"
 names due_in(const rescue_step& step) {
   names all;
-  for (const auto& [group, best] : step.needs.due)
+  for (const auto& [group, best] : step.needs.due) {
     all.push_back(group + " on " + to_string(best.self));
+  }
   return all;
 }
 
@@ -141,8 +142,9 @@ TEST_CASE("a backup without a leader warns unless a majority of the logs has not
 
 TEST_CASE("a job's report counts every group, and names only a few") {
   job_report report;
-  for (int i = 0; i < 20; ++i)
+  for (int i = 0; i < 20; ++i) {
     report.add("tenant:" + std::to_string(i), job_outcome::failed, "why");
+  }
   report.add("tenant:a", job_outcome::done);
   report.add("tenant:b", job_outcome::removed);
   CHECK(report.summary("saved") == "1 group saved, 1 removed meanwhile, 20 failed");

@@ -174,7 +174,7 @@ class hash_comparison {
       batch.is_unsupported = !batch.found.contains("groups");  // the request for one names an error
     }
     if (batch.is_unsupported) return std::nullopt;
-    const auto found = batch.found.at("groups").value(group.name, nlohmann::json());
+    auto found = batch.found.at("groups").value(group.name, nlohmann::json());
     if (found.contains("hash")) return found;
     if (!found.is_null()) return std::nullopt;
     return raft::unexpected<failure>({exit_refused, {}, false, "unknown_group"});

@@ -90,8 +90,9 @@ class rescue_run {
     if (needs_.due.empty() && !needs_.needs_reset) {
       if (!needs_.troubles.empty()) return report_troubles();
       warn_of_remains();
-      if (cluster_.is_paused)
+      if (cluster_.is_paused) {
         std::cerr << "Placement is paused until: troupectl placement resume\n";
+      }
       return plan_.abandoned.empty() ? print_result("nothing to do: every group has a quorum")
                                      : without_survivors();
     }

@@ -118,8 +118,9 @@ class restore_run {
   /// From here on, the file appears to have only that group, under its new name.
   outcome rename() {
     if (given_.new_name.empty()) return {};
-    if (given_.groups.size() != 1)
+    if (given_.groups.size() != 1) {
       return backup_fails(exit_usage, "--as needs exactly one --group");
+    }
     original_name_ = std::exchange(given_.groups.front(), given_.new_name);
     renamed_.emplace([this](std::size_t bytes) { return read_file(bytes); }, original_name_,
                      given_.new_name);

@@ -70,8 +70,9 @@ outcome check_shards(const directory& state, const entry_stamp& entry, const cre
   std::set<group_id> ids;
   for (std::size_t i = 0; i < asked.shards.size(); ++i) {
     const auto& shard = asked.shards[i];
-    if (auto valid = check_new_group(state, entry, shard_name(asked, i), shard); !valid)
+    if (auto valid = check_new_group(state, entry, shard_name(asked, i), shard); !valid) {
       return valid;
+    }
     if (!ids.insert(shard.id).second) return reject(rejection_code::id_in_use, {}, shard.id);
     if (auto valid = check_hosts(state, record_of(asked), shard); !valid) return valid;
   }

@@ -66,7 +66,7 @@ TEST_CASE("small groups are repaired many at a time, unless a large one waits") 
   with_tenants f(40);
   f.lose(3);
   auto reports = f.reports();
-  CHECK(make_plan(f.state, reports, f.now_ms).moves.size() == 2 * repairs_per_node_max);
+  CHECK(make_plan(f.state, reports, f.now_ms).moves.size() == 16);  // on two nodes
   reports.small_bytes = 2'000;
   const auto plan = make_plan(f.state, reports, f.now_ms);
   CHECK(plan.moves.size() == 40);
