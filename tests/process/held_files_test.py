@@ -20,7 +20,7 @@ from waiting import wait_until
 
 FLAGS = ("--threads", "1", *TAKES_NO_SHARE)
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
-WRITING = {"mkdir", "open", "write", "fsync", "close", "rename"}
+WRITING = {"mkdir", "open", "write", "close"}
 DELETING = {"unlinkat", "remove"}
 OUTGOING = "snapshots/outgoing"
 INCOMING = "snapshots/incoming"
@@ -162,7 +162,8 @@ class HeldFilesTest(unittest.TestCase):
             behind.start()
             gate.step_until(lambda: has_deleted(gate, OUTGOING) and behind.is_ready(),
                             self.applies(leader))
-        self.assertLessEqual(WRITING, gate.names("snapshots", "snapshotter"))
+        self.assertLessEqual(WRITING | {"fdatasync", "rename"},
+                             gate.names("snapshots", "snapshotter"))
         self.assertIn("pread", gate.names(OUTGOING, "snapshot_sender"))
 
     def test_an_unsent_snapshot_is_deleted_after_a_leader_change(self):
@@ -178,8 +179,10 @@ class HeldFilesTest(unittest.TestCase):
             gate.step_until(lambda: has_deleted(gate, OUTGOING), meanwhile)
         self.assertEqual(set(), gate.names(OUTGOING, "snapshot_sender"))
 
-    def test_other_groups_apply_while_a_snapshot_is_received_and_installed(self):
+    def receive_snapshot(self, mib):
         leader, _, behind = self.start_with_one_behind()
+        for key in range(mib):
+            self.assertEqual(ask(leader, "PUT", f"/kv/v1/{key}", bytes(1 << 20)).outcome(), DONE)
         # The export waits until the node has opened its stores.
         with contextlib.ExitStack() as export:
             export.enter_context(file_gate.Gate(leader, lambda one: one.path.startswith(OUTGOING)))
@@ -189,9 +192,15 @@ class HeldFilesTest(unittest.TestCase):
                 export.close()
                 gate.step_until(lambda: has_deleted(gate, INCOMING) and behind.is_ready(),
                                 self.applies(behind, write_config))
-        self.assertLessEqual(WRITING, gate.names("snapshots", "snapshot_intake"))
-        self.assertIn("link", gate.names(INCOMING, "snapshotter"))
+        self.assertLessEqual(WRITING | {"fsync"}, gate.names("snapshots", "snapshot_intake"))
         self.assertIn("fdatasync", gate.names("state", "snapshotter"))
+        return gate
+
+    def test_other_groups_apply_while_a_snapshot_is_received_and_installed(self):
+        self.assertIn("link", self.receive_snapshot(mib=1).names(INCOMING, "snapshotter"))
+
+    def test_other_groups_apply_while_a_small_snapshot_is_installed_as_a_batch(self):
+        self.assertNotIn("link", self.receive_snapshot(mib=0).names(INCOMING, "snapshotter"))
 
 
 if __name__ == "__main__":
