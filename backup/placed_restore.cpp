@@ -27,6 +27,25 @@ error unreadable_backup(std::string why) {
   return {error_code::storage_failed, std::move(why), {}};
 }
 
+/// Whether the share's groups may fail, and have waited long enough for their node. They would
+/// otherwise keep the hold, and so prevent the repair of every other group of the restore.
+bool is_abandoned(const placement::directory& state, raft::node_id id, const wanted_restore& share,
+                  std::uint64_t now_ms) {
+  const auto* const record = placement::lookup(state.nodes, id);
+  const bool is_gone = record == nullptr || record->is_given_up() || state.is_lost(*record, now_ms);
+  return is_gone && share.allows_failures && share.ids.size() == share.groups.size();
+}
+
+std::optional<restore_plan> given_up(raft::node_id id, const wanted_restore& share) {
+  restore_plan ended;
+  for (const auto& group : share.groups) {
+    ended.failed[group] = "node " + to_string(id) +
+                          " was lost while it restored the group, which may have either state. "
+                          "Select the group and restore it again, replacing its data";
+  }
+  return ended;
+}
+
 /// The node that restores the app, by the replies to `busy`.
 std::optional<raft::node_id> restorer_of(const std::string& app,
                                          const std::map<raft::node_id, call_message>& replies) {
@@ -135,11 +154,11 @@ error placed_restore::objection_to(const std::vector<std::string>& groups, bool 
 std::optional<placement::command> placed_restore::missing_hold(
     const restore_plan& plan, const placement::directory& state) const {
   if (plan.groups.empty()) return std::nullopt;
-  if (!plan.holds_groups) {
+  if (plan.hold == 0) {
     if (state.mode == placement::placement_mode::paused) return std::nullopt;
     return placement::set_paused{true};
   }
-  placement::group_hold wanted{calls_.self()};
+  placement::group_hold wanted{calls_.self(), {}, plan.hold};
   for (const auto& group : plan.groups) {
     const auto* id = placement::lookup(plan.ids, group.name);
     if (id == nullptr) id = placement::lookup(state.group_ids, group.name);
@@ -170,18 +189,22 @@ raft::expected<restore_steps::progress, error> placed_restore::advance(restore_p
     const auto name = codec::checksum64(plan.attempt, nlohmann::json(groups).dump());
     wanted_restore share{std::to_string(name), groups, true};
     share.allows_failures = plan.allows_failures;
+    share.hold = plan.hold;
     for (const auto& group : groups) {
       if (const auto found = plan.ids.find(group); found != plan.ids.end()) {
         share.ids.insert(*found);
       }
     }
     auto its = advance_share(id, share, state, file, out);
+    if (!its && is_abandoned(state, id, share, directory_->now_ms())) its = given_up(id, share);
     if (!its && out.obstacle.empty()) out.obstacle = its.error().message;
     if (its && *its) done.push_back(**std::move(its));
   }
   if (done.size() < shares->size()) return out;
   error why;
-  if (plan.holds_groups) why = change_directory(*node_, placement::hold_groups{{calls_.self()}});
+  if (plan.hold != 0) {
+    why = change_directory(*node_, placement::hold_groups{{calls_.self(), {}, plan.hold}});
+  }
   if (plan.resumes_placement) why = change_directory(*node_, placement::set_paused{false});
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
   plan.groups.clear();
@@ -242,6 +265,7 @@ error placed_restore::send(raft::node_id to, const wanted_restore& share,
                   {"backup", share.backup},
                   {"groups", share.groups},
                   {"ids", std::move(ids)},
+                  {"hold", share.hold},
                   {"allows_failures", share.allows_failures}});
   std::uint64_t offset = 0;
   std::string unsent;
@@ -310,6 +334,7 @@ call_result placed_restore::answer(const call_message& request) {
   if (ask == "begin") {
     wanted_restore share{backup, groups, true};
     share.allows_failures = fields.value("allows_failures", false);
+    share.hold = fields.value("hold", std::uint64_t{0});
     for (const auto& [name, id] : fields.value("ids", std::map<std::string, std::uint64_t>{})) {
       share.ids.emplace(name, id);
     }

@@ -250,7 +250,7 @@ std::string encode_plan(const restore_plan& plan) {
   if (plan.number != 0) all["number"] = plan.number;
   if (!plan.kinds.empty()) all["kinds"] = plan.kinds;
   if (!plan.paused.empty()) all["paused"] = plan.paused;
-  if (plan.holds_groups) all["holds_groups"] = true;
+  if (plan.hold != 0) all["hold"] = plan.hold;
   if (plan.allows_failures) all["allows_failures"] = true;
   if (plan.replaces) all["replaces"] = true;
   if (!plan.failed.empty()) all["failed"] = plan.failed;
@@ -278,7 +278,7 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
     }
     plan.resumes_placement = !plan.attempt.empty() && read.at("resumes_placement").get<bool>();
     plan.groups = decode_groups(read.at("groups"));
-    plan.holds_groups = read.value("holds_groups", false);
+    plan.hold = read.value("hold", std::uint64_t{0});
     plan.allows_failures = read.value("allows_failures", false);
     plan.replaces = read.value("replaces", false);
     plan.failed = read.value("failed", plan.failed);

@@ -56,7 +56,8 @@ struct restore_plan {
   std::map<std::string, raft::group_id> ids{};
   /// The apps with one shard that are marked too, because that keeps their pauses.
   std::set<std::string> paused{};
-  bool holds_groups = false;  ///< in the directory, instead of pausing placement
+  /// The number of its hold in the directory; 0 if it pauses placement instead.
+  std::uint64_t hold = 0;
 
   // The rest concerns only the groups of kinds.
   bool allows_failures = false;                 ///< the client reports them

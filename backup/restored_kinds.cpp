@@ -46,13 +46,22 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
 
 raft::expected<std::map<std::string, std::string>, error> create_groups(
     node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups,
-    const std::function<bool(std::size_t)>& pause) {
+    const std::set<std::string>& must_be_new, const std::function<bool(std::size_t)>& pause) {
   const auto missing = groups_to_create(on, apps, groups);
   if (!missing) return raft::unexpected(missing.error());
   std::map<std::string, std::string> failed;
+  const auto is_taken = [&](const std::string& name) {
+    if (!must_be_new.contains(name) || !on.inside().cluster->snapshot()->group_ids.contains(name)) {
+      return false;
+    }
+    failed[name] = "group " + name + " was created during the restore, and is left unchanged";
+    return true;
+  };
+  for (const auto& name : groups) is_taken(name);
   std::map<std::string, std::future<error>> in_flight;
   for (auto next = missing->begin(); next != missing->end() || !in_flight.empty();) {
     for (; next != missing->end() && in_flight.size() < creations_in_flight_max; ++next) {
+      if (is_taken(next->name)) continue;
       in_flight.emplace(next->name, on.create_group(next->name, group_creation_timeout));
     }
     if (!pause(static_cast<std::size_t>(next - missing->begin()) - in_flight.size())) {

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,10 +25,11 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
     node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups);
 
 /// Safe to repeat. Returns once they accept commands, with the causes for those that do not.
+/// Those of `must_be_new` fail if someone else has created them.
 /// `pause` is told how many have ended, waits for a moment, and returns false to give up.
 raft::expected<std::map<std::string, std::string>, error> create_groups(
     node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups,
-    const std::function<bool(std::size_t)>& pause);
+    const std::set<std::string>& must_be_new, const std::function<bool(std::size_t)>& pause);
 
 bool has_removed_groups(node& on, const restore_plan& plan);
 

@@ -45,6 +45,7 @@ constexpr int connection_polls_max = 20;
 constexpr int level_polls_max = 100;
 /// Asking for the shares' progress takes time in proportion to their groups, and so does its pause.
 constexpr std::size_t groups_per_poll_interval = 500;
+constexpr const char* taken_over = "a later restore has taken over";
 
 // On disk: do not change.
 constexpr std::string_view plan_key = "restore plan 1";
@@ -185,8 +186,13 @@ error restorer::objection_to(const std::vector<std::string>& groups, bool replac
     const auto has_data = has_own_data(*states_, *id);
     if (!has_data) return has_data.error();
     if (*has_data) {
+      const auto entry = node_->inside().groups->find(*id);
+      const auto elsewhere = entry && entry->is_of_kind()
+                                 ? "restore it under an unused name with " +
+                                       persistence::worded("--as", "restore_options::as")
+                                 : "restore into a new cluster";
       return {error_code::refused,
-              "group " + group + " has data already: restore into a new cluster, or use " +
+              ("group " + group + " has data already: ").append(elsewhere) + ", or use " +
                   persistence::worded("--replace", "restore_options::replace") +
                   " to discard the groups' data",
               {}};
@@ -343,7 +349,12 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   first_plan_ = {wanted_.backup, {}};
   first_plan_.allows_failures = wanted_.allows_failures;
   first_plan_.replaces = wanted_.replace;
+  first_plan_.hold = wanted_.hold;
   first_plan_.failed = std::move(failed);
+  absent_.clear();
+  if (!wanted_.replace) {
+    for (const auto& group : *created) absent_.insert(group.name);
+  }
   if (repeats_failed) first_plan_.earlier = last->groups;
   if (placed_) placed_->set_groups(wanted_.groups);
   resharded_ = std::move(resharded);
@@ -471,7 +482,7 @@ std::string restorer::create_missing(const codec::backup_head& head,
   auto why =
       register_apps(*node_, worker_apps_in(head.apps, wanted_.groups), [this] { return pause(); });
   if (why.code != error_code::ok) return std::move(why.message);
-  auto failed = create_groups(*node_, head.apps, of_kinds, [this](std::size_t created) {
+  auto failed = create_groups(*node_, head.apps, of_kinds, absent_, [this](std::size_t created) {
     {
       const std::lock_guard lock(guard_);
       progress_.created = created;
@@ -544,17 +555,20 @@ std::string restorer::plan_shares(const std::vector<codec::backup_group>& groups
   if (auto why = placed_->other_restore(); why.code != error_code::ok) return why.message;
   std::random_device random;
   plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
-  const auto cluster = placed_->directory();
-  plan.holds_groups = directory_supports(*node_->inside().groups, codec::feature::group_holds);
-  plan.resumes_placement =
-      !plan.holds_groups && cluster->mode == placement::placement_mode::running;
+  const auto current = current_directory(*node_);
+  if (!current) return current.error().message;
+  const auto& cluster = *current;
+  if (directory_supports(*node_->inside().groups, codec::feature::group_holds)) {
+    plan.hold = cluster->hold.number + 1;
+  }
+  plan.resumes_placement = plan.hold == 0 && cluster->mode == placement::placement_mode::running;
   const auto reached = reached_nodes(*node_);
   for (const auto& saved : groups) {
     const auto* const id = placement::lookup(plan.ids, saved.name);
     const auto* const record = id != nullptr ? placement::lookup(cluster->groups, *id) : nullptr;
     if (record == nullptr) {
       if (id == nullptr) plan.groups.push_back({saved.name, {}, {}});
-    } else if (!plan.holds_groups) {
+    } else if (plan.hold == 0) {
       plan.groups.push_back({saved.name, {}, {}});  // it leaves its share if it is removed
     } else if (plan.allows_failures && !has_majority_among(record->desired.voters, reached)) {
       plan.failed[saved.name] = missing_voter({{saved.name, {}, record->desired.voters}}, reached);
@@ -640,6 +654,7 @@ bool restorer::load_plan() {
 }
 
 milliseconds restorer::advance(restore_plan& plan) {
+  if (phase_ != phase::unmarking && !keeps_hold(plan)) return between_changes;
   if (phase_ == phase::marking && mark_shards(plan, false)) phase_ = phase::restoring;
   if (phase_ == phase::restoring) {
     return !plan.attempt.empty() && placed_ ? carry_out_placed(plan) : carry_out_here(plan);
@@ -670,7 +685,7 @@ milliseconds restorer::carry_out_placed(restore_plan& plan) {
       return between_changes;
     }
     if (*highest > plan.number) {
-      give_way(plan);
+      give_way(plan, taken_over);
       return {};
     }
   }
@@ -697,7 +712,7 @@ bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
   const auto shards = shards_in(plan);
   const auto highest = marks_->highest(shards);
   if (highest && *highest > plan.number) {
-    give_way(plan);
+    give_way(plan, taken_over);
     return false;
   }
   const auto why = highest ? marks_->mark(shards, plan.number, is_finished) : highest.error();
@@ -707,8 +722,28 @@ bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
   return false;
 }
 
-void restorer::give_way(const restore_plan& plan) {
-  const std::string why = "a later restore has taken over";
+/// A node that was down or paused must not overwrite what has been written since.
+bool restorer::keeps_hold(const restore_plan& plan) {
+  if (plan.hold == 0) return true;
+  const auto state = current_directory(*node_);
+  if (!state) {
+    wait_for(state.error().message);
+    return false;
+  }
+  const auto& hold = (*state)->hold;
+  if (placed_ && hold.supersedes({node_->inside().facts->self, {}, plan.hold})) {
+    give_way(plan, std::string(taken_over) + "; restore the groups that it did not have again");
+    return false;
+  }
+  // A coordinator that is still at work holds the groups again, and resends the share.
+  if (!placed_ && (hold.number != plan.hold || hold.groups.empty())) {
+    give_way(plan, "the hold on this node's share has ended");
+    return false;
+  }
+  return true;
+}
+
+void restorer::give_way(const restore_plan& plan, const std::string& why) {
   actors::log_warning("restoring a backup: {}{}", why,
                       plan.resumes_placement ? "; afterwards run: troupectl placement resume" : "");
   discard_accepted();

@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,6 +67,7 @@ struct wanted_restore {
   /// The client reports the groups of kinds that fail, so their trouble need not stop the others.
   bool allows_failures = false;
   std::map<std::string, raft::group_id> ids{};  ///< only of a share: see restore_plan::ids
+  std::uint64_t hold = 0;                       ///< likewise
 };
 
 class restorer {
@@ -150,7 +152,9 @@ class restorer {
   void wait_for(std::string obstacle);
   void show_restored(std::size_t count);
   void finish(restore_plan& plan);
-  void give_way(const restore_plan& plan);
+  /// Gives way if the plan's hold is over. False also while that is unknown.
+  [[nodiscard]] bool keeps_hold(const restore_plan& plan);
+  void give_way(const restore_plan& plan, const std::string& why);
   void discard_accepted();
   [[nodiscard]] node_status status_now();
   /// Sleeps for one poll. False if the node is stopping.
@@ -166,6 +170,7 @@ class restorer {
   mutable std::mutex guard_;  ///< never held during disk work: I/O threads call progress()
   restore_progress progress_;
   wanted_restore wanted_;                     ///< its groups have their names in this cluster
+  std::set<std::string> absent_;              ///< at the start; empty if data may be replaced
   restore_plan first_plan_;                   ///< what is known of the plan before the upload
   std::vector<codec::backup_app> resharded_;  ///< their apps whose shard count changes
   persistence::open_file file_;

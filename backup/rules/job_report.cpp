@@ -19,12 +19,12 @@ std::vector<std::string> job_report::groups(job_outcome outcome) const {
 }
 
 std::string job_report::summary(std::string_view verb) const {
-  const auto done = count(job_outcome::done);
+  const auto done = count(job_outcome::done) + count(job_outcome::warned);
   auto text = (std::to_string(done) + (done == 1 ? " group " : " groups ")).append(verb);
   const auto mention = [&](job_outcome outcome, const char* words) {
     if (count(outcome) > 0) text += ", " + std::to_string(count(outcome)) + words;
   };
-  mention(job_outcome::warned, " with a warning");
+  mention(job_outcome::warned, " of them with a warning");
   mention(job_outcome::removed, " removed meanwhile");
   mention(job_outcome::failed, " failed");
   return text;

@@ -31,7 +31,7 @@ class job_report {
   }
   /// Sorted. Empty for `done`.
   [[nodiscard]] std::vector<std::string> groups(job_outcome outcome) const;
-  /// "9990 groups saved, 3 with a warning, 2 removed meanwhile, 4 failed"
+  /// "9990 groups saved, 3 of them with a warning, 2 removed meanwhile, 4 failed"
   [[nodiscard]] std::string summary(std::string_view verb) const;
   /// "GROUP: MESSAGE" for the first few of each kind, and then how many more there are.
   [[nodiscard]] std::vector<std::string> lines(job_outcome outcome) const;

@@ -73,23 +73,24 @@ placement::node_list unreachable_members(const node_facts& facts,
   return members;
 }
 
-/// A rescue changes one group at a time, so the others still list the nodes that it has given up.
-/// The directory must not add them again, unless they are back.
 placement::node_list nodes_to_follow(const peer_table& nodes) {
   auto members = nodes.nodes_of_groups();
-  const auto rescued = nodes.rescues().made;
-  if (rescued.given_up.empty()) return members;
-  const auto known = nodes.remembered();
   const auto of_directory = nodes.configuration_of(placement::directory_group);
   std::erase_if(members, [&](raft::node_id id) {
-    const auto node = known.find(id);
-    return node != known.end() && rescued.names({id, node->second.birth}) &&
-           !of_directory.contains(id) && !nodes.is_connected(id);
+    return !of_directory.contains(id) && is_away_since_rescue(nodes, id);
   });
   return members;
 }
 
 }  // namespace
+
+bool is_away_since_rescue(const peer_table& nodes, raft::node_id id) {
+  const auto rescued = nodes.rescues().made;
+  if (rescued.given_up.empty() || nodes.is_connected(id)) return false;
+  const auto known = nodes.remembered();
+  const auto node = known.find(id);
+  return node != known.end() && rescued.names({id, node->second.birth});
+}
 
 bool prepare_directory(const node_facts& facts, const local_groups& groups,
                        const cluster_directory& cluster, raft::group_id group,

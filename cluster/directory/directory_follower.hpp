@@ -22,6 +22,10 @@
 
 namespace troupe::groups {
 
+/// Whether a rescue on this node has given that node up, and it is not back. A rescue changes one
+/// group at a time, so the others still list such a node. No group may add it again for that.
+[[nodiscard]] bool is_away_since_rescue(const peer_table& nodes, raft::node_id id);
+
 /// See group_placement::prepare_change. After it returns false, the directory keeper changes the
 /// directory's voters for as long as the leader keeps asking, and undoes that if it gives up.
 [[nodiscard]] bool prepare_directory(const node_facts& facts, const local_groups& groups,

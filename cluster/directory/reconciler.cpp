@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/directory/directory_follower.hpp"
 #include "cluster/directory/level_check.hpp"
 
 namespace troupe::groups {
@@ -135,9 +136,12 @@ reconciler::step reconciler::next_step(raft::core& core, codec::generation recor
       return {};
     case step_kind::wait_for_commit:
       return {.next_at = look_again(false)};
-    case step_kind::add_learner:
-      if (facts_->nodes->contains(wanted.change.changes.front().id)) break;
-      return {.next_at = look_again(false)};  // its address is not known yet
+    case step_kind::add_learner: {
+      const auto id = wanted.change.changes.front().id;
+      const bool has_address = facts_->nodes->contains(id);
+      if (has_address && !is_away_since_rescue(*facts_->nodes, id)) break;
+      return {.next_at = look_again(false)};
+    }
     case step_kind::wait_for_catch_up:
     case step_kind::wait_for_majority: {
       const bool is_new = !round_;

@@ -148,6 +148,9 @@ TEST_CASE("a job's report counts every group, and names only a few") {
   report.add("tenant:a", job_outcome::done);
   report.add("tenant:b", job_outcome::removed);
   CHECK(report.summary("saved") == "1 group saved, 1 removed meanwhile, 20 failed");
+  job_report warned;
+  warned.add("t:a", job_outcome::warned, "no majority");
+  CHECK(warned.summary("saved") == "1 group saved, 1 of them with a warning");
   CHECK(report.lines(job_outcome::failed).front() == "tenant:0: why");
   CHECK(report.lines(job_outcome::failed).back() == "and 4 more of tenant");
   CHECK(report.groups(job_outcome::failed).size() == 20);

@@ -101,7 +101,7 @@ TEST_CASE("the last node of three saves what it has, and says that writes may be
     from.stop(node_id{3});
     const auto saved = back_up(from.at(1), file.path, 2s);
     CHECK(saved.code == error_code::refused);
-    CHECK_THAT(saved.message, Catch::Contains("4 with a warning"));
+    CHECK_THAT(saved.message, Catch::Contains("4 of them with a warning"));
   }
   tenant_cluster to(1);
   REQUIRE(restore(to.at(1), file.path).message == "");

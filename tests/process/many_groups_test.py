@@ -2,6 +2,7 @@
 
 import ctypes
 import json
+import os
 import pathlib
 import struct
 import subprocess
@@ -98,6 +99,10 @@ class ManyGroupsCase(KindsCase):
     def endpoints(nodes):
         return ",".join(node.http_address for node in nodes)
 
+    def begin(self, nodes, *arguments):
+        return self.enterContext(start_ctl(self.endpoints(nodes), "--timeout", str(PATIENCE_S),
+                                           "--output", "json", *arguments, stderr=subprocess.PIPE))
+
 
 class WithSignUpsWithoutPlacement(ManyGroupsCase):
     placed = False
@@ -110,10 +115,6 @@ class WithSignUpsWithoutPlacement(ManyGroupsCase):
         out, err = running.communicate(timeout=2 * PATIENCE_S)
         self.assertEqual(running.returncode, 0, err)
         return json.loads(out)
-
-    def begin(self, nodes, *arguments):
-        return self.enterContext(start_ctl(self.endpoints(nodes), "--timeout", str(PATIENCE_S),
-                                           "--output", "json", *arguments, stderr=subprocess.PIPE))
 
     def test_a_backup_and_a_restore_survive_a_node_that_is_killed_halfway(self):
         names = self.fill_at_once(self.cluster, 300)  # more than a batch
@@ -165,6 +166,56 @@ class WithSignUpsWithoutPlacement(ManyGroupsCase):
 
 class WithSignUpsAndPlacement(WithSignUpsWithoutPlacement):
     placed = True
+
+
+class LostDuringRestore(ManyGroupsCase):
+    """Node 1 coordinates, and the other three hold every tenant."""
+
+    def setUp(self):
+        self.cluster = self.start(4, placed=True)
+        self.first = self.cluster.nodes[0]
+        self.ctl(self.cluster, "node", "drain", "1")
+        self.names = self.fill_at_once(self.cluster, 200)
+        self.path, _ = self.back_up(self.cluster, "--group", "tenant")
+
+    def begin_restore(self, nodes):
+        running = self.begin(nodes, "restore", self.path, "--replace")
+        wait_until(lambda: self.first.get_json("/health/restore")["state"] == "restoring",
+                   "the restore")
+        return running
+
+    def test_a_coordinator_that_returns_gives_way_to_a_later_restore(self):
+        running = self.begin_restore([self.first])
+        self.first.kill()
+        running.kill()
+        others = self.cluster.running()
+        wait_until(lambda: ctl(self.endpoints(others), "restore", self.path,
+                               "--replace").returncode == 0, "the later restore")
+        for name in self.names[::10]:
+            final(others[0], "POST", f"{GROUPS}{name}/command", "kept")
+        self.first.start()
+        wait_until(lambda: "a later restore has taken over" in self.first.log.read_text(),
+                   "the end of the first restore")
+        for name in self.names[::10]:
+            self.assertIn(b"kept", final(others[0], "GET", f"{GROUPS}{name}/query").body)
+
+    def test_the_groups_of_a_lost_node_fail_and_the_restore_ends(self):
+        self.ctl(self.cluster, "placement", "enable", "--repair-after", "2s")
+        running = self.begin_restore(self.cluster.nodes[:3])
+        lost = self.cluster.nodes[3]
+        wait_until(lambda: "restoring a backup of" in lost.log.read_text(), "the share")
+        lost.kill()
+        out, err = running.communicate(timeout=2 * PATIENCE_S)
+        self.assertEqual(running.returncode, 3, err)
+        self.assertIn(b"node 4 was lost while it restored the group", err)
+        failed = json.loads(out)["failed"]
+        self.assertLess(len(failed), len(self.names))
+        self.assert_notes(self.first, [name for name in self.names if name not in failed])
+
+        lost.start()
+        wait_until(lambda: "share has ended" in lost.log.read_text(), "the end of the share")
+        self.ctl(self.cluster, "restore", self.path, "--replace")
+        self.assert_notes(self.first, self.names)
 
 
 class LostNodes(ManyGroupsCase):
@@ -219,6 +270,20 @@ class LostNodes(ManyGroupsCase):
         self.ctl(target, "restore", str(path), "--group", "tenant")
         self.assert_filled(target, [kept])
 
+    def test_a_tenant_that_is_rescued_first_does_not_add_the_lost_nodes_again(self):
+        cluster = self.start()
+        survivor, *others = cluster.nodes
+        name, = self.fill(cluster, 1)
+        self.assert_notes(survivor, [name])
+        for node in others:
+            node.kill()
+        route = f"{GROUPS}{name}/rescue"
+        wait_until(lambda: request(survivor, "POST", route, json.dumps(
+            {"plan": survivor.get_json(route).get("plan") or "none"})).status == 200, "the rescue")
+        for _ in range(20):
+            self.assertEqual(final(survivor, "POST", f"{GROUPS}{name}/command", "x").status, 200)
+            self.assertEqual([member["id"] for member in survivor.group(name)["members"]], [1])
+
     def test_a_rescue_takes_the_tenants_that_a_survivor_has_missed(self):
         for placed in (False, True):
             cluster = self.start(placed=placed)
@@ -272,10 +337,31 @@ class Files(ManyGroupsCase):
         self.ctl(cluster, "restore", path, "--group", name, "--as", "tenant:copy")
         self.assertEqual(self.ctl(cluster, "group", "query", "tenant:copy"), name)
         self.assertEqual(self.ctl(cluster, "group", "query", name).split(), [name, "today"])
-        self.assertIn("has data already",
+        self.assertIn("has data already: restore it under an unused name with --as",
                       self.ctl(cluster, "restore", path, "--group", name, "--as", other, code=1))
+        self.assertIn("it is missing tenant:absent",
+                      self.ctl(cluster, "restore", path, "--group", "tenant:absent", code=1))
         self.assertIn("exactly one --group",
                       self.ctl(cluster, "restore", path, "--as", other, code=2))
+
+    def test_a_tenant_that_signs_up_during_the_upload_is_not_replaced(self):
+        source, target = self.start(1), self.start(1)
+        taken, other = self.fill(source, 2)
+        for _ in range(4):  # more than troupectl reads before it begins
+            final(source.nodes[0], "POST", f"{GROUPS}{other}/command", "x" * 900_000)
+        path, _ = self.back_up(source, "--group", "tenant")
+        data, node = pathlib.Path(path).read_bytes(), target.nodes[0]
+        os.mkfifo(path + ".pipe")
+        running = self.begin([node], "restore", path + ".pipe")
+        with open(path + ".pipe", "wb", buffering=0) as pipe:
+            pipe.write(data[:-1])
+            wait_until(lambda: node.get_json("/health/restore")["state"] == "receiving", "upload")
+            final(node, "PUT", GROUPS + taken)
+            self.assertEqual(request(node, "POST", f"{GROUPS}{taken}/command", "new").body, b"1")
+            pipe.write(data[-1:])
+        out, err = running.communicate(timeout=PATIENCE_S)
+        self.assertEqual((running.returncode, list(json.loads(out)["failed"])), (3, [taken]), err)
+        self.assertEqual(final(node, "GET", f"{GROUPS}{taken}/query").body, b"new\n")
 
     def test_a_large_tenant_does_not_fit_in_a_batch(self):
         cluster = self.start()

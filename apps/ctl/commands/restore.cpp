@@ -1,4 +1,4 @@
-// troupectl restore: restores a backup into a new cluster. The receiving node finishes on its own
+// troupectl restore: restores a backup, or some of its groups. The receiving node finishes alone
 // after the upload (backup/restorer.hpp). docs/how-to/restore.md.
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -194,9 +194,13 @@ class restore_run {
       return std::ranges::any_of(head.groups,
                                  [&](const auto& g) { return codec::selects(head, name, g); });
     };
-    if (groups.empty() || !std::ranges::all_of(given_.groups, is_saved)) {
-      return backup_fails(exit_refused,
-                          given_.file + " does not contain every group given with --group");
+    const auto missing = std::ranges::find_if_not(given_.groups, is_saved);
+    if (missing != given_.groups.end()) {
+      return backup_fails(exit_refused, given_.file + " does not contain every group given with " +
+                                            "--group: it is missing " + *missing);
+    }
+    if (groups.empty()) {
+      return backup_fails(exit_refused, given_.file + " contains no group");
     }
     // The creation time distinguishes two backups.
     backup_ = hash_text(
@@ -535,7 +539,7 @@ class restore_run {
 
 void add_restore_command(CLI::App& app, command& selected) {
   const auto given = std::make_shared<restore_arguments>();
-  auto* restore = app.add_subcommand("restore", "restore a backup into a new cluster");
+  auto* restore = app.add_subcommand("restore", "restore a backup, or some of its groups");
   restore->add_option("file", given->file, "backup file, or - for stdin")->required();
   restore->add_option("--group", given->groups, "only this group, app or kind; may be repeated")
       ->allow_extra_args(false);

@@ -118,19 +118,18 @@ outcome apply(directory& state, const entry_stamp& entry, const enable_placement
 outcome apply(directory& state, const entry_stamp& /*entry*/, const set_paused& asked) {
   if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
   state.mode = asked.is_paused ? placement_mode::paused : placement_mode::running;
-  if (!asked.is_paused) state.hold = {};
+  if (!asked.is_paused) state.hold.groups.clear();
   return {};
 }
 
 outcome apply(directory& state, const entry_stamp& /*entry*/, const hold_groups& asked) {
-  const auto& [node, groups] = asked.hold;
+  const auto& [node, groups, number] = asked.hold;
   if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
   if (!state.nodes.contains(node)) return reject(rejection_code::unknown_node, node);
-  if (std::ranges::adjacent_find(groups, std::greater_equal{}) != groups.end()) {
+  if (number == 0 || std::ranges::adjacent_find(groups, std::greater_equal{}) != groups.end()) {
     return reject(rejection_code::invalid_argument);
   }
-  if (!groups.empty()) state.hold = asked.hold;
-  if (groups.empty() && state.hold.node == node) state.hold = {};
+  if (!state.hold.supersedes(asked.hold)) state.hold = asked.hold;
   return {};
 }
 

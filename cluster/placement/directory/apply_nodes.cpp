@@ -55,7 +55,7 @@ void set_initial_disk(directory& state, node_id node, std::uint64_t storage_id) 
 /// have no tombstone, and must not take the initial configuration for the current one.
 void forget_replicas(directory& state, node_id node) {
   set_initial_disk(state, node, no_disk);
-  if (state.hold.node == node) state.hold = {};
+  if (state.hold.node == node) state.hold.groups.clear();
   for (auto& [id, group] : state.groups) {
     std::erase(group.leaving, node);
     group.retiring.erase(node);

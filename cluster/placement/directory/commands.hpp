@@ -196,7 +196,7 @@ struct set_members {
   raft::configuration members;
 };
 
-/// Replaces directory::hold. Without groups it ends the hold, unless that is another node's.
+/// Replaces directory::hold, unless that supersedes this one. Without groups it ends the hold.
 struct hold_groups {
   group_hold hold;
 };

@@ -208,7 +208,13 @@ enum class placement_mode : std::uint8_t {
 /// paused.
 struct group_hold {
   node_id node;                    ///< that runs the restore
-  std::vector<group_id> groups{};  ///< sorted
+  std::vector<group_id> groups{};  ///< sorted; empty once the hold has ended
+  std::uint64_t number = 0;        ///< each restore takes the next one
+
+  /// Whether another restore has begun since `other` chose its number.
+  [[nodiscard]] bool supersedes(const group_hold& other) const {
+    return number > other.number || (number == other.number && node != other.node);
+  }
   friend bool operator==(const group_hold&, const group_hold&) = default;
 };
 

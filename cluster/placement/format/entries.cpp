@@ -154,6 +154,7 @@ void fields(auto& f, codec::is<set_members> auto& m) {
 void fields(auto& f, codec::is<hold_groups> auto& m) {
   f("node", m.hold.node);
   f("groups", m.hold.groups, as::list{many_groups_max, "group", as::plain{}});
+  f("number", m.hold.number);
 }
 
 void fields(auto& f, codec::is<rejection> auto& m) {

@@ -111,9 +111,10 @@ void settings_fields(auto& f, auto& state) {
 }
 
 void hold_fields(auto& f, auto& state) {
-  f.tuple("hold", 2);
+  f.tuple("hold", 3);
   f("node", state.hold.node);
   f("groups", state.hold.groups, as::list{many_groups_max, "group", as::plain{}});
+  f("number", state.hold.number);
 }
 
 void removal_fields(auto& f, auto& state) {
@@ -340,7 +341,7 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       return std::move(w).take();
     }
     case row_kind::hold: {
-      if (state.hold.groups.empty()) break;
+      if (state.hold.number == 0) break;
       codec::field_writer w;
       hold_fields(w, state);
       return std::move(w).take();

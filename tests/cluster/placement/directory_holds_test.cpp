@@ -30,7 +30,7 @@ struct with_tenants : fixture {
 
 TEST_CASE("a hold keeps its groups in place, but stops neither sign-ups nor other repairs") {
   with_tenants f(2);
-  f.given(hold_groups{{node_id{1}, {first}}});
+  f.given(hold_groups{{node_id{1}, {first}, 1}});
   f.lose(3);
   const auto plan = f.planned();
   REQUIRE(plan.moves.size() == 1);
@@ -40,25 +40,43 @@ TEST_CASE("a hold keeps its groups in place, but stops neither sign-ups nor othe
         rejection_code::placement_paused);
   CHECK(f.submit(create_group{"shop:new", {group_id{200}, ids({1, 2, 4})}}) == accepted);
 
-  f.given(hold_groups{{node_id{2}}});
+  f.given(hold_groups{{node_id{2}, {}, 1}});
   CHECK(f.state.is_held(first));
-  f.given(hold_groups{{node_id{1}}});
+  f.given(hold_groups{{node_id{1}, {}, 1}});
   CHECK(f.submit(f.move(first, ids({1, 2, 4}), move_reason::node_lost)) == accepted);
 }
 
 TEST_CASE("a hold does not outlast its node, or an operator's resume") {
   with_tenants f(2);
-  CHECK(f.submit(hold_groups{{node_id{5}, {second, first}}}) == rejection_code::invalid_argument);
-  CHECK(f.submit(hold_groups{{node_id{9}, {first}}}) == rejection_code::unknown_node);
-  f.given(hold_groups{{node_id{5}, {first}}});
+  CHECK(f.submit(hold_groups{{node_id{5}, {second, first}, 1}}) ==
+        rejection_code::invalid_argument);
+  CHECK(f.submit(hold_groups{{node_id{9}, {first}, 1}}) == rejection_code::unknown_node);
+  f.given(hold_groups{{node_id{5}, {first}, 1}});
   f.given(set_paused{false});
   CHECK_FALSE(f.state.is_held(first));
 
-  f.given(hold_groups{{node_id{5}, {first}}});
+  f.given(hold_groups{{node_id{5}, {first}, 1}});
   CHECK(f.state.must_stay(first, f.now_ms));
   f.lose(5);
   CHECK_FALSE(f.state.must_stay(first, f.now_ms));
   f.given(remove_node{node_id{5}});
+  CHECK_FALSE(f.state.is_held(first));
+}
+
+TEST_CASE("a restore cannot hold its groups again once a later one has begun") {
+  with_tenants f(2);
+  const group_hold earlier{node_id{1}, {first}, 1};
+  f.given(hold_groups{earlier});
+  CHECK_FALSE(f.state.hold.supersedes(earlier));
+  CHECK(f.state.hold.supersedes({node_id{2}, {}, 1}));
+
+  f.given(hold_groups{{node_id{2}, {second}, 2}});
+  f.given(hold_groups{{node_id{1}, {}, 1}});
+  CHECK(f.state.is_held(second));
+  f.given(hold_groups{{node_id{2}, {}, 2}});
+  f.given(set_paused{false});
+  f.given(hold_groups{earlier});
+  CHECK(f.state.hold.supersedes(earlier));
   CHECK_FALSE(f.state.is_held(first));
 }
 

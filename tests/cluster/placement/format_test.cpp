@@ -52,7 +52,7 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       {report_thawed{"s", 7}, "940515a17307"},
       {report_started{group_9, {raft::term{6}, raft::log_index{7}}}, "94051609920607"},
       {set_members{raft::make_configuration(ids({1}), ids({2}))}, "93051795910191029090c2"},
-      {hold_groups{{node_3, {group_9}}}, "940518039109"}};
+      {hold_groups{{node_3, {group_9}, 2}}, "95051803910902"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
@@ -95,8 +95,8 @@ TEST_CASE("the directory's rows have fixed bytes") {
   CHECK(rows.at("6877") == "960003908090c400");
   given(begin_resharding{"s", 7, {group_id{10}, group_id{11}}});
   CHECK(rows.at("6873") == "96070092930a959103909090c200930b959103909090c2008103079103c400");
-  given(hold_groups{{node_3, {group_9}}});
-  CHECK(rows.at("6b") == "92039109");
+  given(hold_groups{{node_3, {group_9}, 2}});
+  CHECK(rows.at("6b") == "9303910902");
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
 }
 

@@ -14,7 +14,7 @@ constexpr std::uint64_t rounds_per_minute = 12;
 
 void strike_at_random(world& w) {
   const node_id node{w.random.between(1, static_cast<std::uint32_t>(w.nodes().size()))};
-  const auto kind = w.random.below(20);
+  const auto kind = w.random.below(21);
   if (kind < 8) {
     w.set_up(node, kind >= 2);
   } else if (kind < 10) {
@@ -27,6 +27,8 @@ void strike_at_random(world& w) {
     w.replay_old_command();
   } else if (kind < 19) {
     for (int i = 0; i < 4; ++i) w.propose_at_random();
+  } else if (kind < 20) {
+    w.hold_at_random(node);
   } else if (w.nodes().size() < 8) {
     w.add_node(static_cast<char>('a' + w.random.below(3)));
   }
@@ -39,6 +41,7 @@ void end_faults(world& w) {
   }
   w.run(4);
   for (const auto& [id, node] : w.nodes()) w.submit(set_draining{id, false});
+  w.submit(set_paused{false});
 }
 
 world run_seed(std::uint64_t seed, planted_bug bug = planted_bug::none) {
@@ -133,15 +136,18 @@ void print_background_messages(const world& w) {
 TEST_CASE("placement survives random faults and proposals, converges and then rests") {
   std::uint64_t moves = 0;
   std::uint64_t cancellations = 0;
+  std::uint64_t waits_for_holds = 0;
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     CAPTURE(seed);
     const auto w = run_seed(seed);
     CHECK(w.found == violation::none);
     moves += w.moves;
     cancellations += w.cancellations;
+    waits_for_holds += w.waits_for_holds;
   }
   CHECK(moves > 400);
   CHECK(cancellations > 40);
+  CHECK(waits_for_holds > 40);
 }
 
 TEST_CASE("many more placement seeds converge and rest", "[.long]") {

@@ -22,6 +22,7 @@ enum class violation : std::uint8_t {
   plan_rejected,
   not_converged,
   moved_at_rest,
+  moved_while_held,
 };
 
 class auditor {

@@ -104,6 +104,11 @@ void world::accepted(const command& asked, const entry_stamp& entry, const node_
     changed = move->group;
     ++moves;
     if (!auditor_.allows(state(), entry, *move, before)) violate(violation::over_limit);
+    const auto& hold = state().hold;
+    if (move->reason != move_reason::requested && std::ranges::count(hold.groups, changed) > 0 &&
+        !state().nodes.at(hold.node).is_down()) {
+      violate(violation::moved_while_held);
+    }
   } else if (const auto* cancel = std::get_if<cancel_move>(&asked)) {
     changed = cancel->group;
     ++cancellations;
@@ -148,6 +153,15 @@ void world::propose_at_random() {
   submit(log_.move(group.id, voters, static_cast<move_reason>(random.below(7))));
 }
 
+void world::hold_at_random(node_id node) {
+  group_hold hold{node, {}, state().hold.number + 1};
+  const bool ends = random.one_in(3);
+  for (const auto& [id, group] : state().groups) {
+    if (!ends && random.one_in(2)) hold.groups.push_back(id);
+  }
+  submit(hold_groups{std::move(hold)});
+}
+
 void world::replay_old_command() {
   if (old_commands_.empty()) return;
   const auto old = old_commands_[random.below(old_commands_.size())];  // submit() may append
@@ -190,6 +204,7 @@ void world::run_planner() {
   last_plan_ = make_plan(state(), is_new ? none : reports_, now_ms());
   planner_seconds += static_cast<double>(std::clock() - begin) / CLOCKS_PER_SEC;
   ++plans;
+  waits_for_holds += waits_for(last_plan_.waits, wait_reason::being_restored) ? 1 : 0;
   targets_examined_max = std::max(targets_examined_max, last_plan_.targets_examined);
 
   const auto propose = [&](const command& asked) {

@@ -90,6 +90,8 @@ class world {
   void set_disk_full(node_id node, bool is_full);
   /// Proposes a move or a cancellation, without regard for any rule.
   void propose_at_random();
+  /// A restore on this node holds about half of the groups, or ends its hold.
+  void hold_at_random(node_id node);
   /// Proposes again a command that was accepted earlier.
   void replay_old_command();
   /// Each node that is up acts on every version of its groups' records.
@@ -121,6 +123,7 @@ class world {
   std::uint64_t moves = 0;
   std::uint64_t cancellations = 0;
   std::uint64_t transfers = 0;
+  std::uint64_t waits_for_holds = 0;
   std::uint64_t plans = 0;
   std::uint64_t entries = 0;  ///< of the directory's log, which reach every node
   std::uint64_t targets_examined_max = 0;
