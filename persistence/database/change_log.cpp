@@ -18,6 +18,7 @@ namespace {
 
 /// Small, because the unused end of each batch's last buffer counts as held.
 constexpr std::size_t buffer_max = 16U << 10U;
+constexpr std::size_t prefetched_at_once = 16;
 
 /// After this so many more elements go in without memory that may be refused.
 template <class Element>
@@ -95,6 +96,26 @@ std::size_t change_log::key_table::slot_of(std::string_view key, std::uint32_t h
 
 change_log::position change_log::key_table::find(std::string_view key) const {
   return slots_.empty() ? no_position : slots_[slot_of(key, hash_of_key(key))].at;
+}
+
+change_log::position change_log::key_table::find(const change& of_key) const {
+  return slots_.empty() ? no_position : slots_[slot_of(of_key.key(), of_key.key_hash)].at;
+}
+
+change_log::position change_log::key_table::guess(const change& of_key) const {
+  if (slots_.empty()) return no_position;
+  const auto mask = slots_.size() - 1;
+  auto i = of_key.key_hash & mask;
+  while (slots_[i].hash != 0 && slots_[i].hash != of_key.key_hash) i = (i + 1) & mask;
+  return slots_[i].at;
+}
+
+void change_log::key_table::prefetch(const change& of_key) const {
+  if (!slots_.empty()) __builtin_prefetch(&slots_[of_key.key_hash & (slots_.size() - 1)]);
+}
+
+void change_log::key_table::reserve(std::size_t keys) {
+  while (2 * (used_ + keys) > slots_.size()) grow();
 }
 
 change_log::position change_log::key_table::exchange(const change& of_key, position next) {
@@ -204,17 +225,76 @@ void change_log::append(change_log& later) {
   }
   changes_.insert(changes_.end(), later.changes_.begin(), later.changes_.end());
   std::move(later.buffers_.begin(), later.buffers_.end(), std::back_inserter(buffers_));
-  buffer_bytes_ += std::exchange(later.buffer_bytes_, 0);
+  buffer_bytes_ += later.buffer_bytes_;
   // What is free lies in a buffer that is no longer the last one.
   free_bytes_ = 0;
-  later.index_.clear();
-  later.indexed_ = 0;
-  later.latest_.clear();
-  later.previous_.clear();
-  later.was_searched_ = false;
-  later.truncate(0);
-  later.buffers_.clear();
-  later.free_bytes_ = 0;
+  later.clear();
+}
+
+void change_log::merge(change_log& later) {
+  // A discard's position among the changes matters.
+  if (shares_buffers_ || !discards_.empty() || !later.discards_.empty()) return append(later);
+  const std::lock_guard guard(mutex_);
+  const auto& added = later.changes_;
+  // Nothing below these lines can fail.
+  build_table();
+  make_room(changes_, added.size());
+  make_room(previous_, added.size());
+  make_room(buffers_, later.buffers_.size());
+  latest_.reserve(added.size());
+
+  auto in = later.buffers_.begin();
+  for (std::size_t i = 0; i < added.size(); ++i) {
+    if (i % prefetched_at_once == 0) {
+      prefetch_newest(std::span(added).subspan(i, std::min(prefetched_at_once, added.size() - i)));
+    }
+    const auto& c = added[i];
+    if (overwrite(c)) continue;
+    changes_.push_back(c);
+    previous_.push_back(latest_.exchange(c, static_cast<position>(changes_.size() - 1)));
+    if (c.key_bytes + c.value_bytes == 0) continue;
+    while (!in->has(c)) ++in;
+    if (!buffers_.empty() && buffers_.back().has(c)) continue;
+    buffers_.push_back(*in);
+    buffer_bytes_ += in->size;
+  }
+  free_bytes_ = 0;
+  later.clear();
+}
+
+/// Each of the three steps misses the CPU's cache. Taking it for all keys lets the waits overlap.
+void change_log::prefetch_newest(std::span<const change> of_keys) const {
+  for (const auto& c : of_keys) latest_.prefetch(c);
+  for (const auto& c : of_keys) {
+    if (const auto at = latest_.guess(c); at != no_position) __builtin_prefetch(&changes_[at]);
+  }
+  for (const auto& c : of_keys) {
+    if (const auto at = latest_.guess(c); at != no_position) {
+      codec::prefetch({changes_[at].bytes, std::size_t{c.key_bytes} + changes_[at].value_bytes});
+    }
+  }
+}
+
+bool change_log::overwrite(const change& newer) {
+  const auto at = latest_.find(newer);
+  if (at == no_position) return false;
+  const auto& old = changes_[at];
+  if (old.is_erased != newer.is_erased || old.value_bytes != newer.value_bytes) return false;
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): it lies in one of this log's buffers
+  newer.value().copy(const_cast<char*>(old.value().data()), old.value_bytes);
+  return true;
+}
+
+void change_log::clear() {
+  index_.clear();
+  indexed_ = 0;
+  latest_.clear();
+  previous_.clear();
+  was_searched_ = false;
+  truncate(0);
+  buffers_.clear();
+  buffer_bytes_ = 0;
+  free_bytes_ = 0;
 }
 
 std::size_t change_log::size() const {
@@ -224,7 +304,8 @@ std::size_t change_log::size() const {
 
 std::uint64_t change_log::bytes() const {
   const std::lock_guard guard(mutex_);
-  return buffer_bytes_ + changes_.size() * sizeof(change);
+  constexpr std::size_t table_bytes = 24;  // for each change, in latest_ and previous_
+  return buffer_bytes_ + changes_.size() * (sizeof(change) + table_bytes);
 }
 
 bool change_log::was_searched() const {
@@ -252,13 +333,17 @@ void change_log::build_index(std::string_view start, std::string_view end) const
   for (; indexed_ < changes_.size(); ++indexed_) add_if_in(indexed_sections_, indexed_);
 }
 
-std::optional<change> change_log::find(std::string_view key, std::size_t seen) const {
-  const std::lock_guard guard(mutex_);
-  was_searched_ = true;
+void change_log::build_table() const {
   make_room(previous_, changes_.size() - previous_.size());
   for (auto next = static_cast<position>(previous_.size()); next < changes_.size(); ++next) {
     previous_.push_back(latest_.exchange(changes_[next], next));
   }
+}
+
+std::optional<change> change_log::find(std::string_view key, std::size_t seen) const {
+  const std::lock_guard guard(mutex_);
+  was_searched_ = true;
+  build_table();
   auto at = latest_.find(key);
   while (at != no_position && at >= seen) at = previous_[at];
   return at == no_position ? std::nullopt : std::optional(changes_[at]);
@@ -344,6 +429,7 @@ std::shared_ptr<change_log> change_log::without_overwritten() const {
   for (position at = 0; at < changes_.size(); ++at) latest.exchange(changes_[at], at);
   auto kept = std::make_shared<change_log>();
   kept->was_searched_ = was_searched();
+  kept->shares_buffers_ = true;
   auto in = buffers_.begin();
   for (position at = 0; at < changes_.size(); ++at) {
     const auto& c = changes_[at];

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,6 +53,9 @@ class change_log {
   void truncate(std::size_t count);
   /// Takes over all changes of `later`, behind its own; or, where that throws, none.
   void append(change_log& later);
+  /// The same, but a value overwrites its key's newest one if that has the same size, so a key that
+  /// is written often takes memory only once. Only while nobody else reads.
+  void merge(change_log& later);
 
   [[nodiscard]] std::size_t size() const;
   /// Oldest first. Only for the thread that writes.
@@ -93,8 +97,14 @@ class change_log {
     explicit key_table(const std::vector<change>& changes) : changes_(changes) {}
 
     [[nodiscard]] position find(std::string_view key) const;
+    [[nodiscard]] position find(const change& of_key) const;
+    /// Reads no key, so it may name another key with the same hash.
+    [[nodiscard]] position guess(const change& of_key) const;
+    void prefetch(const change& of_key) const;
     /// Returns the key's position before. Storing no_position removes a key and never throws.
     position exchange(const change& of_key, position next);
+    /// Afterwards exchange() does not throw for this many new keys.
+    void reserve(std::size_t keys);
     void clear();
 
    private:
@@ -132,6 +142,11 @@ class change_log {
 
   char* room_for(std::size_t bytes);
   void add(std::string_view prefix, std::string_view key, std::string_view value, bool is_erased);
+  void prefetch_newest(std::span<const change> of_keys) const;
+  [[nodiscard]] bool overwrite(const change& newer);
+  void clear();
+  /// Afterwards latest_ has all changes.
+  void build_table() const;
   /// Afterwards index_ has at least all changes in [start, end).
   void build_index(std::string_view start, std::string_view end) const;
 
@@ -140,13 +155,14 @@ class change_log {
   std::vector<position> discards_;  ///< ascending
   std::vector<buffer> buffers_;     ///< in the order of their changes
   std::size_t buffer_bytes_ = 0;    ///< of all buffers
+  bool shares_buffers_ = false;     ///< with another log, whose readers must see no overwriting
   std::size_t next_buffer_ = 512;
   char* free_ = nullptr;  ///< in the last buffer
   std::size_t free_bytes_ = 0;
   mutable std::set<position, order> index_{order{&changes_}};  ///< by key, then oldest first
   mutable std::size_t indexed_ = 0;                            ///< it has seen so many changes
   mutable std::bitset<256> indexed_sections_;                  ///< and has those of these sections
-  // For find(), which does not need the keys in order.
+  // For find() and merge(), which do not need the keys in order.
   mutable key_table latest_{changes_};
   mutable std::vector<position> previous_;  ///< for each change in latest_: its key's one before
   mutable bool was_searched_ = false;

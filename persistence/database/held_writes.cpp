@@ -10,7 +10,10 @@ std::uint64_t held_writes::add(change_log& committed) {
   const std::lock_guard guard(mutex_);
   const auto before = added_->bytes();
   gaps->commit(committed);
-  added_->append(committed);
+  // Views take their references under the mutex. Dropping this copy of the pointer orders the
+  // merge after the reads of those that have closed.
+  const bool is_viewed = std::shared_ptr(added_).use_count() > 2;
+  is_viewed ? added_->append(committed) : added_->merge(committed);
   return added_->bytes() - before;
 }
 

@@ -191,6 +191,32 @@ TEST_CASE("change log: the newest changes are in byte order, however late their 
   }
 }
 
+TEST_CASE("change log: merging has the effect of appending") {
+  std::mt19937_64 chance(GENERATE(range(1U, 6U)));
+  change_log merged;
+  change_log appended;
+  for (int round = 0; round < 300; ++round) {
+    change_log batch;
+    for (auto count = chance() % 40; count > 0; --count) {
+      const auto key = std::string(chance() % 3, 'k') + std::string(chance() % 30, 'y');
+      const std::string value(100 * (chance() % 3), static_cast<char>('a' + chance() % 26));
+      const bool erases = chance() % 8 == 0;
+      for (auto* to : {&batch, &appended}) erases ? to->erase("", key) : to->put("", key, value);
+    }
+    // As with and without an open view.
+    chance() % 5 == 0 ? merged.append(batch) : merged.merge(batch);
+    REQUIRE(batch.size() == 0);
+    const auto expected = as_model(appended.newest());
+    REQUIRE(as_model(merged.newest()) == expected);
+    REQUIRE(range_of(merged, "", "z", merged.size()) == expected);
+    for (const auto& [key, value] : expected) {
+      REQUIRE(as_model({merged.find(key, merged.size()).value()}).at(key) == value);
+    }
+  }
+  CHECK(merged.size() < appended.size());
+  CHECK(as_model(merged.without_overwritten()->newest()) == as_model(appended.newest()));
+}
+
 TEST_CASE("change log: answers as an ordered map does, whatever is written and read in between") {
   std::mt19937_64 chance(7);
   change_log log;

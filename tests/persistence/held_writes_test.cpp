@@ -42,6 +42,34 @@ TEST_CASE("held writes: large values that are overwritten stop counting, in ever
   }
 }
 
+TEST_CASE("held writes: a value of the same size takes no more memory, unless a view is open") {
+  counted_writes w;
+  w.commit("key", "1000");
+  const auto bytes = w.bytes;
+  for (int version = 1001; version < 2000; ++version) w.commit("key", std::to_string(version));
+  CHECK(w.bytes == bytes);
+
+  const auto before = w.held.seen();
+  w.commit("key", "2000");
+  CHECK(value_in(before.front(), "key") == "1999");
+  CHECK(value_in(w.held.seen().front(), "key") == "2000");
+  CHECK(w.held.begin_writing()->newest().size() == 1);
+  w.commit("key", "2001");
+  CHECK(value_in(w.held.seen().back(), "key") == "2000");
+  CHECK(w.held.end_writing() + w.held.bytes() == w.bytes);
+}
+
+TEST_CASE("held writes: a view keeps a value whose buffer a later log shares") {
+  counted_writes w;
+  w.commit("key", "old");
+  const auto before = w.held.seen();
+  for (int version = 0; version < 100; ++version) w.commit("large", large(version));
+  REQUIRE(w.held.seen().front().log != before.front().log);
+  w.commit("key", "new");
+  CHECK(value_in(before.front(), "key") == "old");
+  CHECK(value_in(w.held.seen().front(), "key") == "new");
+}
+
 TEST_CASE("held writes: a view keeps a value that is overwritten and freed after it was opened") {
   counted_writes w;
   w.commit("key", large(0));
