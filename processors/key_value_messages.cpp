@@ -1,9 +1,11 @@
 #include "processors/key_value_messages.hpp"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 
 #include "codec/msgpack_head.hpp"
+#include "codec/packing.hpp"
 #include "processors/payload.hpp"
 
 namespace troupe::processors::kv {
@@ -32,6 +34,33 @@ constexpr auto list_reply_type = format.reply<list_reply>(operation::list);
 void key_field(auto& f, auto& key) {
   f("key", key, as::binary{key_bytes_max});
   f.require(!key.empty(), "key: is empty");
+}
+
+/// Holds a write_reply, which is short enough for a string that allocates nothing.
+struct short_sink {
+  std::array<char, 15> bytes{};
+  std::size_t size = 0;
+
+  void write(const char* data, std::size_t count) {
+    std::copy_n(data, count, bytes.data() + size);
+    size += count;
+  }
+};
+
+/// Most commands are a put without a condition, as encode() writes it. The general decoder gives
+/// the same result for those, but reads them twice.
+std::optional<put> plain_put(std::string_view bytes) {
+  constexpr std::string_view head = "\x97\x01\x01\x01";  // 7 fields; version, command, put
+  constexpr std::string_view no_condition{"\0\0", 2};
+  if (!bytes.starts_with(head) || !bytes.ends_with(no_condition)) return std::nullopt;
+  codec::head_reader in(bytes.substr(head.size()));
+  const auto key = in.next();
+  if (key.kind != codec::head_kind::binary) return std::nullopt;
+  const auto value = in.next();
+  const bool is_valid = value.kind == codec::head_kind::binary &&
+                        in.left() == no_condition.size() && !key.run.empty() &&
+                        key.run.size() <= key_bytes_max && value.run.size() <= value_bytes_max;
+  return is_valid ? std::optional(put{key.run, value.run, {}}) : std::nullopt;
 }
 
 }  // namespace
@@ -98,7 +127,16 @@ std::string encode(const erase& c) {
 }
 
 std::string encode(const write_reply& r) {
-  return write_reply_type.encode(r);  // short enough to need no allocation
+  // Every replica encodes one for each write, so it avoids the calls of a field_writer.
+  short_sink out;
+  msgpack::packer<short_sink> p(out);
+  p.pack_array(6).pack_uint32(format_version);
+  p.pack_uint8(static_cast<std::uint8_t>(payload_kind::reply));
+  p.pack_uint64(write_reply_type.tag.operation);
+  r.swapped ? p.pack_true() : p.pack_false();
+  r.existed ? p.pack_true() : p.pack_false();
+  p.pack_uint64(r.version.value());
+  return {out.bytes.data(), out.size};
 }
 
 std::string encode(const get& q) {
@@ -118,6 +156,7 @@ std::string encode(const list_reply& r) {
 }
 
 decoded<command> decode_command(std::string_view bytes) {
+  if (const auto plain = plain_put(bytes)) return command{*plain};
   return decode_any<command>(bytes, put_type, erase_type);
 }
 

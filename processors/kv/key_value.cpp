@@ -61,13 +61,12 @@ reply key_value::apply(const command& entry, persistence::state_batch& batch) {
   if (!decoded) return reply::refused(std::string(kv::plain_store_start) + decoded.error().what);
   const auto& [key, condition] =
       std::visit([](const auto& c) { return std::pair(c.key, c.condition); }, *decoded);
-  const auto where = state_key(key);
 
   const auto* put = std::get_if<kv::put>(&*decoded);
   raft::log_index present;
   // A put without a condition need not know what it replaces: reading costs more than writing.
   const bool is_blind = put != nullptr && condition.kind == kv::condition_kind::none;
-  if (const auto stored = is_blind ? std::nullopt : batch.get(where)) {
+  if (const auto stored = is_blind ? std::nullopt : batch.get(state_key(key))) {
     const auto found = decode_record(*stored);
     if (!found) return unreadable_record();
     present = found->version;
@@ -78,10 +77,10 @@ reply key_value::apply(const command& entry, persistence::state_batch& batch) {
   }
 
   if (put != nullptr) {
-    batch.put(where, kv::encode_record({entry.index, put->value}));
+    kv::put_record(batch, key, {entry.index, put->value});
     return reply::ok(kv::encode(kv::write_reply{true, existed, entry.index}));
   }
-  if (existed) batch.erase(where);
+  if (existed) batch.erase(state_key(key));
   return reply::ok(kv::encode(kv::write_reply{true, existed, raft::log_index{}}));
 }
 

@@ -1,8 +1,10 @@
 #include "processors/kv/records.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
+#include "codec/big_endian.hpp"
 #include "processors/fixed_width.hpp"
 
 namespace troupe::processors::kv {
@@ -19,6 +21,15 @@ record decode_or_throw(std::string_view stored) {
   return *found;
 }
 
+void append_record(std::string& out, const record& stored) {
+  std::array<char, 1 + 2 * fixed_bytes> head{stored.expires_ms == 0 ? plain_record
+                                                                    : expiring_record};
+  codec::store_big_endian(stored.version.value(), &head[1]);
+  codec::store_big_endian(stored.expires_ms, &head[1 + fixed_bytes]);
+  out.append(head.data(), head.size() - (stored.expires_ms == 0 ? fixed_bytes : 0));
+  out.append(stored.value);
+}
+
 }  // namespace
 
 std::string state_key(std::string_view key) {
@@ -32,11 +43,20 @@ std::string state_key(std::string_view key) {
 std::string encode_record(const record& stored) {
   std::string out;
   out.reserve(1 + 2 * fixed_bytes + stored.value.size());
-  out.push_back(stored.expires_ms == 0 ? plain_record : expiring_record);
-  append_fixed(out, stored.version.value());
-  if (stored.expires_ms != 0) append_fixed(out, stored.expires_ms);
-  out.append(stored.value);
+  append_record(out, stored);
   return out;
+}
+
+void put_record(state_batch& batch, std::string_view key, const record& stored) {
+  constexpr std::size_t kept_bytes_max = 64U << 10U;
+  if (stored.value.size() > kept_bytes_max) return batch.put(state_key(key), encode_record(stored));
+  thread_local std::string row;
+  row.clear();
+  row.push_back(key_space);
+  const auto key_bytes = row.append(key).size();
+  append_record(row, stored);
+  const std::string_view both = row;
+  batch.put(both.substr(0, key_bytes), both.substr(key_bytes));
 }
 
 std::optional<record> decode_record(std::string_view stored) {

@@ -22,6 +22,8 @@ struct record {
 
 std::string state_key(std::string_view key);
 std::string encode_record(const record& stored);
+/// Allocates nothing for a record of ordinary size.
+void put_record(state_batch& batch, std::string_view key, const record& stored);
 /// Nullopt if the format is unknown.
 std::optional<record> decode_record(std::string_view stored);
 

@@ -143,7 +143,7 @@ entry store_write::run_step(const step& next) {
     return {next.key, found.version, {}, found.expires_ms};
   }
   const auto expires_ms = next.ttl_ms ? w_.now_ms() + *next.ttl_ms : 0;
-  w_.batch.put(state_key(next.key), encode_record({entry_.index, next.value, expires_ms}));
+  put_record(w_.batch, next.key, {entry_.index, next.value, expires_ms});
   if (next.ttl_ms) {
     durable::add_timer(w_, {.kind = durable::work_kind::timer,
                             .id = w_.take_id(),

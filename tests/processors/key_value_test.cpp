@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "processors/payload.hpp"
 #include "tests/processors/applied_group.hpp"
 
 namespace key_value_test {
@@ -268,6 +269,42 @@ TEST_CASE("every single corrupted byte of a command is either refused or a comma
       const auto r = g.apply(bad);
       CHECK(r.success == r.error.empty());
     }
+  }
+}
+
+TEST_CASE("a put that is decoded in one pass gives the result of the general decoder") {
+  const auto compare = [](const std::string& bytes) {
+    // The version in a wider form, which only the general decoder reads.
+    const auto general = bytes.substr(0, 1) + "\xcc" + bytes.substr(1);
+    const auto found = kv::decode_command(bytes);
+    const auto expected = kv::decode_command(general);
+    REQUIRE(found.has_value() == expected.has_value());
+    if (found) REQUIRE(*found == *expected);
+  };
+  for (const auto key_bytes : {std::size_t{0}, kv::key_bytes_max, kv::key_bytes_max + 1}) {
+    for (const auto value_bytes : {std::size_t{0}, kv::value_bytes_max, kv::value_bytes_max + 1}) {
+      compare(kv::encode(kv::put{std::string(key_bytes, 'k'), std::string(value_bytes, 0), {}}));
+    }
+  }
+  const auto put = kv::encode(kv::put{std::string(2, 0), std::string(3, 0), {}});
+  for (std::size_t at = 2; at <= put.size(); ++at) {
+    compare(put.substr(0, at));
+    for (int byte = 0; byte < 256; ++byte) {
+      compare(std::string(put).insert(at, 1, static_cast<char>(byte)));
+      compare(std::string(put).replace(at, 1, 1, static_cast<char>(byte)));
+    }
+  }
+}
+
+TEST_CASE("a write's reply has the bytes of the general encoder") {
+  for (unsigned bits = 0; bits <= 64; ++bits) {
+    const auto version = bits == 64 ? UINT64_MAX : (std::uint64_t{1} << bits) - 1;
+    const bool swapped = bits % 2 == 0;
+    const bool existed = bits % 3 == 0;
+    payload_writer expected(1, payload_kind::reply, 4);
+    expected.integer(1).boolean(swapped).boolean(existed).integer(version);
+    CHECK(kv::encode(kv::write_reply{swapped, existed, raft::log_index{version}}) ==
+          std::move(expected).take());
   }
 }
 
