@@ -46,11 +46,10 @@ struct query_request {
 
 class open_batch;
 
-/// What came together for one group, as the requests of a frame do.
+/// Requests for one group that share a message.
 struct request_batch {
-  std::vector<propose_request> proposals;
-  std::vector<query_request> queries;
-  std::shared_ptr<open_batch> open{};  ///< if set, it holds the proposals
+  std::shared_ptr<open_batch> proposals;  ///< may be null
+  std::vector<query_request> queries;     ///< those of one frame
 };
 
 struct transfer_request {

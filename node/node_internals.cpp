@@ -15,6 +15,7 @@
 #include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
 #include "actors/own_thread.hpp"
+#include "actors/thread_load.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/directory_placement.hpp"
@@ -31,6 +32,7 @@
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
+#include "groups/tables/turn_line.hpp"
 #include "node/cluster_actors.hpp"
 #include "persistence/wording.hpp"
 
@@ -42,6 +44,9 @@ namespace {
 
 constexpr std::uint32_t queries_max = 1024;
 constexpr std::uint32_t ticks_per_heartbeat = 5;
+/// The groups that may have a batch in flight, however busy the node is.
+constexpr std::size_t places_per_thread = 32;
+constexpr std::size_t simulated_places = 2;
 
 constexpr int exit_broken_promise = 4;
 
@@ -123,7 +128,10 @@ std::optional<start_failure> node::internals::start() {
   groups::register_messages(config_);
   if (simulator_ != nullptr) {
     simulator_->configure(config_);
+    // Work takes no virtual time, so a simulated node always counts as busy.
+    turns = std::make_shared<groups::turn_line>(simulated_places, [] { return 1.0; });
   } else {
+    turns = std::make_shared<groups::turn_line>(places_per_thread * threads, actors::thread_load);
     actors::install_doorbell(io);
     actors::install_client_loops(io, threads);
     actors::run_on(config_, io, threads);

@@ -84,13 +84,14 @@ void advance_and_step(self_pointer self, const Input& input) {
 
 void take_requests(self_pointer self, request_batch& batch) {
   auto& member = *self->state.member;
-  if (batch.open) batch.proposals = batch.open->take();
   if (!serves_or_loads(self)) {
-    for (auto& r : batch.proposals) member.postpone(std::move(r));
+    if (batch.proposals) {
+      for (auto& r : batch.proposals->take()) member.postpone(std::move(r));
+    }
     for (auto& r : batch.queries) member.postpone(std::move(r));
     return;
   }
-  member.propose(std::move(batch.proposals));
+  if (batch.proposals) member.propose(std::move(batch.proposals));
   for (auto& r : batch.queries) member.query(std::move(r));
   flush_later(self);
 }

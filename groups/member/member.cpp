@@ -127,6 +127,8 @@ void member::install(const raft::install_snapshot& snapshot) {
   stop_replicators();
   replica_.core.reset();
   if (replica_.entry) replica_.entry->set_serves(group_entry::service::none);
+  turn_.forget();
+  close_batch();
   postpone_collected();
   postpone(reads_.take_all());
   postpone(lag_.clear());
@@ -153,9 +155,14 @@ void member::advance(clock::time_point now) {
   if (node.link_changes->latest() != link_event_) notice_link_events(now);
 }
 
-void member::propose(std::vector<propose_request>&& all) {
-  if (proposals_.empty()) return proposals_.swap(all);
-  std::ranges::move(all, std::back_inserter(proposals_));
+void member::propose(propose_request&& r) {
+  close_batch();
+  proposals_.push_back(std::move(r));
+}
+
+void member::propose(std::shared_ptr<open_batch> batch) {
+  close_batch();
+  open_ = std::move(batch);
 }
 
 void member::query(query_request&& r) {
@@ -274,6 +281,8 @@ void member::apply_now() {
 // ---- flush -------------------------------------------------------------------------------------
 
 void member::flush(clock::time_point now) {
+  const bool waits = waits_for_turn(now);
+  if (!waits) close_batch();
   if (membership_.is_fenced()) {
     reject_collected(membership_.rejection());
     handle_output(now);  // applies what is known to be committed, so administrators can sign in
@@ -293,7 +302,7 @@ void member::flush(clock::time_point now) {
   if (!membership_.is_member()) reject_collected(membership_.rejection());
   if (start_.holds_requests()) postpone_collected();
   if (const auto outage = control_.update(now)) divert_collected(*outage);
-  propose_collected(now);
+  if (!waits) propose_collected(now);
   if (!queries_.empty()) postpone(reads_.start(core(), std::exchange(queries_, {})));
 
   changes_.update(now);
@@ -312,6 +321,8 @@ void member::flush(clock::time_point now) {
     if (!handle_output(now)) return;
   } while (!writes_.wait(core(), !traced_.empty()));
 
+  turn_.update(core().commit(), waits, now);
+  if (waits && !waits_for_turn(now)) flush_soon();  // this flush has committed the last batch
   follow_read_lag(now);
   agreement_.flushed();
   start_.flushed(now);
@@ -341,6 +352,29 @@ void member::campaign_if_due(clock::time_point now) {
 }
 
 // ---- requests ----------------------------------------------------------------------------------
+
+/// Every other group may depend on the directory, so it does not wait behind them.
+turn_line* member::line() const {
+  return replica_.spec.name == codec::directory_group_name ? nullptr : replica_.node.turns.get();
+}
+
+/// Any thread may call it.
+void member::flush_soon() const {
+  send(replica_.host.self, actors::flush{});
+}
+
+bool member::waits_for_turn(clock::time_point now) {
+  const bool has_proposals = open_ || !proposals_.empty();
+  return has_proposals && replica_.leads() && !membership_.is_fenced() &&
+         !turn_.may_propose(core().commit(), now);
+}
+
+void member::close_batch() {
+  if (!open_) return;
+  auto taken = std::exchange(open_, nullptr)->take();
+  if (proposals_.empty()) return proposals_.swap(taken);
+  std::ranges::move(taken, std::back_inserter(proposals_));
+}
 
 /// Consecutive proposals go to the core as one batch, in the order in which they came. A batch has
 /// one entry type and one expected term, so a proposal that names a term goes alone.
@@ -414,6 +448,7 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
     expected.proposals.push_back({r.deadline, std::move(r.done)});
   }
   proposal_times_.taken(at.last, batch.size(), oldest, now);
+  turn_.proposed(at.first, at.last, now);
   send_direct(replica_.fsm_caller, std::move(expected));
 }
 
@@ -529,6 +564,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     stop_replicators();
     snapshots_.stop_sending();
     proposal_times_.forget();
+    turn_.forget();
   }
   if (!soft.leader.is_none()) leader_found(soft.leader);
   postpone(lag_.clear());  // after a rescue, the group may never reach those indexes
@@ -669,7 +705,8 @@ void member::set_timer(clock::time_point now) {
   const auto core_due = is_dormant_ ? clock::time_point::max() : ticks_->after(ticks);
   wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now), start_.next_deadline(),
                     membership_.joining_until().value_or(clock::time_point::max()),
-                    lag_.next_deadline(), changes_.next_deadline(ticks_->after(1))}));
+                    lag_.next_deadline(), changes_.next_deadline(ticks_->after(1)),
+                    turn_.next_deadline()}));
 }
 
 /// Only an earlier deadline is sent to the timer. Each heartbeat moves the election deadline back,

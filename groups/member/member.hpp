@@ -15,6 +15,7 @@
 #include "actors/election_timer.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/cluster_agreement.hpp"
+#include "groups/member/group_turn.hpp"
 #include "groups/member/membership_changes.hpp"
 #include "groups/member/membership_watch.hpp"
 #include "groups/member/pending_reads.hpp"
@@ -50,8 +51,9 @@ class member {
   /// Tells the core how much time has passed, whether the disk still works, and what has happened
   /// to the links.
   void advance(clock::time_point now);
-  void propose(propose_request&& r) { proposals_.push_back(std::move(r)); }
-  void propose(std::vector<propose_request>&& all);
+  void propose(propose_request&& r);
+  /// The batch stays open for further proposals until it is the group's turn.
+  void propose(std::shared_ptr<open_batch> batch);
   void query(query_request&& r);
   void receive(actors::peer_messages& arrived, clock::time_point now);
   void stable(raft::write_sequence through) { writes_.stable(core(), through); }
@@ -106,6 +108,10 @@ class member {
 
   void publish_service();
   void campaign_if_due(clock::time_point now);
+  [[nodiscard]] turn_line* line() const;
+  void flush_soon() const;
+  [[nodiscard]] bool waits_for_turn(clock::time_point now);
+  void close_batch();
   void reject_collected(const error& why);
   void postpone_collected();
   void divert_collected(const processor_outage& outage);
@@ -135,7 +141,9 @@ class member {
   std::map<raft::node_id, actors::replicator_actor> replicators_;  ///< only on the leader
 
   std::vector<propose_request> proposals_;  ///< collected for the next flush
-  std::vector<query_request> queries_;      ///< likewise
+  std::shared_ptr<open_batch> open_;        ///< has later ones; may be null
+  std::vector<query_request> queries_;      ///< collected for the next flush
+  group_turn turn_{line(), [this] { flush_soon(); }};
   pending_reads reads_;
   read_lag lag_{replica_.facts().election_timeout()};
   pending_writes writes_;

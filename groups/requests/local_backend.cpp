@@ -367,7 +367,7 @@ void local_backend::propose(const std::string& group, raft::bytes command,
     auto request = proposal(entry, std::move(command), options, may_forward, std::move(then), now);
     if (may_forward) mark_if_dropped(*request.done);
     auto fresh = entry->proposals().add(std::move(request));
-    if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
+    if (fresh) hand_over(entry, request_batch{std::move(fresh), {}});
   };
   if (!may_forward) return submit(std::move(done));
   auto again = [this, to = entry.get(), command, options, now] {
@@ -480,6 +480,10 @@ gathered_requests::part* gathered_requests::admit(const std::string& group,
     }
     if (!backend_.admit(entry, group, request, done)) return nullptr;
     newest_ = &parts_[entry->id()];
+    // The group has got a new replica during this frame, which has its own batch.
+    if (newest_->to && newest_->to != entry) {
+      groups::hand_over(newest_->to, std::exchange(newest_->requests, {}));
+    }
     newest_->to = entry;
     return newest_;
   }
@@ -520,8 +524,9 @@ void gathered_requests::propose(const std::string& group, raft::bytes command,
       return;
     }
   }
-  to->requests.proposals.push_back(
+  auto fresh = to->to->proposals().add(
       proposal(to->to, std::move(command), options, may_forward, std::move(done), now_));
+  if (fresh) to->requests.proposals = std::move(fresh);
 }
 
 void gathered_requests::query(const std::string& group, raft::bytes request,
@@ -543,7 +548,9 @@ void gathered_requests::query(const std::string& group, raft::bytes request,
 
 void gathered_requests::hand_over() {
   for (auto& [id, gathered] : parts_) {
-    groups::hand_over(gathered.to, std::move(gathered.requests));
+    auto& requests = gathered.requests;
+    if (!requests.proposals && requests.queries.empty()) continue;
+    groups::hand_over(gathered.to, std::move(requests));
   }
   parts_.clear();
   newest_ = nullptr;

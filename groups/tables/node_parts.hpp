@@ -23,6 +23,8 @@
 
 namespace troupe::groups {
 
+class turn_line;
+
 /// What does not change while a node runs.
 struct node_facts {
   raft::node_id self;
@@ -74,6 +76,7 @@ struct node_parts {
   /// For the backend. None while the registry starts.
   std::shared_ptr<actors::published<forwarder_actor>> router =
       std::make_shared<actors::published<forwarder_actor>>();
+  std::shared_ptr<turn_line> turns;  ///< null: no group waits for a turn
   std::shared_ptr<role_list> roles = std::make_shared<role_list>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();
   std::shared_ptr<actors::disk_room> room = std::make_shared<actors::disk_room>();

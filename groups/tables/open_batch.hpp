@@ -1,6 +1,7 @@
 // open_batch: proposals that share one message to their group actor, because a message costs more
-// than a proposal. Callers on any thread add to it for as long as it waits in the mailbox. If the
-// message is dropped, so are its proposals. Independent of the group actor.
+// than a proposal. Callers on any thread add to it until the group actor takes it: while it is in
+// the mailbox, and while the group waits for its turn. If the batch is dropped, so are its
+// proposals. Independent of the group actor.
 //
 //   bound    node_facts.requests_max: proposals are admitted first
 #pragma once
