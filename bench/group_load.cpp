@@ -60,8 +60,10 @@ class requests {
       target.query(raft::bytes(kv::encode(kv::get{next.key})), {options_.request_timeout, wanted},
                    std::move(answered));
     } else {
-      target.propose(raft::bytes(kv::encode(kv::put{next.key, value_, {}})),
-                     {options_.request_timeout, {}}, std::move(answered));
+      auto command =
+          options_.bare_commands ? next.key + value_ : kv::encode(kv::put{next.key, value_, {}});
+      target.propose(raft::bytes(std::move(command)), {options_.request_timeout, {}},
+                     std::move(answered));
     }
   }
 

@@ -34,6 +34,9 @@ std::string complaint(const std::string& target, const load_options& options) {
   if (target == "http" && options.fill) {
     return "--fill: needs group handles; fill with --target native first";
   }
+  if (options.bare_commands && (is_remote || options.reads > 0 || options.fill)) {
+    return "--bare-commands: needs --target local or inprocess, without --reads and --fill";
+  }
   if (options.outstanding_max() > outstanding_limit) {
     return "--depth: times --clients must not exceed " + std::to_string(outstanding_limit);
   }

@@ -28,6 +28,7 @@ struct load_options {
   double reads = 0;                   ///< fraction of requests that read
   bool local_reads = false;           ///< reads are of the asked node's own view
   bool fill = false;                  ///< every key is written before, so that reads find it
+  bool bare_commands = false;         ///< see bare_key_value.hpp
   bool leader_only = false;           ///< HTTP: only the node that leads, not all in turn
   bool progress = false;              ///< a line a second on stderr
   std::size_t threads = 1;            ///< of the native client

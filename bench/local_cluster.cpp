@@ -7,6 +7,7 @@
 #include <future>
 #include <thread>
 
+#include "bench/bare_key_value.hpp"
 #include "bench/named_key_value.hpp"
 
 namespace troupe::bench {
@@ -55,12 +56,12 @@ std::vector<std::string> led_by(node& n) {
 }  // namespace
 
 raft::expected<std::unique_ptr<local_cluster>, std::string> local_cluster::start(
-    const std::string& directory, const std::vector<std::string>& groups) {
+    const std::string& directory, const load_options& load) {
   auto path = directory + "/troupe-bench-XXXXXX";
   if (mkdtemp(path.data()) == nullptr) {
     return raft::unexpected("cannot create a directory under " + directory);
   }
-  std::unique_ptr<local_cluster> cluster(new local_cluster(path, groups));
+  std::unique_ptr<local_cluster> cluster(new local_cluster(path, load));
   std::uint64_t number = 0;
   for (const auto& address : free_addresses(3)) {
     cluster->members_[raft::node_id{++number}] = address;
@@ -68,7 +69,7 @@ raft::expected<std::unique_ptr<local_cluster>, std::string> local_cluster::start
   for (const auto& [id, address] : cluster->members_) {
     if (auto failed = cluster->open(id); !failed.empty()) return raft::unexpected(failed);
   }
-  const auto end = std::chrono::steady_clock::now() + ready_within(groups.size());
+  const auto end = std::chrono::steady_clock::now() + ready_within(load.groups);
   for (auto& [id, n] : cluster->nodes_) {
     while (!is_ready(*n)) {
       if (std::chrono::steady_clock::now() > end) {
@@ -140,7 +141,8 @@ std::string local_cluster::open(raft::node_id id) {
   if (!opened) return opened.error().setting + ": " + opened.error().message;
   nodes_[id] = std::move(*opened);
   for (const auto& name : groups_) {
-    const auto refused = nodes_[id]->add(std::make_shared<named_key_value>(name));
+    const auto refused = is_bare_ ? nodes_[id]->add(std::make_shared<bare_key_value>(name))
+                                  : nodes_[id]->add(std::make_shared<named_key_value>(name));
     if (refused.code != troupe::error_code::ok) return name + ": " + refused.message;
   }
   return {};

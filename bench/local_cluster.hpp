@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "raft/expected.hpp"
+#include "bench/load_options.hpp"
 #include "troupe/node.hpp"
 
 namespace troupe::bench {
@@ -17,7 +18,7 @@ class local_cluster {
   /// Ready when it returns, and each node leads a third of the groups; else why not. The nodes'
   /// data goes below `directory`.
   static raft::expected<std::unique_ptr<local_cluster>, std::string> start(
-      const std::string& directory, const std::vector<std::string>& groups);
+      const std::string& directory, const load_options& load);
   ~local_cluster();
   local_cluster(const local_cluster&) = delete;
   local_cluster& operator=(const local_cluster&) = delete;
@@ -27,8 +28,8 @@ class local_cluster {
   [[nodiscard]] std::vector<group> leading_groups();
 
  private:
-  local_cluster(std::string root, std::vector<std::string> groups)
-      : root_(std::move(root)), groups_(std::move(groups)) {}
+  local_cluster(std::string root, const load_options& load)
+      : root_(std::move(root)), groups_(group_names(load)), is_bare_(load.bare_commands) {}
   [[nodiscard]] std::string open(raft::node_id id);
   [[nodiscard]] std::string spread_leaders();
   /// Of each group that has a leader: which node.
@@ -36,6 +37,7 @@ class local_cluster {
 
   std::string root_;
   std::vector<std::string> groups_;
+  bool is_bare_;
   std::map<raft::node_id, std::string> members_;
   std::map<raft::node_id, std::unique_ptr<node>> nodes_;
 };

@@ -126,10 +126,11 @@ class Writes:
         return sample_of(found, found["cpu_us_per_operation"])
 
 
-def in_process(writes: Writes, is_baseline: bool = False) -> Load:
+def in_process(writes: Writes, *flags: str, is_baseline: bool = False) -> Load:
     def measure(turn: Turn) -> Sample:
         apps = turn.args.baseline if is_baseline else turn.args.apps
-        return writes.run(turn, apps / "troupe-bench", "--target", "inprocess", "--output", "json")
+        return writes.run(turn, apps / "troupe-bench", "--target", "inprocess", "--output", "json",
+                          *flags)
     return measure
 
 

@@ -7,6 +7,7 @@ from comparison.peer_loads import (Load, Writes, actors, dragonboat, idle_memory
 
 ON_PEBBLE = "dragonboat on Pebble"
 PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", ON_PEBBLE, "baseline")
+BARE = "one group, with dragonboat's commands"
 AGAINST_NACOS = ", against Nacos"
 
 
@@ -71,13 +72,11 @@ def beside_dragonboat(writes: Writes, ours: str = "Troupe") -> list[Side]:
 
 
 def many_groups(writes: Writes) -> Row:
-    """The targets against the baseline are for commit ad45342d."""
-    over_dragonboat, over_baseline = {16: (1.7, None), 256: (3, 1.8),
-                                      1_000: (None, 1.8)}[writes.groups]
+    over_dragonboat = 1.7 if writes.groups == 16 else 3
     return Row(f"{writes.groups:,} groups {'at random' if writes.is_random else 'in turn'}, "
                f"{writes.in_flight:,} writes in flight", beside_dragonboat(writes),
                [Comparison("dragonboat", over_dragonboat), Comparison(ON_PEBBLE),
-                Comparison("baseline", over_baseline)])
+                Comparison("baseline")])
 
 
 IN_TURN, AT_RANDOM = (
@@ -111,8 +110,9 @@ ROWS = {
     "group": Row(
         "4,096 writes in flight",
         [Side("100 groups", None, in_process(Writes(100, 4_096))),
-         *beside_dragonboat(Writes(1, 4_096), "one group")],
-        [Comparison("dragonboat", 1.15, ours="one group"),
+         *beside_dragonboat(Writes(1, 4_096), "one group"),
+         Side(BARE, None, in_process(Writes(1, 4_096), "--bare-commands"))],
+        [Comparison("dragonboat", 1.3, ours="one group"), Comparison("dragonboat", ours=BARE),
          Comparison(ON_PEBBLE, 2, ours="one group"), Comparison("baseline", ours="one group"),
          Comparison("one group", 0.9, ours="100 groups")]),
     "group_shallow": Row(

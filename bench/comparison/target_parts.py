@@ -15,7 +15,7 @@ from comparison.worker_scenarios import KEYS
 
 BEFORE = "d95155a9"
 CALLS_BEFORE = "92343b49"  # the release with the fastest calls to workers
-LAST_RELEASE = "ad45342d"
+LAST_RELEASE = "7da14bb1"
 LANGUAGES = tuple(sdks.WORKERS)
 PARTITIONS = {"1 partition": 1, "24 partitions": 24}
 NACOS_LOADS = ("query", "read", "ephemeral", "persistent", "publish")

@@ -79,6 +79,8 @@ void describe(CLI::App& app, arguments& given) {
                  "read consistency: linearizable (default) or local")
       ->check(CLI::IsMember({"linearizable", "local"}));
   app.add_flag("--fill", given.load.fill, "write every key first, so that reads find it");
+  app.add_flag("--bare-commands", given.load.bare_commands,
+               "local, inprocess: a command is only a key and a value, and its reply is empty");
   describe_pace(app, given);
   app.add_flag("--leader,!--spread", given.load.leader_only,
                "http: send only to the leader's node instead of round-robin");
@@ -116,7 +118,7 @@ outcome load_native(const load_options& options, const std::string& tls_authorit
 }
 
 outcome load_own_nodes(const arguments& given) {
-  auto started = troupe::bench::local_cluster::start(given.directory, group_names(given.load));
+  auto started = troupe::bench::local_cluster::start(given.directory, given.load);
   if (!started) return troupe::raft::unexpected(started.error());
   if (given.target == "inprocess") {
     return load_targets(given.load, (*started)->leading_groups());

@@ -63,7 +63,7 @@ class PeerTableTest(unittest.TestCase):
             return [side.name for side in peer_rows.ROWS[name].brief().sides]
 
         self.assertEqual(sides("turn_16x256"), ["Troupe", "dragonboat"])
-        self.assertEqual(sides("random_1000x4096"), ["Troupe", "dragonboat", "baseline"])
+        self.assertEqual(sides("read_single"), ["Troupe", "r-nacos", "`--lease-reads`"])
 
     def test_every_comparison_names_sides_of_its_row(self) -> None:
         for name, row in peer_rows.ROWS.items():
