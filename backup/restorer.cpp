@@ -555,9 +555,9 @@ std::string restorer::plan_shares(const std::vector<codec::backup_group>& groups
   if (auto why = placed_->other_restore(); why.code != error_code::ok) return why.message;
   std::random_device random;
   plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
-  const auto current = current_directory(*node_);
-  if (!current) return current.error().message;
-  const auto& cluster = *current;
+  // With an old view the number is too low, so the restore only gives way. It need not fail here.
+  static_cast<void>(catch_up_with_directory(*node_));
+  const auto cluster = placed_->directory();
   if (directory_supports(*node_->inside().groups, codec::feature::group_holds)) {
     plan.hold = cluster->hold.number + 1;
   }
