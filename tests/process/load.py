@@ -128,6 +128,7 @@ class Puts:
         self.nodes = nodes
         self.prefix = prefix
         self.acknowledged = {}
+        self.versions = {}
         self.threads = Threads(threads, self._work)
 
     def _work(self, number, stopped):
@@ -136,7 +137,9 @@ class Puts:
         while not stopped.is_set():
             count += 1
             key, value = f"{self.prefix}{number}-{count}", str(random.getrandbits(64))
-            if client.request("PUT", kv_target(key), value.encode()).status == 200:
+            reply = client.request("PUT", kv_target(key), value.encode())
+            if reply.status == 200:
+                self.versions[key] = reply.version()
                 self.acknowledged[key] = value
             else:
                 stopped.wait(0.01)
